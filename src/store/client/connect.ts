@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { Channel, OtherProtocolError } from '../../runtimes/host/net/channel.ts';
 import {
   formatEndpoint,
@@ -9,6 +9,7 @@ import {
   splitList,
   splitScheme,
 } from '../../runtimes/host/net/endpoint.ts';
+import { lookUp, toLookupOption } from '../../runtimes/host/net/lookup.ts';
 import type { TlsOptions } from '../../runtimes/host/tls/certificates.ts';
 import { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import { dial, onTlsFailure } from '../../runtimes/host/tls/tls.ts';
@@ -124,9 +125,11 @@ export function socketTransport(credentials: Credentials | null): NativeTranspor
     dial(at, listener) {
       const endpoint = parseEndpoint(at);
       if (endpoint === null) return null;
-      const socket = dial(endpoint, credentials).unref();
+      const found = isIP(endpoint.host) === 0 ? lookUp(endpoint.host) : null;
+      const resolved = found && Promise.allSettled([found]);
+      const socket = dial(endpoint, credentials, found ? { lookup: toLookupOption(() => found) } : {}).unref();
       onTlsFailure(socket, listener.onTlsFailure);
-      return nativeChannel(socket, listener);
+      return Object.assign(nativeChannel(socket, listener), resolved && { resolved });
     },
   };
 }
@@ -149,7 +152,7 @@ export function connectBackend(
   const timeoutMs = positive(options.timeoutMs ?? CALL_TIMEOUT_MS, 'timeoutMs');
   return new RemoteBackend(
     addresses,
-    (address) => new GrpcEndpoint(address, credentials),
+    (address, client) => new GrpcEndpoint(address, credentials, { client }),
     timeoutMs,
     localClock,
     parseUser(options),

@@ -137,9 +137,10 @@ export class TlsAcceptor {
 
 /**
  * Opens a connection, with TLS if `credentials` is set. No data is sent before the server's certificate is verified.
+ * With `more.lookup`, the time for the handshake starts when the lookup has ended.
  */
 export function dial({ host, port }: Endpoint, credentials: Credentials | null, more: ConnectionOptions = {}): Socket {
-  if (credentials === null) return connect({ host, port });
+  if (credentials === null) return connect({ host, port, lookup: more.lookup });
   const loaded = credentials.current();
   const socket = nodeTls().connect({
     ...{ host, port, secureContext: loaded.context, rejectUnauthorized: !credentials.policy.acceptsAnyServer, ...more },
@@ -156,7 +157,12 @@ export function dial({ host, port }: Endpoint, credentials: Credentials | null, 
         : Object.assign(new Error(`its certificate ${problem}`), { code: 'otherHost' });
     },
   });
-  const timeout = setTimeout(() => socket.destroy(), HANDSHAKE_MS_MAX).unref();
+  let timeout: NodeJS.Timeout | undefined;
+  const startTimeout = (): void => {
+    timeout = setTimeout(() => socket.destroy(), HANDSHAKE_MS_MAX).unref();
+  };
+  if (more.lookup === undefined) startTimeout();
+  else socket.once('lookup', startTimeout);
   socket.once('close', () => clearTimeout(timeout));
   return socket.once('secureConnect', () => {
     clearTimeout(timeout);

@@ -16,6 +16,17 @@ export function isOutOfStreamIds(error: unknown): boolean {
   return isError(error) && error.message.startsWith(OUT_OF_STREAM_IDS);
 }
 
+/** How grpc-js reports HTTP/2's REFUSED_STREAM, and a request for which Node opened no stream. */
+const STREAM_REFUSED = /^(14 UNAVAILABLE: Stream refused by server$|13 INTERNAL: Failed to start HTTP\/2 stream )/;
+
+/**
+ * Whether the connection did not take a call, so that nothing of it was processed (RFC 9113, 8.7). A proxy refuses the
+ * calls that cross its GOAWAY. A dropped connection proves no such thing.
+ */
+export function isStreamRefused(error: unknown): boolean {
+  return isOutOfStreamIds(error) || (isError(error) && STREAM_REFUSED.test(error.message));
+}
+
 /**
  * Classifies a gRPC error by its trailers. Errors from etcd, older members and grpc-js have none, and are classified by
  * their text.

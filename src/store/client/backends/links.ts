@@ -15,6 +15,7 @@ import { RefusedError } from '../kv/errors.ts';
 import { inBackground } from '../kv/traces.ts';
 import type { Login } from './login.ts';
 import { MemberChoice } from './member-choice.ts';
+import { mayLeadToOthers, redialDelayMs, withJitter } from './redial.ts';
 import type { RemoteBackend } from './remote.ts';
 
 const REDIAL_MS_MIN = 25;
@@ -51,6 +52,8 @@ export interface NativeChannel {
   readonly backlogBytes: number;
   /** Bytes received so far. Absent if messages arrive whole. */
   readonly receivedBytes?: number;
+  /** Resolves when the lookup of the host has ended. Absent if there is no name to look up. */
+  readonly resolved?: Promise<unknown>;
   send(message: ToMember): void;
   /** Sends the queued messages now, if the channel holds them until the end of the tick. */
   flush?(): void;
@@ -88,6 +91,20 @@ interface Link {
   missedChecks: number;
   /** The channel's `receivedBytes` at the last liveness check or message. */
   receivedBytes: number;
+  /** Cancels the next liveness check or redial. */
+  cancelTimer: () => void;
+  /** Whether the last view on the current connection named no leader. */
+  isLeaderless: boolean;
+  /** Whether a connection has failed since the last message. One that is closed to log in again has not. */
+  hasFailed: boolean;
+  /** Null unless the link's member has no leader, and the address may lead to other members. */
+  search: LeaderSearch | null;
+}
+
+/** The attempts to reach a member with a leader at the address of a link, which stays in use meanwhile. */
+interface LeaderSearch {
+  /** The latest attempt. It carries no requests, and replaces the link once it shows a leader. */
+  standby: Link | null;
   cancelTimer: () => void;
 }
 
@@ -109,6 +126,10 @@ export interface LinksListener {
   onChange(): void;
   /** Called when the member at this address stops responding although its connection is open. */
   onSilent(at: string): void;
+  /** Called when the connection to the member at this address has failed. */
+  onLost(at: string): void;
+  /** Called when a new connection to this address takes the place of one that has failed, or had no leader. */
+  onReconnected(at: string): void;
   /** Called when a member at one of the user-supplied addresses reports a different cluster id than before. */
   onReplaced(): void;
   /** Called when a member rejects the login and no other member is reachable. */
@@ -186,6 +207,10 @@ export class Links {
     return this.#links.get(at)?.tlsFailure ?? null;
   }
 
+  isLeaderlessAt(at: string): boolean {
+    return this.#links.get(at)?.isLeaderless ?? false;
+  }
+
   open(): void {
     if (this.#links.size === 0) for (const at of this.#given) this.#add(at);
     if (this.#reachable.size === 0) this.#dialRefused();
@@ -201,7 +226,7 @@ export class Links {
     if (renewals !== this.renewals) return this.#login?.invalidate('', code) ?? false;
     const stale = [...this.#reachable.values()].filter(({ token }) => this.#login?.invalidate(token, code));
     if (stale.length > 0) this.renewals += 1;
-    for (const link of stale) link.channel?.close(null);
+    for (const link of stale) closeToLogIn(link);
     return stale.length > 0;
   }
 
@@ -225,20 +250,7 @@ export class Links {
 
   #add(at: string): void {
     if (this.#links.has(at)) return;
-    const link: Link = {
-      at,
-      state: 'dialled',
-      token: '',
-      channel: null,
-      member: null,
-      requestBytesMax: REQUEST_BYTES_DEFAULT,
-      isVerified: false,
-      failures: 0,
-      tlsFailure: null,
-      missedChecks: 0,
-      receivedBytes: 0,
-      cancelTimer: () => {},
-    };
+    const link = createLink(at);
     this.#links.set(at, link);
     inBackground(() => this.#dial(link));
   }
@@ -247,6 +259,11 @@ export class Links {
     this.#links.delete(link.at);
     link.cancelTimer();
     link.channel?.close(null);
+  }
+
+  /** False for a standby, and for a link that was removed or replaced. */
+  #isInUse(link: Link): boolean {
+    return this.#links.get(link.at) === link;
   }
 
   #dialRefused(): void {
@@ -260,9 +277,12 @@ export class Links {
       onTlsFailure: (why) => (link.tlsFailure = why),
       onClosed: (isOtherProtocol) => this.#onClosed(link, isOtherProtocol),
     });
-    if (link.channel === null) return; // the member has not advertised its client address yet
+    const { channel } = link;
+    if (channel === null) return; // the member has not advertised its client address yet
     markAlive(link);
-    this.#checkLiveness(link);
+    // A lookup cannot be cancelled, and one that is slow would be just as slow for the next dial.
+    if (channel.resolved === undefined) this.#checkLiveness(link);
+    else void channel.resolved.then(() => link.channel === channel && this.#checkLiveness(link));
   }
 
   #checkLiveness(link: Link): void {
@@ -279,6 +299,9 @@ export class Links {
 
   #onMessages(link: Link, messages: readonly ToClient[]): void {
     markAlive(link);
+    // Before the login, which needs gRPC.
+    if (link.hasFailed && this.#isInUse(link)) this.#listener.onReconnected(link.at);
+    link.hasFailed = false;
     for (const message of messages) {
       if (link.state === 'dialled' && (message[0] === 'who' || this.#login !== null)) void this.#logIn(link);
       if (message[0] === 'verdict') this.#onLoginResult(link, message[1]);
@@ -314,12 +337,20 @@ export class Links {
       return this.#dialRefused();
     }
     if (!this.#login?.invalidate(link.token, refusal)) link.state = 'refused';
-    link.channel?.close(null);
+    closeToLogIn(link);
     if (link.state === 'refused' && this.#reachable.size === 0) this.#listener.onRefused(refusal);
   }
 
   #onView(link: Link, view: View): void {
-    if (view.clusterId !== this.#clusterId && !this.#adopt(link, view.clusterId)) return;
+    link.isLeaderless = view.leader === null;
+    if (!this.#isInUse(link) && !this.#promote(link, view)) return;
+    if (view.clusterId === this.#clusterId || this.#adopt(link, view.clusterId)) this.#onViewOfCluster(link, view);
+    const isReached = (name: string): boolean => this.#reachable.has(address(name));
+    if (!link.isLeaderless || !mayLeadToOthers(link.at, view.name, view.members, isReached)) endSearch(link);
+    else if (link.search === null) this.#startSearch(link);
+  }
+
+  #onViewOfCluster(link: Link, view: View): void {
     if (link.member === null || !link.isVerified) {
       const { requestBytesMax = REQUEST_BYTES_DEFAULT } = view;
       Object.assign(link, { member: address(view.name), requestBytesMax, isVerified: true, failures: 0 });
@@ -335,6 +366,40 @@ export class Links {
     const wanted = [...this.#given, ...members.values()];
     for (const other of this.#links.values())
       if (other.member === null && !wanted.includes(other.at)) this.#remove(other);
+  }
+
+  #startSearch(link: Link): void {
+    const search: LeaderSearch = { standby: null, cancelTimer: () => {} };
+    const schedule = (attempts: number): void => {
+      const delayMs = redialDelayMs(attempts, this.#clock.random());
+      search.cancelTimer = this.#transport.afterInBackground(delayMs, () => {
+        schedule(attempts + 1);
+        if (search.standby?.channel && !search.standby.isLeaderless) return; // it is still connecting
+        search.standby?.channel?.close(null);
+        search.standby = createLink(link.at);
+        this.#dial(search.standby);
+      });
+    };
+    link.search = search;
+    schedule(0);
+  }
+
+  /** Replaces a link with its standby, if that has reached another member of this cluster, with a leader. */
+  #promote(standby: Link, { leader, name, clusterId }: View): boolean {
+    const link = this.#links.get(standby.at);
+    if (leader === null || link?.search?.standby !== standby) return false;
+    // If the link's own member has a leader again, its next view ends the search.
+    if (link.member === address(name) || (this.#clusterId !== 0n && clusterId !== this.#clusterId)) {
+      standby.channel?.close(null);
+      return false;
+    }
+    link.search.standby = null;
+    standby.isVerified = link.isVerified;
+    this.#links.set(standby.at, standby);
+    link.channel?.close(null);
+    this.#changed();
+    this.#listener.onReconnected(standby.at);
+    return true;
   }
 
   /**
@@ -353,13 +418,16 @@ export class Links {
 
   #onClosed(link: Link, isOther: boolean): void {
     link.cancelTimer();
-    Object.assign(link, { channel: null, member: null, failures: link.failures + 1 });
-    if (this.#links.get(link.at) !== link) return;
+    endSearch(link);
+    if (link.member !== null && this.#isInUse(link)) this.#listener.onLost(link.at);
+    Object.assign(link, { channel: null, member: null, isLeaderless: false, hasFailed: true });
+    link.failures += 1;
+    if (!this.#isInUse(link)) return;
     if (link.state === 'refused') return this.#changed();
     const haveAllFailed = [...this.#links.values()].every(({ failures }) => failures > 0);
     if (this.protocol === 'unknown' ? isOther || haveAllFailed : isOther && haveAllFailed) this.protocol = 'grpc';
     const waitMs = Math.min(isOther ? REDIAL_OTHER_MS : this.#redialMsMax, REDIAL_MS_MIN * 2 ** link.failures);
-    link.cancelTimer = this.#transport.afterInBackground(waitMs * (0.5 + this.#clock.random() / 2), () =>
+    link.cancelTimer = this.#transport.afterInBackground(withJitter(waitMs, this.#clock.random()), () =>
       this.#dial(link),
     );
     this.#changed();
@@ -377,6 +445,40 @@ export class Links {
     );
     this.#listener.onChange();
   }
+}
+
+function createLink(at: string): Link {
+  return {
+    at,
+    state: 'dialled',
+    token: '',
+    channel: null,
+    member: null,
+    requestBytesMax: REQUEST_BYTES_DEFAULT,
+    isVerified: false,
+    failures: 0,
+    tlsFailure: null,
+    missedChecks: 0,
+    receivedBytes: 0,
+    cancelTimer: () => {},
+    isLeaderless: false,
+    hasFailed: false,
+    search: null,
+  };
+}
+
+/** Closes a connection without reporting it as lost, or the next one as a reconnect. */
+function closeToLogIn(link: Link): void {
+  link.member = null;
+  link.channel?.close(null);
+  link.hasFailed = false;
+}
+
+function endSearch(link: Link): void {
+  const { search } = link;
+  link.search = null;
+  search?.cancelTimer();
+  search?.standby?.channel?.close(null);
 }
 
 function markAlive(link: Link): void {

@@ -16,6 +16,7 @@ type Connection = Pick<Socket, 'bytesRead' | 'destroy' | 'destroyed'>;
  */
 export class SilenceDetector {
   readonly #clock: Pick<Clock, 'after'>;
+  readonly #onCheck: () => void;
   /** grpc-js may connect to several addresses of a host name, and does not say which connection it uses. */
   #sockets: readonly Connection[] = [];
   #calls = 0;
@@ -26,13 +27,20 @@ export class SilenceDetector {
   #silentMs = 0;
   #cancelCheck: (() => void) | null = null;
 
-  constructor(clock: Pick<Clock, 'after'>) {
+  /** @param onCheck  called every second while calls are open */
+  constructor(clock: Pick<Clock, 'after'>, onCheck: () => void = () => {}) {
     this.#clock = clock;
+    this.#onCheck = onCheck;
   }
 
   /** Bytes received on the current connections. */
   get receivedBytes(): number {
     return this.#sockets.reduce((bytes, { bytesRead }) => bytes + bytesRead, 0);
+  }
+
+  /** How long a ping may wait behind the requests of the open calls. */
+  get uploadMs(): number {
+    return this.#requestBytes / UPLOAD_BYTES_PER_MS;
   }
 
   onConnected(socket: Connection): void {
@@ -55,6 +63,10 @@ export class SilenceDetector {
     this.#cancelCheck?.();
   }
 
+  destroySockets(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
   #scheduleCheck(): void {
     this.#cancelCheck = this.#clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
@@ -62,9 +74,9 @@ export class SilenceDetector {
   #check(): void {
     this.#silentMs = this.receivedBytes === this.#checkedBytes ? this.#silentMs + CHECK_INTERVAL_MS : 0;
     this.#checkedBytes = this.receivedBytes;
-    if (this.#silentMs >= SILENT_MS_MAX + this.#requestBytes / UPLOAD_BYTES_PER_MS)
-      for (const socket of this.#sockets) socket.destroy();
+    if (this.#silentMs >= SILENT_MS_MAX + this.uploadMs) this.destroySockets();
     if (this.#calls > 0) this.#scheduleCheck();
     else this.#cancelCheck = null;
+    this.#onCheck();
   }
 }

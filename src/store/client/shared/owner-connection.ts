@@ -60,7 +60,9 @@ export class OwnerConnection implements NativeChannel {
     if (this.#native === null) return null;
     return withSocketPath(this.#native.at, async (path) => {
       if (this.#isClosed) return null;
-      const endpoint = new GrpcEndpoint(`unix:${path}`, null, (socket) => this.#onGrpcSocket(socket));
+      const endpoint = new GrpcEndpoint(`unix:${path}`, null, {
+        onLocalSocket: (socket) => this.#onGrpcSocket(socket),
+      });
       this.#grpc = endpoint;
       return (await endpoint.connected(GRPC_CONNECT_MS)) ? endpoint : null;
     });

@@ -1,0 +1,146 @@
+// Needs its own process: it replaces `dns.lookup` and the client's clock.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
+import { type TestContext, test } from 'node:test';
+import { NameServer } from '../../../../test/support/name-server.ts';
+import { listen } from '../../../../test/support/ports.ts';
+import { eventually, PATIENCE_MS } from '../../../../test/support/until.ts';
+import { kvService } from '../../api/kv_pb.ts';
+import { WatchCreate, WatchResponse, watchService } from '../../api/watch_pb.ts';
+import { put } from '../../machine/requests.ts';
+import { serveMember } from '../../server/served.fixture.ts';
+import { connect, connectNatively } from '../connect.ts';
+import { localClock } from '../kv/clock.ts';
+import { encodeCall } from './endpoint.ts';
+import { GrpcEndpoint } from './grpc-endpoint.ts';
+
+const KEY = Buffer.from('key');
+const WRITE = encodeCall(kvService.put, put(KEY, KEY));
+const WATCH = WatchCreate.of({ key: KEY });
+const HEADERS = { ':status': 200, 'content-type': 'application/grpc' };
+
+function frameOf(message: Uint8Array): Buffer {
+  return Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]);
+}
+
+function answer(stream: ServerHttp2Stream): void {
+  stream.respond(HEADERS, { waitForTrailers: true });
+  stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 })).end(frameOf(Buffer.of()));
+}
+
+/** Serves gRPC without the native protocol. It confirms watches, answers health checks, and passes on puts. */
+async function serve(t: TestContext, onPut: (stream: ServerHttp2Stream) => void = answer) {
+  const [sessions, puts, watches] = [new Set(), [], []];
+  const server = createServer().on('stream', (stream, { ':path': path }) => {
+    const { session } = stream.on('error', () => {}).resume();
+    if (!sessions.has(session)) sessions.add(session.once('close', () => sessions.delete(session)));
+    if (path === kvService.put.path) return onPut(puts[puts.push(stream) - 1]);
+    if (path !== watchService.watch.path) return stream.respond({ ...HEADERS, 'grpc-status': 12 }, { endStream: true });
+    watches.push(stream);
+    stream.respond(HEADERS);
+    stream.write(frameOf(WatchResponse.encode(WatchResponse.of({ created: true }))));
+  });
+  const address = `127.0.0.1:${await listen(server, 0)}`;
+  t.after(() => {
+    for (const session of sessions) session.destroy();
+    server.close();
+  });
+  return { address, sessions, puts, watches };
+}
+
+async function connectEndpoint(t: TestContext, address: string, native = null): Promise<GrpcEndpoint> {
+  const endpoint = new GrpcEndpoint(address, null, { client: { native, leaderlessMembers: new Map() } });
+  t.after(() => endpoint.close());
+  assert.ok(await endpoint.connected(PATIENCE_MS));
+  return endpoint;
+}
+
+test('a write whose stream is refused is sent again, a bounded number of times', async (t) => {
+  for (const [refusals, type, attempts] of [
+    [3, 'reply', 4],
+    [Number.POSITIVE_INFINITY, 'notExecuted', 9],
+  ]) {
+    const { address, puts } = await serve(t, (stream) =>
+      puts.length > refusals ? answer(stream) : stream.close(constants.NGHTTP2_REFUSED_STREAM),
+    );
+    const outcome = await (await connectEndpoint(t, address)).send(WRITE, PATIENCE_MS, undefined);
+    assert.deepEqual([outcome.type, puts.length], [type, attempts]);
+  }
+});
+
+test('a write is not sent again after a dropped connection, or any other reset', async (t) => {
+  for (const fail of [
+    (stream) => stream.session.destroy(),
+    (stream) => stream.session.destroy(new Error('failed'), constants.NGHTTP2_INTERNAL_ERROR),
+    (stream) => stream.close(constants.NGHTTP2_CANCEL),
+    (stream) => stream.close(constants.NGHTTP2_INTERNAL_ERROR),
+  ]) {
+    const { address, puts } = await serve(t, fail);
+    const outcome = await (await connectEndpoint(t, address)).send(WRITE, PATIENCE_MS, undefined);
+    assert.deepEqual([outcome.type, puts.length], ['unknown', 1]);
+  }
+});
+
+test('only without the native protocol, a connection carries at most 100 watches', async (t) => {
+  for (const [native, connections] of [
+    [null, 3],
+    [{ isLeaderlessAt: () => false }, 1],
+  ]) {
+    const { address, sessions } = await serve(t);
+    const endpoint = await connectEndpoint(t, address, native);
+    const stops = Array.from({ length: 200 }, () => new AbortController());
+    await Promise.all(stops.map(({ signal }) => endpoint.watch(WATCH, signal, '').next()));
+    assert.equal((await endpoint.send(WRITE, PATIENCE_MS, undefined)).type, 'reply');
+    assert.equal(sessions.size, connections);
+    for (const stop of stops.reverse()) stop.abort();
+    await eventually(() => sessions.size === 1, 'the spare connections to close');
+  }
+});
+
+test('a reconnect ends watches, moves reads, and lets writes finish on the old connection', async (t) => {
+  const { address, sessions, puts } = await serve(t, (stream) => puts.length > 2 && answer(stream));
+  const endpoint = await connectEndpoint(t, address);
+  const watch = endpoint.watch(WATCH, new AbortController().signal, '');
+  await watch.next();
+  const [write, read] = [WRITE, { ...WRITE, isIdempotent: true }].map((call) => endpoint.send(call, PATIENCE_MS));
+  await eventually(() => puts.length === 2);
+  endpoint.reconnect();
+  await assert.rejects(watch.next(), /Cancelled/);
+  assert.deepEqual([(await read).type, sessions.size], ['reply', 2]);
+  answer(puts[0]);
+  assert.deepEqual([(await write).type, puts.length], ['reply', 3]);
+  await eventually(() => sessions.size === 1, 'the old connection to close');
+});
+
+test('clients share the lookup of a name over both protocols, and remember no result', async (t) => {
+  const names = new NameServer(t);
+  names.delayMs = 100;
+  await using served = await serveMember();
+  const use = async () => {
+    await using store = connect(`member.test:${served.port}`, { discover: false, timeoutMs: PATIENCE_MS });
+    await Promise.all([store.get('key'), store.status()]);
+  };
+  await Promise.all([use(), use(), use()]);
+  const { lookups, concurrentMax } = names;
+  await use();
+  assert.deepEqual([concurrentMax, names.lookups > lookups], [1, true]);
+});
+
+test('without the native protocol, a quiet watch asks for progress, and does not trust the answer', async (t) => {
+  const { address, watches } = await serve(t);
+  const { after } = localClock;
+  t.mock.method(localClock, 'after', (ms, call) => after(ms === 25_000 ? 10 : ms, call));
+  const backend = connectNatively(address, {});
+  t.after(() => backend.close());
+  const responses = backend.watch(WATCH, new AbortController().signal)[Symbol.asyncIterator]();
+  await responses.next();
+  for (let requests = 0; requests < 3; requests += 1) await once(watches[0], 'data');
+  for (const response of [
+    { watchId: -1n, revision: 9 },
+    { watchId: 0n, revision: 5 },
+  ])
+    watches[0].write(frameOf(WatchResponse.encode(WatchResponse.of(response))));
+  assert.equal((await responses.next()).value.revision, 5);
+  await responses.return();
+});

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { healthService } from '../../api/health_pb.ts';
+import { GrpcRedialer } from './grpc-redialer.ts';
+
+const MEMBERS = [1n, 2n, 3n].map((id) => ({ id, clientUrls: [`http://member-${id}:1`] }));
+const OUTCOMES = {
+  serving: { type: 'reply', reply: { status: 'serving' } },
+  leaderless: { type: 'notExecuted', why: 'etcdserver: no leader' },
+  badGateway: { type: 'unknown', why: 'Received HTTP status code 502' },
+  silent: { type: 'unknown', why: 'no response within 2000 ms' },
+};
+
+function channelTo(state: keyof typeof OUTCOMES | 'refused', { memberId = 1n, clusterId = 1n } = {}) {
+  return {
+    ...{ receivedBytes: 0, uploadMs: 0 },
+    resolved: async () => {},
+    connected: async () => state !== 'refused',
+    isBackingOff: () => state === 'refused',
+    async send({ path }) {
+      if (state !== 'silent') this.receivedBytes += 1;
+      if (path === healthService.check.path) return OUTCOMES[state];
+      return { type: 'reply', reply: { memberId, clusterId, members: MEMBERS } };
+    },
+  };
+}
+
+/** Reports `suspect` ten times a second for `ms`. Returns the times of the dials, and whether one has replaced it. */
+async function redial(suspect, candidate, { address = 'balancer:1', ms = 100, reached = [] } = {}) {
+  const result = { dials: [], isReplaced: false };
+  let nowMs = 0;
+  const host = {
+    address,
+    token: () => '',
+    openCandidate() {
+      result.dials.push(nowMs);
+      redialer.onDial();
+      return candidate;
+    },
+    onCandidateChecked: (_, replaces) => (result.isReplaced ||= replaces === suspect),
+  };
+  const client = { native: null, leaderlessMembers: new Map(reached.map((id) => [`tunnel-${id}:1`, id])) };
+  const redialer = new GrpcRedialer(host, client, { now: () => nowMs, random: () => 1 });
+  for (; nowMs < ms; nowMs += 100) await Promise.all([redialer.check(suspect), redialer.check(suspect)]);
+  return result;
+}
+
+test('a channel is replaced only by a better one', async () => {
+  for (const [suspect, candidate, dials, isReplaced] of [
+    ['serving', 'serving', [], false],
+    ['badGateway', 'serving', [], false],
+    ['leaderless', 'serving', [0], true],
+    ['leaderless', 'leaderless', [0], false],
+    ['leaderless', 'badGateway', [0], false],
+    ['leaderless', 'refused', [0], false],
+    ['silent', 'leaderless', [0], true],
+    ['silent', 'silent', [0], false],
+    ['refused', 'serving', [0], true],
+  ]) {
+    const result = await redial(channelTo(suspect), channelTo(candidate));
+    assert.deepEqual(result, { dials, isReplaced }, `from ${suspect} to ${candidate}`);
+  }
+});
+
+test('a leader of another cluster does not replace a channel', async () => {
+  assert.equal((await redial(channelTo('leaderless'), channelTo('serving', { clusterId: 2n }))).isReplaced, false);
+});
+
+test("there is no redial at a member's own address, or if all members are reached", async () => {
+  for (const options of [{ address: 'member-1:1' }, { reached: [2n, 3n] }])
+    assert.deepEqual((await redial(channelTo('leaderless'), channelTo('serving'), options)).dials, []);
+});
+
+test('redials back off, and most if connections are refused', async () => {
+  const dialsIn = async (state) => (await redial(channelTo(state), channelTo(state), { ms: 20_000 })).dials;
+  assert.deepEqual(await dialsIn('leaderless'), [0, 800, 2_000, 3_700, 6_300, 10_100, 15_100]);
+  assert.deepEqual(await dialsIn('refused'), [0, 15_000]);
+});

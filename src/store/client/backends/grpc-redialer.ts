@@ -1,0 +1,133 @@
+/**
+ * Finds a better gRPC connection to an address whose calls fail or stay unanswered. grpc-js keeps a connection for as
+ * long as it is open, and a name's addresses for 30 seconds.
+ *   1. Check the health of the member on the suspect channel. Usually it serves, and was only slow.
+ *   2. If it is silent, or has no leader while the address may lead to other members, open a second channel.
+ *   3. Use the second channel if it is better. Otherwise close it, and back off.
+ * There is no timer: the calls that are affected ask for each round.
+ */
+import { saysNoLeader } from '../../api/calls/status-texts.ts';
+import { clusterService, MemberListRequest, type MemberListResponse } from '../../api/cluster_pb.ts';
+import { HealthRequest, healthService } from '../../api/health_pb.ts';
+import type { Clock } from '../kv/clock.ts';
+import { type Call, type ClientState, encodeCall, withoutScheme } from './endpoint.ts';
+import type { GrpcChannel } from './grpc-channel.ts';
+import { mayLeadToOthers, REDIAL_DELAY_MS_MAX, redialDelayMs } from './redial.ts';
+
+/** The time for a connection after its lookup, and again for a response that the member gives from its memory. */
+const ANSWER_MS = 2_000;
+/** grpc-js itself retries an address that refuses connections. A second channel then only repeats the lookup. */
+const REFUSED_REDIAL_MS = 15_000;
+
+/** `unclear`: something has arrived, such as a proxy's error or other calls' responses. */
+type Health = 'serving' | 'leaderless' | 'unclear' | 'silent';
+
+type Channel = Pick<GrpcChannel, 'send' | 'resolved' | 'connected' | 'isBackingOff' | 'receivedBytes' | 'uploadMs'>;
+
+export interface RedialerHost<C> {
+  readonly address: string;
+  /** The auth token of the latest call. */
+  token(): string;
+  openCandidate(): C;
+  /** Called once for each candidate. `replaces` is null if the candidate is no better. */
+  onCandidateChecked(candidate: C, replaces: C | null): void;
+}
+
+export class GrpcRedialer<C extends Channel> {
+  readonly #host: RedialerHost<C>;
+  readonly #client: ClientState;
+  readonly #clock: Pick<Clock, 'now' | 'random'>;
+  readonly #closed = new AbortController();
+  /** Rounds since the member last served. */
+  #attempts = 0;
+  /** Earliest time of the next round. Infinite during a round. */
+  #nextRoundAtMs = Number.NEGATIVE_INFINITY;
+  #dialledAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(host: RedialerHost<C>, client: ClientState, clock: Pick<Clock, 'now' | 'random'>) {
+    this.#host = host;
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  /** Call it for each new channel. */
+  onDial(): void {
+    this.#dialledAtMs = this.#clock.now();
+  }
+
+  /** Runs a round, unless it is too early for one. */
+  async check(suspect: C): Promise<void> {
+    const nowMs = this.#clock.now();
+    if (nowMs < this.#nextRoundAtMs) return;
+    if (nowMs - this.#dialledAtMs < REFUSED_REDIAL_MS && suspect.isBackingOff()) return;
+    if (nowMs > this.#nextRoundAtMs + REDIAL_DELAY_MS_MAX) this.#attempts = 0;
+    this.#nextRoundAtMs = Number.POSITIVE_INFINITY;
+    try {
+      await this.#runRound(suspect);
+      this.#nextRoundAtMs = this.#clock.now() + redialDelayMs(this.#attempts, this.#clock.random());
+    } catch (error) {
+      if (!this.#closed.signal.aborted) throw error;
+    }
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#client.leaderlessMembers.delete(this.#host.address);
+  }
+
+  async #runRound(suspect: C): Promise<void> {
+    const health = await this.#healthOf(suspect);
+    if (health !== 'leaderless') this.#client.leaderlessMembers.delete(this.#host.address);
+    this.#attempts = health === 'serving' ? 0 : this.#attempts + 1;
+    if (health === 'serving' || health === 'unclear') return;
+    const list = health === 'leaderless' ? await this.#listMembers(suspect) : null;
+    if (list !== null && !this.#mayLeadToOthers(list)) return;
+    this.#closed.signal.throwIfAborted();
+    const candidate = this.#host.openCandidate();
+    const found = await this.#healthOf(candidate);
+    const isBetter = health === 'silent' ? found !== 'silent' : found === 'serving';
+    const isUsable = isBetter && !(await this.#isOtherCluster(candidate, list));
+    this.#host.onCandidateChecked(candidate, isUsable ? suspect : null);
+  }
+
+  async #healthOf(channel: C): Promise<Health> {
+    await channel.resolved();
+    if (!(await channel.connected(ANSWER_MS))) return 'silent';
+    const { receivedBytes } = channel;
+    // etcd reports that it serves even without a leader, unless the call requires one.
+    const outcome = await this.#ask(channel, {
+      ...encodeCall(healthService.check, HealthRequest.of()),
+      requiresLeader: true,
+    });
+    if (outcome.type === 'reply') return outcome.reply.status === 'serving' ? 'serving' : 'leaderless';
+    if (outcome.type === 'notExecuted' && saysNoLeader(outcome.why)) return 'leaderless';
+    return channel.receivedBytes === receivedBytes ? 'silent' : 'unclear';
+  }
+
+  /** Returns null if the member does not tell, as when it rejects the token. */
+  async #listMembers(channel: C): Promise<MemberListResponse | null> {
+    const call = { ...encodeCall(clusterService.memberList, MemberListRequest.of()), token: this.#host.token() };
+    const outcome = await this.#ask(channel, call);
+    return outcome.type === 'reply' ? outcome.reply : null;
+  }
+
+  #mayLeadToOthers({ memberId = 0n, members }: MemberListResponse): boolean {
+    const { address } = this.#host;
+    const reached = new Set(this.#client.leaderlessMembers.set(address, memberId).values());
+    const addressOf = (urls: readonly string[]) => urls.map(withoutScheme).find((at) => at === address) ?? '';
+    const addresses = new Map(members.map(({ id, clientUrls }) => [id, addressOf(clientUrls)]));
+    // An instance that has no cluster yet lists no members.
+    return members.length === 0 || mayLeadToOthers(address, memberId, addresses, (id) => reached.has(id));
+  }
+
+  async #isOtherCluster(candidate: C, list: MemberListResponse | null): Promise<boolean> {
+    if (!list?.clusterId) return false;
+    return (await this.#listMembers(candidate))?.clusterId !== list.clusterId;
+  }
+
+  #ask<Reply>(channel: C, call: Call<Reply>) {
+    this.#closed.signal.throwIfAborted();
+    const waitMs = ANSWER_MS + channel.uploadMs;
+    return channel.send(call, waitMs, this.#closed.signal, waitMs);
+  }
+}

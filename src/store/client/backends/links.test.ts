@@ -1,0 +1,153 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { Links } from './links.ts';
+
+const BALANCER = 'balancer:1';
+const MEMBERS = new Map(['a', 'b', 'c'].map((name) => [name, `${name}:1`]));
+
+/** Opens links in virtual time. Each connection reaches the member that `world.next` describes when it is dialled. */
+function openLinks(addresses: string[], next: object, login = null) {
+  const timers = new Set<{ atMs: number; call: () => void }>();
+  const after = (ms: number, call: () => void) => {
+    const timer = { atMs: world.nowMs + ms, call };
+    timers.add(timer);
+    return () => timers.delete(timer);
+  };
+  const dial = (at: string, listener) => {
+    const view = { clusterId: 1n, name: at[0], leader: null, round: 1, members: MEMBERS, ...world.next };
+    const resolved = Promise.withResolvers<void>();
+    const channel = {
+      ...{ view, dialledAtMs: world.nowMs, isOpen: true, isSilent: world.isSilent, resolved: resolved.promise },
+      send: ([type]) => type === 'logIn' && after(1, () => listener.onMessages([['verdict', null]])),
+      backlogBytes: 0,
+      ping: () => {},
+      close: () => {
+        if (!channel.isOpen) return;
+        channel.isOpen = false;
+        listener.onClosed(false);
+      },
+    };
+    const sendViews = (): void => {
+      if (channel.isOpen && !channel.isSilent) listener.onMessages([['view', view]]);
+      if (channel.isOpen) after(100, sendViews);
+    };
+    after(world.lookupMs, resolved.resolve);
+    after(world.lookupMs + 1, sendViews);
+    world.dials.push(channel);
+    return channel;
+  };
+  const world = {
+    ...{ nowMs: 0, lookupMs: 0, random: 0.5, next, isSilent: false, dials: [], lost: [], reconnected: [] },
+    open: () => world.dials.filter(({ isOpen }) => isOpen),
+    async run(ms: number): Promise<void> {
+      for (const endMs = world.nowMs + ms; world.nowMs < endMs; world.nowMs += 25) {
+        for (const timer of [...timers]) if (timer.atMs <= world.nowMs && timers.delete(timer)) timer.call();
+        await setImmediate();
+      }
+    },
+  };
+  const links = new Links(
+    { addresses, discover: false, transport: { dial, afterInBackground: after } },
+    { clock: { now: () => world.nowMs, random: () => world.random, after }, login },
+    {
+      onMessage() {},
+      onChange() {},
+      onSilent() {},
+      onLost: (at) => world.lost.push(at),
+      onReconnected: (at) => world.reconnected.push(at),
+    },
+  );
+  links.open();
+  return { links, world };
+}
+
+test('a dial has three seconds after its lookup, however slow that is', async () => {
+  const { links, world } = openLinks(['a:1'], { leader: 'a' });
+  await world.run(500);
+  Object.assign(world, { lookupMs: 20_000, isSilent: true });
+  world.dials[0].close();
+  await world.run(22_900);
+  assert.deepEqual([world.dials.length, world.open().length], [2, 1]);
+  world.isSilent = false;
+  await world.run(21_000);
+  assert.deepEqual([world.dials.length, links.reachable], [3, ['a']]);
+});
+
+test('a link without a leader stays in use until another connection shows one', async () => {
+  const { links, world } = openLinks([BALANCER], { name: 'a' });
+  world.next = { name: 'b' };
+  await world.run(5_000);
+  assert.deepEqual([links.reachable, world.dials[0].isOpen, world.open().length], [['a'], true, 2]);
+  world.next = { name: 'c', leader: 'b' };
+  await world.run(5_000);
+  assert.deepEqual([links.reachable, world.open(), world.reconnected], [['c'], [world.dials.at(-1)], [BALANCER]]);
+});
+
+test('the redials of a long outage back off with jitter, and stop when it ends', async () => {
+  for (const [random, lastDelayMs, dialsMax] of [
+    [0, 2_500, 29],
+    [1, 5_000, 17],
+  ]) {
+    const { links, world } = openLinks([BALANCER], { name: 'a' });
+    world.random = random;
+    await world.run(60_000);
+    const [before, last] = world.dials.slice(-2).map(({ dialledAtMs }) => dialledAtMs);
+    assert.equal(last - before, lastDelayMs);
+    assert.ok(world.dials.length <= dialsMax, `${world.dials.length} dials`);
+    world.dials[0].view.leader = 'b';
+    await world.run(200);
+    const dials = world.dials.length;
+    await world.run(10_000);
+    assert.deepEqual([world.dials.length, world.open(), links.reachable], [dials, [world.dials[0]], ['a']]);
+  }
+});
+
+test('a client does not dial again if that cannot lead to another member', async () => {
+  for (const [addresses, next] of [
+    [['a:1'], {}],
+    [['a-tunnel:1', 'b-tunnel:1', 'c-tunnel:1'], {}],
+    [[BALANCER], { name: 'a', members: new Map([['a', 'a:1']]) }],
+  ]) {
+    const { world } = openLinks(addresses, next);
+    await world.run(10_000);
+    assert.equal(world.dials.length, addresses.length);
+  }
+});
+
+test('a client dials again at an address that all members advertise, or whose member has no cluster yet', async () => {
+  const members = new Map(['a', 'b', 'c'].map((name) => [name, BALANCER]));
+  for (const first of [{ members }, { clusterId: 0n }]) {
+    const { links, world } = openLinks([BALANCER], { name: 'a', ...first });
+    await world.run(100);
+    world.next = { name: 'b', leader: 'b' };
+    await world.run(1_000);
+    assert.deepEqual(links.reachable, ['b']);
+  }
+});
+
+test('a leader of another cluster does not replace a link', async () => {
+  const { links, world } = openLinks([BALANCER], { name: 'a' });
+  world.next = { name: 'b', leader: 'b', clusterId: 2n };
+  await world.run(10_000);
+  assert.deepEqual([links.reachable, world.reconnected], [['a'], []]);
+});
+
+test('closing the links ends the search for a leader', async () => {
+  const { links, world } = openLinks([BALANCER], { name: 'a' });
+  await world.run(2_000);
+  links.close();
+  await world.run(10_000);
+  assert.deepEqual(world.open(), []);
+});
+
+test('a link reports a failure and the reconnect after it, but not a new login', async () => {
+  const { links, world } = openLinks(['a:1'], { leader: 'a' }, { token: async () => 'token', invalidate: () => true });
+  await world.run(500);
+  links.renew('invalidToken', links.renewals);
+  await world.run(500);
+  assert.deepEqual([world.dials.length, links.reachable, world.lost, world.reconnected], [2, ['a'], [], []]);
+  world.dials[1].isSilent = true;
+  await world.run(5_000);
+  assert.deepEqual([links.reachable, world.lost, world.reconnected], [['a'], ['a:1'], ['a:1']]);
+});

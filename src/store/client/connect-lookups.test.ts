@@ -1,0 +1,30 @@
+// Needs its own process: it replaces `dns.lookup` and the timers.
+import assert from 'node:assert/strict';
+import dns from 'node:dns';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { lookUp } from '../../runtimes/host/net/lookup.ts';
+import { Credentials } from '../../runtimes/host/tls/credentials.ts';
+import { socketTransport } from './connect.ts';
+
+test('the timeout of a TLS handshake does not run during the lookup', async (t) => {
+  const lookup = t.mock.method(dns, 'lookup', () => {});
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const closed = Promise.withResolvers<void>();
+  const onClosed = t.mock.fn(closed.resolve);
+  socketTransport(new Credentials({})).dial('slow.test:1', { onClosed, onTlsFailure() {} });
+  t.mock.timers.tick(60_000);
+  for (let turns = 0; turns < 10; turns += 1) await setImmediate();
+  assert.equal(onClosed.mock.callCount(), 0);
+  lookup.mock.calls[0].arguments.at(-1)(new Error('no such name'));
+  await closed.promise;
+});
+
+test('a lookup may fail, throw or return a single address, and the next one starts afresh', async (t) => {
+  const lookup = t.mock.method(dns, 'lookup', (_name, _options, callback) => callback(new Error('not found')));
+  await assert.rejects(lookUp('member.test'), /not found/);
+  lookup.mock.mockImplementation(() => assert.fail('thrown'));
+  await assert.rejects(lookUp('member.test'), /thrown/);
+  lookup.mock.mockImplementation((_name, _options, callback) => callback(null, '::1', 6));
+  assert.deepEqual(await lookUp('member.test'), [{ address: '::1', family: 6 }]);
+});
