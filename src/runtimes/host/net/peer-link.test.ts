@@ -147,6 +147,21 @@ for (const [what, happen] of Object.entries(CRASHES)) {
   });
 }
 
+test('a restart of the peer is reported, although its old connection has never closed', (t) => {
+  const { old, dials, seen, pass } = connected(t);
+  pass(4_000);
+  Object.assign(dials[0], { incarnation: 'second' }).ready();
+  assert.deepEqual([old.isClosed, seen.disconnections], [true, 1]);
+});
+
+test('a peer that moves after a failed second dial is dialed at its new address', (t) => {
+  const { link, dials, seen, pass } = connected(t);
+  pass(4_000);
+  dials[0].close();
+  link.setEndpoints([3, 2].map((port) => ({ host: 'b', port })));
+  assert.deepEqual(seen.ports, [1, 3]);
+});
+
 test('a failed second dial keeps the old connection, and is repeated at the next address', (t) => {
   const { link, old, dials, seen, pass } = connected(t);
   pass(4_000);

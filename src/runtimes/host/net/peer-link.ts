@@ -48,7 +48,7 @@ export interface LinkTransport {
   isClosed(): boolean;
   /** Starts a connection, of which the link later gets `onReady` or `onClosed`. */
   dial(peer: NodeId, endpoint: Endpoint): Connection;
-  /** Called when the connection has ended, and no other has replaced it. */
+  /** Called when the connection has ended, and no other to the same incarnation has replaced it. */
   onDisconnected(peer: NodeId): void;
   readonly log: Log;
 }
@@ -92,7 +92,9 @@ export class PeerLink {
       (this.connection === null ? all : all.slice(0, 1)).map(formatEndpoint).join();
     const isMoved = counted(endpoints) !== counted(this.endpoints);
     this.endpoints = endpoints;
-    if (isMoved && this.#dialsFirst) this.dial();
+    if (!isMoved) return;
+    if (this.connection !== null) this.#failures = 0; // failed second dials must not skip the new address
+    if (this.#dialsFirst) this.dial();
   }
 
   /** Resolves to whether the peer accepts this node. It is false after a failure at all addresses, or `endContact`. */
@@ -121,8 +123,8 @@ export class PeerLink {
 
   onReady(connection: Connection): void {
     const before = this.connection;
-    if (this.#isCloseUnreported && connection.incarnation !== this.incarnation)
-      this.#transport.onDisconnected(this.node);
+    const isReplacement = before !== null || this.#isCloseUnreported;
+    if (isReplacement && connection.incarnation !== this.incarnation) this.#transport.onDisconnected(this.node);
     clearTimeout(this.#nextDial);
     this.connection = connection;
     this.incarnation = connection.incarnation;
