@@ -13,6 +13,7 @@ import { Link } from '../../support/servers/link.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/until.ts';
 import { RELEASE_0_9 } from '../upgrades/released-data.ts';
+import { assertOneCleanAttempt } from './attempts.ts';
 import { Firewall } from './firewall.ts';
 
 const { checkout } = await unpackRelease(RELEASE_0_9.commit);
@@ -64,78 +65,97 @@ async function exchange(a: Station, b: Station): Promise<void> {
   for (const { received } of [a, b]) assert(received.every((number, at) => at === 0 || number > received[at - 1]));
 }
 
-function assertNeverLost(...stations: Station[]): void {
-  for (const { events } of stations) assert.doesNotMatch(events.join(), /disconnected|peerLost/);
+function losses(...stations: Station[]): string[] {
+  return stations.flatMap(({ events }) => events.filter((event) => event === 'disconnected' || event === 'peerLost'));
 }
 
-async function assertReplaces(a: Station, b: Station): Promise<void> {
+/** Returns all events but the first connection. */
+function laterEvents(...stations: Station[]): string[] {
+  return stations.flatMap(({ events }) => events.toSpliced(events.indexOf('peerConnected'), 1));
+}
+
+async function forgetTwice(a: Station, b: Station): Promise<string[]> {
   await connectAll(a, b);
   for (let round = 0; round < 2; round += 1) {
     await exchange(a, b);
     for (const { firewall } of [a, b]) firewall.forget();
     await exchange(a, b);
-    assertNeverLost(a, b);
   }
+  return losses(a, b);
+}
+
+/** @param scenario  returns the events that must not have happened */
+function check(title: string, scenario: (t: TestContext) => Promise<string[]>): void {
+  it(title, (t) => assertOneCleanAttempt(t, () => scenario(t)));
 }
 
 describe('a connection between peers', { concurrency: true }, () => {
-  it('is replaced when a firewall forgets it, without a disconnection', async (t) => {
-    await assertReplaces(await start(t, 'a'), await start(t, 'b'));
-  });
+  check('is replaced when a firewall forgets it, without a disconnection', async (t) =>
+    forgetTwice(await start(t, 'a'), await start(t, 'b')),
+  );
 
-  it('is replaced with TLS', async (t) => {
+  check('is replaced with TLS', async (t) => {
     const authority = await CertificateAuthority.open(temporaryDirectory(t));
     const files = { ca: authority.ca, ...(await authority.issue('member', [host], 1)) };
-    await assertReplaces(await start(t, 'a', loadSecurity(files)), await start(t, 'b', loadSecurity(files)));
+    return forgetTwice(await start(t, 'a', loadSecurity(files)), await start(t, 'b', loadSecurity(files)));
   });
 
-  it('is replaced if the peer runs 0.9, and had accepted it', async (t) => {
-    await assertReplaces(await start(t, 'a'), await start(t, 'b', {}, released.Transport));
-  });
+  check('is replaced if the peer runs 0.9, and had accepted it', async (t) =>
+    forgetTwice(await start(t, 'a'), await start(t, 'b', {}, released.Transport)),
+  );
 
-  it('is replaced if the peer runs 0.9, and had dialed it', async (t) => {
-    await assertReplaces(await start(t, 'a', {}, released.Transport), await start(t, 'b'));
-  });
+  check('is replaced if the peer runs 0.9, and had dialed it', async (t) =>
+    forgetTwice(await start(t, 'a', {}, released.Transport), await start(t, 'b')),
+  );
 
-  it('is replaced while its messages are relayed, which ends the detour', async (t) => {
+  check('is replaced while its messages are relayed, which ends the detour', async (t) => {
     const [a, b, c] = await Promise.all([...'abc'].map((node) => start(t, node, { relays: true })));
     await connectAll(a, b, c);
+    const { connections } = a.transport.metrics;
     b.firewall.forget(); // only a has dialed b
     await eventually(() => {
       a.send('b');
-      return a.events.includes('relayEnded');
+      return a.transport.metrics.connections > connections && !a.transport.isRelayed('b');
     });
-    assertNeverLost(a, b, c);
     assert.equal(new Set(b.received).size, b.received.length);
+    return [...losses(a, b, c), ...(a.events.includes('relayEnded') ? [] : ['no detour'])];
   });
 
-  it('outlasts an outage in which both sides dial a second one', async (t) => {
-    const [a, b] = [await start(t, 'a'), await start(t, 'b')];
-    const links = [await Link.open(a.port), await Link.open(b.port)];
-    t.after(() => Promise.all(links.map((link) => link.close())));
-    await connectAll({ ...a, port: links[0].port }, { ...b, port: links[1].port });
-    for (const link of links) link.cut();
-    await eventually(() => a.firewall.opened === 1 && b.firewall.opened === 2);
-    for (const link of links) link.heal();
-    await eventually(() => a.transport.metrics.connections > 1 && b.transport.metrics.connections > 1);
-    await exchange(a, b);
-    await exchange(a, b);
-    assertNeverLost(a, b);
-  });
+  for (const first of ['both', 'a', 'b']) {
+    check(`outlasts an outage in which both sides dial a second one, and ${first} can be reached first`, async (t) => {
+      const [a, b] = [await start(t, 'a'), await start(t, 'b')];
+      const [toA, toB] = [await Link.open(a.port), await Link.open(b.port)];
+      t.after(() => Promise.all([toA.close(), toB.close()]));
+      await connectAll({ ...a, port: toA.port }, { ...b, port: toB.port });
+      for (const link of [toA, toB]) link.cut();
+      await eventually(() => a.firewall.opened >= 1 && b.firewall.opened >= 2);
+      if (first !== 'b') toA.heal();
+      if (first !== 'a') toB.heal();
+      await eventually(() => a.transport.metrics.connections > 1 && b.transport.metrics.connections > 1);
+      const handshakes = (): number =>
+        [a, b].reduce((sum, { transport: { metrics } }) => sum + metrics.connections + metrics.refusals, 0);
+      const before = handshakes();
+      for (const link of [toA, toB]) link.heal();
+      if (first !== 'both') await eventually(() => handshakes() > before);
+      await exchange(a, b);
+      await exchange(a, b);
+      return losses(a, b);
+    });
+  }
 
-  it('stays while it is idle', async (t) => {
+  check('stays while it is idle', async (t) => {
     const [a, b] = [await start(t, 'a', { relays: true }), await start(t, 'b', { relays: true })];
     await connectAll(a, b);
     await setTimeout(20_000);
-    assert.deepEqual([a.events, b.events], [['peerConnected'], ['peerConnected']]);
+    return laterEvents(a, b);
   });
 
-  it('stays while one message takes twelve seconds', async (t) => {
+  check('stays while one message takes twelve seconds', async (t) => {
     const [a, b] = [await start(t, 'a', { relays: true }), await start(t, 'b', { relays: true })];
     await connectAll(a, b);
     b.firewall.bytesPerSecond = 250_000;
     const number = a.send('b', 3_000_000);
-    await eventually(() => b.received.includes(number) || a.events.length + b.events.length > 2);
-    assert.deepEqual([a.events, b.events], [['peerConnected'], ['peerConnected']]);
+    await eventually(() => b.received.includes(number) || laterEvents(a, b).length > 0);
+    return laterEvents(a, b);
   });
 });

@@ -190,6 +190,15 @@ test('when second dials cross, both sides keep that of the node that sorts first
     dials[0].ready();
     assert.equal(seen.disconnections, 0);
   });
+  await t.test('and refuses the other dial if that arrives late, but not a restarted peer or a later dial', (t) => {
+    const { link, dials, pass } = connected(t, 'a');
+    assert.equal(link.isAbandonedDial('first'), false);
+    pass(5_000);
+    dials[0].ready();
+    assert.deepEqual([link.isAbandonedDial('first'), link.isAbandonedDial('second')], [true, false]);
+    pass(4_000, () => dials[0].receive());
+    assert.equal(link.isAbandonedDial('first'), false);
+  });
   await t.test('while the other gives up its dial', (t) => {
     const { link, dials, seen, pass } = connected(t, 'c');
     pass(5_000);

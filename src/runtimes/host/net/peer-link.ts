@@ -11,6 +11,9 @@
  *   3. When the reply arrives, the node switches too. A dial is never abandoned because the old connection speaks again:
  *      the peer may already have accepted it.
  *
+ * If two second dials cross, each side could close the connection that the other keeps. So the dial of the node that sorts
+ * first wins: that node goes on with it after accepting the other's, and refuses the other's once its own is ready.
+ *
  * Each side reads from only one connection at a time, and resends nothing. So a switch may lose the messages in flight,
  * but neither reorders nor duplicates any.
  */
@@ -70,6 +73,8 @@ export class PeerLink {
   #dialling: Connection | null = null;
   /** Whether `#dialling` is a second dial. If `connection` is then null, its close has not been reported yet. */
   #isReplacing = false;
+  /** When a second dial of this node last became the connection. A `performance.now()` reading. */
+  #replacedAtMs: number = Number.NEGATIVE_INFINITY;
   /** Number of consecutive failed dials. It selects the next endpoint, and the backoff. */
   #failures = 0;
   #nextDial: NodeJS.Timeout | undefined;
@@ -121,6 +126,15 @@ export class PeerLink {
     this.connection?.close(null);
   }
 
+  /**
+   * Whether an incoming connection is a second dial that the peer gave up when it accepted that of this node. The peer
+   * would start another only after a new silence.
+   */
+  isAbandonedDial(incarnation: string): boolean {
+    const isJustReplaced = this.connection !== null && performance.now() - this.#replacedAtMs < SECOND_DIAL_AFTER_MS;
+    return this.#dialsFirst && isJustReplaced && incarnation === this.incarnation;
+  }
+
   onReady(connection: Connection): void {
     const before = this.connection;
     const isReplacement = before !== null || this.#isCloseUnreported;
@@ -131,8 +145,7 @@ export class PeerLink {
     this.#failures = 0;
     this.#lastReason = '';
     this.endContact(true);
-    // If two second dials cross, each side would close the connection that the other keeps. So both end up with the one
-    // of the node that dials first.
+    if (this.#isReplacing && connection === this.#dialling) this.#replacedAtMs = performance.now();
     const keepsOwnDial = this.#isReplacing && this.#dialsFirst && connection !== this.#dialling;
     if (!keepsOwnDial) this.#setDialling(null);
     before?.close(null);
