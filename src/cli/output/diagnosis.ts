@@ -35,7 +35,7 @@ export async function diagnose(
 
 function describeQuorumLoss({ up, down, voters, quorum }: QuorumLoss): string {
   return (
-    `${up.join(', ')} ${up.length === 1 ? 'sees' : 'see'} no quorum: ${up.length} of ${voters} members reachable from here, ` +
+    `${up.join(', ')} ${up.length === 1 ? 'sees' : 'see'} no quorum: ${voters - down.length} of ${voters} members reachable from here, ` +
     `${quorum} required. The others may have one: check ${down.join(' and ')}, and start those that are down`
   );
 }

@@ -191,7 +191,7 @@ function membersOutOfReach(silent: readonly MemberReport[], members: readonly Me
   const what = `${names(silent)} ${silent.length === 1 ? 'is' : 'are'} not reachable from here${quorum}`;
   const suspicions = silent.flatMap((member) => {
     const failing = witnesses(member, 'unreachable', members);
-    return failing.length === 0
+    return failing.length === 0 || witnesses(member, 'reachable', members).length > 0
       ? []
       : `${names(failing)} cannot reach ${member.name} either: check that it is running.`;
   });

@@ -11,7 +11,7 @@ import { PROBE_TIMEOUT_MS, probe, seesQuorum } from './status.ts';
 
 /** What is visible from here. The voters that do not respond may have a quorum among themselves. */
 export interface QuorumLoss {
-  /** Names of the members that respond. */
+  /** Names of the members that respond, learners included. */
   readonly up: readonly string[];
   /** Names of the voters that do not respond. */
   readonly down: readonly string[];
@@ -29,7 +29,7 @@ export type ConnectFailure =
   | { readonly type: 'nothingListens' };
 
 /**
- * Checks whether the members in `responses` lack a quorum. Returns null if one of them serves a linearizable read, if a
+ * Checks whether the members in `responses` lack a quorum. Returns null if any member serves a linearizable read, if a
  * quorum responds, or if `responses` is empty and the membership is therefore unknown.
  */
 export async function findQuorumLoss(
@@ -37,18 +37,20 @@ export async function findQuorumLoss(
   options: ConnectOptions,
 ): Promise<QuorumLoss | null> {
   const [status] = responses.values();
-  if (status === undefined) return null;
-  const voters = status.members.filter(({ learner }) => !learner);
+  const voters = status?.members.filter(({ learner }) => !learner) ?? [];
+  if (voters.length === 0) return null;
   const others = voters.map(({ clientAddress }) => clientAddress).filter((at) => at !== '' && !responses.has(at));
-  const [more, ...reads] = await Promise.all([
-    probe(others, options, true),
-    ...responses.entries().map(([at, response]) => seesQuorum(at, response, options)),
-  ]);
+  const [more, servesReads] = await Promise.all([probe(others, options, true), anySeesQuorum(responses, options)]);
   const up = new Set([...responses.values(), ...more.values()].map(({ name }) => name));
-  const quorum = Math.floor(voters.length / 2) + 1;
-  if (up.size >= quorum || reads.includes(true)) return null;
   const down = voters.map(({ name }) => name).filter((name) => !up.has(name));
+  const quorum = Math.floor(voters.length / 2) + 1;
+  if (voters.length - down.length >= quorum || servesReads || (await anySeesQuorum(more, options))) return null;
   return { up: [...up], down, voters: voters.length, quorum };
+}
+
+async function anySeesQuorum(responses: ReadonlyMap<string, StoreStatus>, options: ConnectOptions): Promise<boolean> {
+  const reads = await Promise.all(responses.entries().map(([at, status]) => seesQuorum(at, status, options)));
+  return reads.includes(true);
 }
 
 /** Finds the reason why none of the endpoints responds. */

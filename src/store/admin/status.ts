@@ -69,8 +69,8 @@ export async function seesQuorum(address: string, status: StoreStatus, options: 
     }
     return true;
   } catch (error) {
-    // etcd checks permissions only after a quorum has confirmed the read.
-    return isEtcd(status) && error instanceof RefusedError && error.code === 'permissionDenied';
+    // etcd gives its status to anyone, and checks the user only after a quorum has confirmed the read.
+    return isEtcd(status) && error instanceof RefusedError && ['permissionDenied', 'noUser'].includes(error.code);
   }
 }
 

@@ -4,6 +4,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
+import { findQuorumLoss } from '../../../src/store/admin/outage.ts';
+import { probe } from '../../../src/store/admin/status.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { MAIN } from '../../support/paths.ts';
 import { close, freePorts, listen } from '../../support/ports.ts';
@@ -27,8 +29,8 @@ async function tunnelTo(t: TestContext, address: string): Promise<string> {
 }
 
 /** The members listen on 127.0.0.1, so nothing answers at the loopback address that they advertise. */
-async function startBehindTunnel(t: TestContext, program = MAIN) {
-  const cluster = await TestCluster.start(3, ['--advertise', '127.0.0.2'], program);
+async function startBehindTunnel(t: TestContext, program = MAIN, count = 3) {
+  const cluster = await TestCluster.start(count, ['--advertise', '127.0.0.2'], program);
   t.after(() => cluster.close());
   return { cluster, tunnel: await tunnelTo(t, cluster.node('a').client) };
 }
@@ -109,7 +111,37 @@ test('a tunnel to a sharded store shows a quorum, also to a user who may read no
   await assertSeesNoQuorum(t, tunnel, ...ANN);
 });
 
-test('a tunnel to etcd shows a quorum, also to a user who may read no key', { skip: isEtcdMissing }, async (t) => {
+test('a tunnel to a learner shows a quorum, and a learner counts towards none', async (t) => {
+  const { cluster, tunnel } = await startBehindTunnel(t, MAIN, 4);
+  await succeeds(tunnel, 'shards', 'grow', '--partitions', '2');
+  await succeeds(tunnel, 'shards', 'set', '--core-voters', '3');
+  const { name } = await until(
+    async () => (await cluster.node('a').status())?.members.find(({ learner }) => learner),
+    () => 'a voter must become a learner',
+  );
+  const learner = cluster.node(name);
+  await failsWith(/ learner .*not reachable from here, but the cluster has a quorum/s, learner.client, 'status');
+  const [voter, ...others] = cluster.nodes.filter((node) => node !== learner);
+  await Promise.all(others.map((node) => node.kill()));
+  await failsWith(/see no quorum: 1 of 3 members/, `${learner.client},${voter.client}`, 'member', 'remove', 'x');
+});
+
+test('an error does not say of a member that serves reads that it sees no quorum', async (t) => {
+  const { cluster, tunnel } = await startBehindTunnel(t, MAIN, 5);
+  const [a, b] = cluster.nodes;
+  await b.kill();
+  b.flags = b.flags.slice(0, b.flags.indexOf('--advertise'));
+  await cluster.startAll();
+  await eventually(async () => (await a.status())?.members.some(({ clientAddress }) => clientAddress === b.client));
+  cluster.isolate(a);
+  await failsWith(/a sees no quorum|no leader is known to a/, tunnel, 'status');
+  await eventually(async () => {
+    const responses = await probe([tunnel], {});
+    return responses.size === 1 && (await findQuorumLoss(responses, {})) === null;
+  });
+});
+
+test('a tunnel to etcd shows a quorum, also without permission to read a key', { skip: isEtcdMissing }, async (t) => {
   const directory = temporaryDirectory(t);
   const nowhere = createServer((socket) => socket.destroy());
   const advertised = `http://127.0.0.1:${await listen(nowhere, 0)}`;
@@ -135,6 +167,7 @@ test('a tunnel to etcd shows a quorum, also to a user who may read no key', { sk
   for (const line of ['user add root:secret', 'user grant-role root root', 'user add ann:secret', 'auth enable'])
     await etcdctl(tunnel, ...line.split(' '));
   await assertReportsQuorum(t, tunnel, ...ANN);
+  await assertReportsQuorum(t, tunnel);
   await etcdctl(tunnel, '--user', 'root:secret', 'auth', 'disable');
   await Promise.all([b.kill(), c.kill()]);
   await assertSeesNoQuorum(t, tunnel);

@@ -93,6 +93,10 @@ test('status advises no recovery or replacement for members that are only out of
   }
 });
 
+test('status does not suspect a member that another member reaches', () => {
+  assert.doesNotMatch(described(reaching({ c: 'unreachable' }), reaching({ c: 'reachable' }), null), /is running/);
+});
+
 test('status advises a replacement only if a majority has lost the member, and counts the members that it reaches', () => {
   const view = reaching({ d: 'reachable', e: 'unreachable' });
   assert.match(described(view, view, view, null, null), /from e; 1 more may fail.*--replace e.*d is not reachable/s);
