@@ -13,6 +13,7 @@ import { suspend } from '../../support/suspend.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
 import { RELEASE_0_9 } from '../upgrades/released-data.ts';
+import { assertOneCleanAttempt } from './attempts.ts';
 import { Firewall } from './firewall.ts';
 
 /** @param released  the member that runs 0.9 */
@@ -37,13 +38,16 @@ async function startCluster(t: TestContext, released?: string) {
       const status = await node.status();
       return status?.leader && status.members.every(({ reachability }) => reachability === 'reachable');
     });
-  /** Returns a function that returns what the members have logged since. */
+  /** Returns a function that finds a pattern in what the members have logged since. */
   const markLogs = () => {
     const lengths = nodes.map(({ complaints }) => complaints.length);
-    return () => nodes.map(({ complaints }, at) => complaints.slice(lengths[at])).join('');
+    return (pattern: string): string[] =>
+      nodes.flatMap(({ complaints }, at) => complaints.slice(lengths[at]).match(new RegExp(pattern, 'g')) ?? []);
   };
   return { nodes, firewalls, endpoints, markLogs };
 }
+
+const PEER_LOST = 'no connection to node.*';
 
 for (const released of [undefined, 'a', 'c']) {
   const members = released === undefined ? '' : `, while ${released} runs 0.9`;
@@ -51,16 +55,17 @@ for (const released of [undefined, 'a', 'c']) {
     const { firewalls, endpoints, markLogs } = await startCluster(t, released);
     await using store = connect(endpoints, { timeoutMs: PATIENCE_MS });
     await using load = new Load(endpoints, 4);
-    await load.progress(50);
-    const logs = markLogs();
-    await using lock = await store.lock('lock');
-    for (const firewall of firewalls) firewall.forget();
-    const startMs = performance.now();
-    await store.put('key', 'value');
-    t.diagnostic(`writes stopped for ${Math.round(performance.now() - startMs)} ms`);
-    await setTimeout(11_000 - Math.min(11_000, performance.now() - startMs)); // beyond the TTL, and the timeout of a connection
-    assert.equal(lock.signal.aborted, false);
-    assert.doesNotMatch(logs(), /no connection to node/);
+    await assertOneCleanAttempt(t, async () => {
+      await load.progress(50);
+      const logged = markLogs();
+      await using lock = await store.lock('lock');
+      for (const firewall of firewalls) firewall.forget();
+      const startMs = performance.now();
+      await store.put('key', 'value');
+      t.diagnostic(`writes stopped for ${Math.round(performance.now() - startMs)} ms`);
+      await setTimeout(11_000 - Math.min(11_000, performance.now() - startMs)); // beyond the TTL, and the timeout of a connection
+      return [...(lock.signal.aborted ? ['the lock was lost'] : []), ...logged(PEER_LOST)];
+    });
     await load.stop();
     await load.verify(endpoints);
   });
@@ -70,14 +75,16 @@ test('a member that pauses for five seconds loses no peer and no write, and does
   const { nodes, endpoints, markLogs } = await startCluster(t);
   await using load = new Load(endpoints, 4);
   for (const node of nodes) {
-    await load.progress(50);
-    const logs = markLogs();
-    await suspend(node.pid);
-    await setTimeout(5_000);
-    node.resume();
-    await using store = connect(node.client, { timeoutMs: PATIENCE_MS, discover: false });
-    await store.put('key', 'value');
-    assert.doesNotMatch(logs(), new RegExp(`no connection to node|nothing received from node "[^${node.name}]"`));
+    await assertOneCleanAttempt(t, async () => {
+      await load.progress(50);
+      const logged = markLogs();
+      await suspend(node.pid);
+      await setTimeout(5_000);
+      node.resume();
+      await using store = connect(node.client, { timeoutMs: PATIENCE_MS, discover: false });
+      await store.put('key', 'value');
+      return logged(`${PEER_LOST}|nothing received from node "[^${node.name}]"`);
+    });
   }
   await load.stop();
   await load.verify(endpoints);
@@ -87,12 +94,17 @@ test('an idle sharded store dials nothing, and replaces forgotten connections be
   const { firewalls, endpoints, markLogs } = await startCluster(t);
   const grown = await runRecorded(['shards', 'grow', '--partitions', '4', `--endpoints=${endpoints}`]);
   assert.equal(grown.code, 0, grown.stderr);
-  const logs = markLogs();
-  await setTimeout(15_000);
-  assert.doesNotMatch(logs(), /second connection|connected to node/);
-  for (const firewall of firewalls) firewall.forget();
-  await eventually(() => (logs().match(/connected to node/g)?.length ?? 0) >= 6);
-  assert.doesNotMatch(logs(), /no connection to node/);
+  await assertOneCleanAttempt(t, async () => {
+    const logged = markLogs();
+    await setTimeout(15_000);
+    return logged('second connection|connected to node');
+  });
+  await assertOneCleanAttempt(t, async () => {
+    const logged = markLogs();
+    for (const firewall of firewalls) firewall.forget();
+    await eventually(() => logged('connected to node').length >= 6);
+    return logged(PEER_LOST);
+  });
   await using store = connect(endpoints, { timeoutMs: PATIENCE_MS });
   for (const key of 'abcdefgh') await store.put(key, 'value');
 });
