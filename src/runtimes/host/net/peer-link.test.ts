@@ -147,6 +147,21 @@ for (const [what, happen] of Object.entries(CRASHES)) {
   });
 }
 
+test('a restart of the peer is reported, although its old connection has never closed', (t) => {
+  const { old, dials, seen, pass } = connected(t);
+  pass(4_000);
+  Object.assign(dials[0], { incarnation: 'second' }).ready();
+  assert.deepEqual([old.isClosed, seen.disconnections], [true, 1]);
+});
+
+test('a peer that moves after a failed second dial is dialed at its new address', (t) => {
+  const { link, dials, seen, pass } = connected(t);
+  pass(4_000);
+  dials[0].close();
+  link.setEndpoints([3, 2].map((port) => ({ host: 'b', port })));
+  assert.deepEqual(seen.ports, [1, 3]);
+});
+
 test('a failed second dial keeps the old connection, and is repeated at the next address', (t) => {
   const { link, old, dials, seen, pass } = connected(t);
   pass(4_000);
@@ -174,6 +189,15 @@ test('when second dials cross, both sides keep that of the node that sorts first
     assert.equal(dials[0].isClosed, false);
     dials[0].ready();
     assert.equal(seen.disconnections, 0);
+  });
+  await t.test('and refuses the other dial if that arrives late, but not a restarted peer or a later dial', (t) => {
+    const { link, dials, pass } = connected(t, 'a');
+    assert.equal(link.isAbandonedDial('first'), false);
+    pass(5_000);
+    dials[0].ready();
+    assert.deepEqual([link.isAbandonedDial('first'), link.isAbandonedDial('second')], [true, false]);
+    pass(4_000, () => dials[0].receive());
+    assert.equal(link.isAbandonedDial('first'), false);
   });
   await t.test('while the other gives up its dial', (t) => {
     const { link, dials, seen, pass } = connected(t, 'c');

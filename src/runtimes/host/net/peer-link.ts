@@ -11,6 +11,9 @@
  *   3. When the reply arrives, the node switches too. A dial is never abandoned because the old connection speaks again:
  *      the peer may already have accepted it.
  *
+ * If two second dials cross, each side could close the connection that the other keeps. So the dial of the node that sorts
+ * first wins: that node goes on with it after accepting the other's, and refuses the other's once its own is ready.
+ *
  * Each side reads from only one connection at a time, and resends nothing. So a switch may lose the messages in flight,
  * but neither reorders nor duplicates any.
  */
@@ -48,7 +51,7 @@ export interface LinkTransport {
   isClosed(): boolean;
   /** Starts a connection, of which the link later gets `onReady` or `onClosed`. */
   dial(peer: NodeId, endpoint: Endpoint): Connection;
-  /** Called when the connection has ended, and no other has replaced it. */
+  /** Called when the connection has ended, and no other to the same incarnation has replaced it. */
   onDisconnected(peer: NodeId): void;
   readonly log: Log;
 }
@@ -70,6 +73,8 @@ export class PeerLink {
   #dialling: Connection | null = null;
   /** Whether `#dialling` is a second dial. If `connection` is then null, its close has not been reported yet. */
   #isReplacing = false;
+  /** When a second dial of this node last became the connection. A `performance.now()` reading. */
+  #replacedAtMs: number = Number.NEGATIVE_INFINITY;
   /** Number of consecutive failed dials. It selects the next endpoint, and the backoff. */
   #failures = 0;
   #nextDial: NodeJS.Timeout | undefined;
@@ -92,7 +97,9 @@ export class PeerLink {
       (this.connection === null ? all : all.slice(0, 1)).map(formatEndpoint).join();
     const isMoved = counted(endpoints) !== counted(this.endpoints);
     this.endpoints = endpoints;
-    if (isMoved && this.#dialsFirst) this.dial();
+    if (!isMoved) return;
+    if (this.connection !== null) this.#failures = 0; // failed second dials must not skip the new address
+    if (this.#dialsFirst) this.dial();
   }
 
   /** Resolves to whether the peer accepts this node. It is false after a failure at all addresses, or `endContact`. */
@@ -119,18 +126,26 @@ export class PeerLink {
     this.connection?.close(null);
   }
 
+  /**
+   * Whether an incoming connection is a second dial that the peer gave up when it accepted that of this node. The peer
+   * would start another only after a new silence.
+   */
+  isAbandonedDial(incarnation: string): boolean {
+    const isJustReplaced = this.connection !== null && performance.now() - this.#replacedAtMs < SECOND_DIAL_AFTER_MS;
+    return this.#dialsFirst && isJustReplaced && incarnation === this.incarnation;
+  }
+
   onReady(connection: Connection): void {
     const before = this.connection;
-    if (this.#isCloseUnreported && connection.incarnation !== this.incarnation)
-      this.#transport.onDisconnected(this.node);
+    const isReplacement = before !== null || this.#isCloseUnreported;
+    if (isReplacement && connection.incarnation !== this.incarnation) this.#transport.onDisconnected(this.node);
     clearTimeout(this.#nextDial);
     this.connection = connection;
     this.incarnation = connection.incarnation;
     this.#failures = 0;
     this.#lastReason = '';
     this.endContact(true);
-    // If two second dials cross, each side would close the connection that the other keeps. So both end up with the one
-    // of the node that dials first.
+    if (this.#isReplacing && connection === this.#dialling) this.#replacedAtMs = performance.now();
     const keepsOwnDial = this.#isReplacing && this.#dialsFirst && connection !== this.#dialling;
     if (!keepsOwnDial) this.#setDialling(null);
     before?.close(null);
