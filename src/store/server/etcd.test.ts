@@ -294,6 +294,7 @@ test('status reports the member as etcd does its own', async (t) => {
     damagedReplicas: [],
     unwritableGroups: [],
     blockedTransfers: [],
+    stalledDisks: [],
     reachableMembers: [],
     unreachableMembers: [],
     isRestoring: false,

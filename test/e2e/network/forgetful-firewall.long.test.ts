@@ -8,13 +8,13 @@ import { connect } from '../../../src/exports/coterie.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { freePorts } from '../../support/ports.ts';
 import { TestNode } from '../../support/servers/cluster.ts';
+import { Link } from '../../support/servers/link.ts';
 import { Load } from '../../support/servers/load.ts';
 import { suspend } from '../../support/suspend.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
 import { RELEASE_0_9 } from '../upgrades/released-data.ts';
 import { assertOneCleanAttempt } from './attempts.ts';
-import { Firewall } from './firewall.ts';
 
 /** @param released  the member that runs 0.9 */
 async function startCluster(t: TestContext, released?: string) {
@@ -22,7 +22,7 @@ async function startCluster(t: TestContext, released?: string) {
   t.after(() => Promise.all(nodes.map((node) => node.kill())));
   const directory = temporaryDirectory(t);
   const [peerPorts, clientPorts] = [await freePorts(3), await freePorts(3)];
-  const firewalls = await Promise.all(peerPorts.map((port) => Firewall.open(port)));
+  const firewalls = await Promise.all(peerPorts.map((port) => Link.open(port)));
   t.after(() => Promise.all(firewalls.map((firewall) => firewall.close())));
   const cluster = [...'abc'].map((name, at) => `${name}=127.0.0.1:${firewalls[at].port}`).join();
   const endpoints = clientPorts.map((port) => `127.0.0.1:${port}`);

@@ -9,12 +9,11 @@ import { Transport, type TransportOptions } from '../../../src/runtimes/host/net
 import { CertificateAuthority } from '../../../src/store/admin/certificate-authority.ts';
 import { loadSecurity } from '../../../src/store/server/security.ts';
 import { unpackRelease } from '../../releases/archives.ts';
-import { Link } from '../../support/servers/link.ts';
+import { Link, Link } from '../../support/servers/link.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/until.ts';
 import { RELEASE_0_9 } from '../upgrades/released-data.ts';
 import { assertOneCleanAttempt } from './attempts.ts';
-import { Firewall } from './firewall.ts';
 
 const { checkout } = await unpackRelease(RELEASE_0_9.commit);
 const released = await import(pathToFileURL(join(checkout, 'src/runtimes/host/net/transport.ts')).href);
@@ -32,7 +31,7 @@ async function start(t: TestContext, node: string, options: Partial<TransportOpt
     ...options,
   });
   t.after(() => transport.close());
-  const firewall = await Firewall.open((await transport.listen({ host, port: 0 })).port);
+  const firewall = await Link.open((await transport.listen({ host, port: 0 })).port);
   t.after(() => firewall.close());
   let sent = 0;
   const send = (to: string, bytes = 0): number => {
@@ -128,7 +127,7 @@ describe('a connection between peers', { concurrency: true }, () => {
       t.after(() => Promise.all([toA.close(), toB.close()]));
       await connectAll({ ...a, port: toA.port }, { ...b, port: toB.port });
       for (const link of [toA, toB]) link.cut();
-      await eventually(() => a.firewall.opened >= 1 && b.firewall.opened >= 2);
+      await eventually(() => a.firewall.accepted >= 1 && b.firewall.accepted >= 2);
       if (first !== 'b') toA.heal();
       if (first !== 'a') toB.heal();
       await eventually(() => a.transport.metrics.connections > 1 && b.transport.metrics.connections > 1);

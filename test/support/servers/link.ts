@@ -9,6 +9,8 @@ export class Link implements AsyncDisposable {
   readonly address: string;
   /** Number of connections accepted so far. */
   accepted = 0;
+  /** The rate of each direction of a connection. */
+  bytesPerSecond = Number.POSITIVE_INFINITY;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #forgotten = new WeakSet<Socket>();
@@ -79,7 +81,12 @@ export class Link implements AsyncDisposable {
   #forward(from: Socket, to: Socket): void {
     this.#sockets.add(from);
     from.setNoDelay(true);
-    from.on('data', (chunk) => this.#deliver(from, () => to.write(chunk)));
+    from.on('data', (chunk) => {
+      this.#deliver(from, () => to.write(chunk));
+      if (this.bytesPerSecond === Number.POSITIVE_INFINITY) return;
+      from.pause();
+      setTimeout(() => from.resume(), (1_000 * chunk.length) / this.bytesPerSecond);
+    });
     from.on('error', () => {}); // 'close' follows
     from.on('close', () => {
       this.#sockets.delete(from);

@@ -12,6 +12,7 @@ async function close({ predecessor = 'c', down = [] as string[], replicas = ['a'
   const member = {
     name: 'c',
     lifecycle: { isStopped: false },
+    status: () => ({}),
     core: { election: { leader }, learner: { membership }, machine: { state: { map } } },
     environment: { now: () => nowMs, sleep: async (ms: number) => (nowMs += ms) },
     changeMembers: async () => (down.includes(predecessor) ? 'not responding' : null),
