@@ -16,6 +16,7 @@ import { leaveLeases } from '../support/leases.ts';
 import { MAIN } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';
 import { TestCluster, TestNode } from '../support/servers/cluster.ts';
+import { HangingDisk } from '../support/servers/hanging-disk.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { skipUnless, skipWithout, tool } from '../support/tools.ts';
@@ -23,7 +24,8 @@ import { eventually, PATIENCE_MS, until } from '../support/until.ts';
 import { dashboardQueries, readRules } from './files.ts';
 import { DEFAULT_SCALE, minutesOf, Prometheus } from './prometheus.ts';
 
-const skip = skipWithout('prometheus', 'strace') || skipUnless(process.getuid?.() === 0, 'needs root, to mount a disk');
+const skip =
+  skipWithout('prometheus', 'strace', 'gcc') || skipUnless(process.getuid?.() === 0, 'needs root, to mount a disk');
 const EVERY_SECOND = '* * * * * *';
 /** The alerts whose condition can hold while one member of a healthy store restarts. */
 const OUTAGE_ALERTS = [
@@ -310,6 +312,18 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await prometheus.expectAlerts(
       { CoterieSlowDisk: { instance: node.client }, CoterieSlowRequests: { instance: node.client } },
       { fail: () => strace.spawn(tool('strace'), [...delayWrites, '-p', `${node.pid}`]), repair: () => strace.stop() },
+    );
+  });
+
+  it('a disk hangs', async (t) => {
+    const disk = new HangingDisk(t);
+    const [node] = (await startCluster(t, 1)).nodes;
+    await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
+    await using prometheus = await Prometheus.start({ shop: [node.client] });
+    await using _writes = keepDoing(() => store.put('key', 'value'));
+    await prometheus.expectAlerts(
+      { CoterieDiskStalled: { instance: node.client } },
+      { fail: () => disk.hang(node.directory), repair: () => disk.recover() },
     );
   });
 

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { type Address, address, type NodeId, nodeOf } from '../../src/kernel/address.ts';
 import type { Message } from '../../src/kernel/process.ts';
-import { TICK_MS } from '../../src/runtimes/host/event-loop-watch.ts';
+import { NODE_TICK_MS } from '../../src/runtimes/host/tick.ts';
 import type { DiskOptions } from '../../src/runtimes/sim/options.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { RemoteBackend } from '../../src/store/client/backends/remote.ts';
@@ -96,7 +96,7 @@ export class Deployment extends SimulatedStore {
       onStart: (member, incarnation) => {
         this.#checks?.push(this.#attachCheck(member, incarnation));
         simulatePings(member, () => this.members);
-        member.environment.repeat(TICK_MS, () => {
+        member.environment.repeat(NODE_TICK_MS, () => {
           if (member.node.isCutOff) meter.fired.add('cutting a member off');
         });
       },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { NodeId } from '../../src/kernel/address.ts';
 import type { NodeDefinition } from '../../src/kernel/process.ts';
-import { TICK_MS } from '../../src/runtimes/host/event-loop-watch.ts';
+import { NODE_TICK_MS } from '../../src/runtimes/host/tick.ts';
 import type { SimulationOptions } from '../../src/runtimes/sim/options.ts';
 import { Simulation } from '../../src/runtimes/sim/simulation.ts';
 import type { RunningMember } from '../../src/store/server/member/member.ts';
@@ -131,7 +131,7 @@ export class SimulatedStore {
       define: (options) => define(options, joins),
       onStart: (member, incarnation) => {
         this.running.set(name, { member, incarnation });
-        member.environment.repeat(TICK_MS, () => member.onTick());
+        member.environment.repeat(NODE_TICK_MS, () => member.onTick());
         onStart?.(member, incarnation);
       },
     });

@@ -1,7 +1,6 @@
 import type { Activity } from './activity.ts';
+import { NODE_TICK_MS } from './tick.ts';
 
-/** Interval of the ticks of a node that is not idle. */
-export const TICK_MS = 250;
 const LATE_MS_MIN = 500;
 
 /**
@@ -12,10 +11,10 @@ const LATE_MS_MIN = 500;
 export function watchEventLoop(activity: Activity, onLate: (ms: number) => void, onTick?: () => void): () => void {
   let checkedAtMs = performance.now();
   return activity.repeat({
-    intervalMs: () => TICK_MS,
+    intervalMs: () => NODE_TICK_MS,
     onInterval: () => {
       const nowMs = performance.now();
-      const lateMs = nowMs - checkedAtMs - TICK_MS;
+      const lateMs = nowMs - checkedAtMs - NODE_TICK_MS;
       checkedAtMs = nowMs;
       if (lateMs > LATE_MS_MIN) onLate(Math.round(lateMs));
       onTick?.();

@@ -9,7 +9,7 @@ import { Transport, type TransportOptions } from '../../../src/runtimes/host/net
 import { CertificateAuthority } from '../../../src/store/admin/certificate-authority.ts';
 import { loadSecurity } from '../../../src/store/server/security.ts';
 import { unpackRelease } from '../../releases/archives.ts';
-import { Link, Link } from '../../support/servers/link.ts';
+import { Link } from '../../support/servers/link.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/until.ts';
 import { RELEASE_0_9 } from '../upgrades/released-data.ts';

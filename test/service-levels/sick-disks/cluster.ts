@@ -2,7 +2,7 @@
 import type { NodeId } from '../../../src/kernel/address.ts';
 import { encode } from '../../../src/kernel/data/encode.ts';
 import { Replica } from '../../../src/replication/replica.ts';
-import { TICK_MS } from '../../../src/runtimes/host/event-loop-watch.ts';
+import { NODE_TICK_MS } from '../../../src/runtimes/host/tick.ts';
 import type { Machine } from '../../../src/runtimes/sim/machine.ts';
 import { LEASES } from '../../../src/store/api/shard.ts';
 import type { RunningMember } from '../../../src/store/server/member/member.ts';
@@ -79,7 +79,7 @@ export class SickCluster extends SimulatedStore {
         defineMemberNode({ ...options, leaderDomain: role === 'preferred' ? 'c' : undefined }, joins, limits),
       onStart: (member) => {
         simulatePings(member, () => (hasRemedy ? this.members : []));
-        member.environment.repeat(TICK_MS, () => {
+        member.environment.repeat(NODE_TICK_MS, () => {
           if (member.node.isCutOff && !this.cutOffAtMs.has(member.name)) this.cutOffAtMs.set(member.name, this.nowMs);
         });
       },

@@ -12,14 +12,14 @@ export class HangingDisk {
   readonly #control: string;
 
   constructor(t: TestContext) {
+    t.after(() => {
+      delete process.env['LD_PRELOAD'];
+    });
     const directory = temporaryDirectory(t);
     const [source, library] = [join(import.meta.dirname, 'hanging-disk.c'), join(directory, 'hanging-disk.so')];
     execFileSync(tool('gcc'), ['-Wall', '-Wextra', '-Werror', '-shared', '-fPIC', '-o', library, source, '-ldl']);
     this.#control = join(directory, 'hanging');
     Object.assign(process.env, { LD_PRELOAD: library, HANGING_PATH: this.#control });
-    t.after(() => {
-      delete process.env['LD_PRELOAD'];
-    });
   }
 
   /** Hangs the files in a directory. */

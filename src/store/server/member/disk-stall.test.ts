@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { membershipOf } from '../../../replication/membership/membership.ts';
-import { TICK_MS } from '../../../runtimes/host/event-loop-watch.ts';
+import { NODE_TICK_MS } from '../../../runtimes/host/tick.ts';
 import { DiskStall } from './disk-stall.ts';
 
 const HEALTHY = { logMs: 0, flushMs: 0 };
@@ -35,7 +35,7 @@ function member({ groups = ['abc'], timing = {} } = {}) {
     ...{ stall, reports, down, learner: replicas[0].learner, isReclaiming: false },
     /** Lets time pass, and returns whether the member is then cut off. */
     after(ms: number): boolean {
-      for (let leftMs = ms; leftMs > 0; leftMs -= TICK_MS) stall.onTick(replicas, self.isReclaiming);
+      for (let leftMs = ms; leftMs > 0; leftMs -= NODE_TICK_MS) stall.onTick(replicas, self.isReclaiming);
       return node.isCutOff;
     },
     write: () => {
@@ -56,25 +56,25 @@ function member({ groups = ['abc'], timing = {} } = {}) {
 test('a member cuts itself off after four seconds, and returns as soon as its disk has caught up', () => {
   const a = member();
   assert.equal(a.hang(4_000), false);
-  assert.equal(a.after(TICK_MS), true);
+  assert.equal(a.after(NODE_TICK_MS), true);
   assert.deepEqual(a.stall.status, { member: 'a', stalledMs: 4_000, isCutOff: true });
   a.sync();
-  assert.equal(a.after(TICK_MS), false);
+  assert.equal(a.after(NODE_TICK_MS), false);
   assert.deepEqual([a.stall.status, a.stall.needsTicks, a.stall.heldUpMs], [null, false, 0]);
 });
 
 test('the threshold grows with the election timeout', () => {
   const a = member({ timing: { toleratedStallMs: 5_000 } });
   assert.equal(a.hang(10_000), false);
-  assert.equal(a.after(TICK_MS), true);
+  assert.equal(a.after(NODE_TICK_MS), true);
 });
 
 test('a log that makes progress, but falls behind, is stalled', () => {
   const a = member();
-  for (let tick = 0; tick < 40 && !a.hang(TICK_MS); tick += 1) a.sync(tick % 2);
-  assert.equal(a.after(TICK_MS), true);
+  for (let tick = 0; tick < 40 && !a.hang(NODE_TICK_MS); tick += 1) a.sync(tick % 2);
+  assert.equal(a.after(NODE_TICK_MS), true);
   a.sync(5);
-  assert.equal(a.after(TICK_MS), true, 'it has not caught up yet');
+  assert.equal(a.after(NODE_TICK_MS), true, 'it has not caught up yet');
 });
 
 test('each relapse within 30 s doubles the absence, up to a minute, and a later stall starts over', () => {
@@ -83,7 +83,7 @@ test('each relapse within 30 s doubles the absence, up to a minute, and a later 
     assert(a.hang());
     a.sync();
     let ms = 0;
-    while (a.after(TICK_MS)) ms += TICK_MS;
+    while (a.after(NODE_TICK_MS)) ms += NODE_TICK_MS;
     return ms / 1_000;
   };
   assert.deepEqual(Array.from({ length: 6 }, absenceAfterStall), [0, 10, 20, 40, 60, 60]);
@@ -96,11 +96,11 @@ test('a stall in which the member has stayed makes the next one no relapse', () 
   a.down.add('b');
   a.hang();
   a.sync();
-  a.after(TICK_MS);
+  a.after(NODE_TICK_MS);
   a.down.clear();
   assert.equal(a.hang(), true);
   a.sync();
-  assert.equal(a.after(TICK_MS), false);
+  assert.equal(a.after(NODE_TICK_MS), false);
 });
 
 test('an idle member tries its log while a peer waits for a disk that is much slower', () => {
@@ -127,7 +127,7 @@ test('a peer is fit only if it is reachable, answers, is not stalled and is much
   a.reports.set('b', {}).set('c', { logMs: 0, flushMs: 9_000 });
   assert.equal(a.hang(), true, 'an older release reports no waits, and a long flush is no stalled log');
   a.down.add('b');
-  assert.equal(a.after(TICK_MS), false);
+  assert.equal(a.after(NODE_TICK_MS), false);
 });
 
 test('every group needs a quorum of fit peers, even one in which the member does not vote', () => {
@@ -146,9 +146,9 @@ test('a flush counts only once writes wait for it, and not while those of the pe
   assert.equal(a.after(20_000), false);
   a.reports.set('b', { logMs: 0, flushMs: 15_000 });
   a.learner.isBehind = true;
-  assert.equal(a.after(TICK_MS), false);
+  assert.equal(a.after(NODE_TICK_MS), false);
   a.reports.set('b', HEALTHY);
-  assert.equal(a.after(TICK_MS), true);
+  assert.equal(a.after(NODE_TICK_MS), true);
 });
 
 test('flushes that follow each other, or wait for a defragmentation, are no stall', () => {
@@ -169,7 +169,7 @@ test('a disk counts as unfit for 15 s after it has recovered', () => {
   a.sync();
   a.after(14_750);
   assert.deepEqual(a.stall.peaks, { logMs: 3_000, flushMs: 0 });
-  a.after(TICK_MS);
+  a.after(NODE_TICK_MS);
   assert.deepEqual(a.stall.peaks, HEALTHY);
 });
 
@@ -179,6 +179,6 @@ test('the age of a command starts over with the next command', () => {
   a.after(12_250);
   assert.equal(a.stall.waits.commandMs, 12_000);
   a.learner.commandsExecuted = 1;
-  a.after(TICK_MS);
+  a.after(NODE_TICK_MS);
   assert.equal(a.stall.waits.commandMs, 0);
 });

@@ -17,7 +17,7 @@
 import { type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { isAcceptQuorum, isPrepareQuorum } from '../../../replication/membership/membership.ts';
 import type { Replica } from '../../../replication/replica.ts';
-import { TICK_MS } from '../../../runtimes/host/event-loop-watch.ts';
+import { NODE_TICK_MS } from '../../../runtimes/host/tick.ts';
 import type { DiskStatus, Reachability, StalledDisk } from '../../api/member-status.ts';
 import type { MemberNode } from '../node.ts';
 import type { MemberOptions } from './options.ts';
@@ -127,8 +127,8 @@ export class DiskStall {
   onTick(replicas: readonly Replica[], isReclaiming: boolean): void {
     if (this.#isProbeNeeded(replicas)) this.#node.probeLog();
     this.waits = this.#meter.onTick(this.#node.logPositions, replicas, isReclaiming);
-    if (this.#recent.push(this.waits) > PEAK_WINDOW_MS / TICK_MS) this.#recent.shift();
-    this.#sinceCutOffMs = this.#node.isCutOff ? 0 : this.#sinceCutOffMs + TICK_MS;
+    if (this.#recent.push(this.waits) > PEAK_WINDOW_MS / NODE_TICK_MS) this.#recent.shift();
+    this.#sinceCutOffMs = this.#node.isCutOff ? 0 : this.#sinceCutOffMs + NODE_TICK_MS;
     this.#updateStall();
     const stall = this.#stall;
     this.#node.isCutOff = stall !== null && this.#isDispensable(replicas, stall);
@@ -153,7 +153,7 @@ export class DiskStall {
     if (stall === null) return;
     stall.longestMs = Math.max(stall.longestMs, diskMs);
     stall.isInLog ||= logMs >= this.#thresholdMs;
-    stall.caughtUpMs = diskMs === 0 ? stall.caughtUpMs + TICK_MS : 0;
+    stall.caughtUpMs = diskMs === 0 ? stall.caughtUpMs + NODE_TICK_MS : 0;
     // A member that has stayed keeps writing, so its disk may never catch up completely.
     const isOver = this.#node.isCutOff ? stall.caughtUpMs > this.#backoffMs : diskMs < this.#thresholdMs / 2;
     if (isOver) this.#stall = null;

@@ -5,7 +5,7 @@
  * blocked, misses its ticks, and so does not blame its disk.
  */
 import type { Replica } from '../../../replication/replica.ts';
-import { TICK_MS } from '../../../runtimes/host/event-loop-watch.ts';
+import { NODE_TICK_MS } from '../../../runtimes/host/tick.ts';
 import type { MemberNode } from '../node.ts';
 
 export interface Waits {
@@ -35,7 +35,7 @@ export class StallMeter {
 
   /** @param isReclaiming  whether flushes wait for a defragmentation, which is no fault of the disk */
   onTick(log: MemberNode['logPositions'], replicas: readonly Replica[], isReclaiming: boolean): Waits {
-    this.#nowMs += TICK_MS;
+    this.#nowMs += NODE_TICK_MS;
     const logMs = this.#measureLog(log);
     const flushing = isReclaiming ? [] : replicas.filter(({ learner }) => learner.flushing);
     const flushes = this.#flushes.onTick(flushing, ({ learner }) => `${learner.lowWater} ${learner.bytesSinceBase}`);
@@ -67,7 +67,7 @@ class TaskAges {
   onTick(busy: readonly Replica[], idOf: (replica: Replica) => string): TaskAge[] {
     const tasks = busy.map((replica) => {
       const [id, known] = [idOf(replica), this.#tasks.get(replica)];
-      return [replica, { id, ageMs: known?.id === id ? known.ageMs + TICK_MS : 0 }] as const;
+      return [replica, { id, ageMs: known?.id === id ? known.ageMs + NODE_TICK_MS : 0 }] as const;
     });
     this.#tasks = new Map(tasks);
     return tasks.map(([replica, { ageMs }]) => [replica, ageMs]);
