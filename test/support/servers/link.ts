@@ -10,7 +10,7 @@ export class Link implements AsyncDisposable {
   /** Number of connections accepted so far. */
   accepted = 0;
   /** The rate of each direction of a connection. */
-  bytesPerSecond = Number.POSITIVE_INFINITY;
+  bytesPerSecond: number = Number.POSITIVE_INFINITY;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #forgotten = new WeakSet<Socket>();
