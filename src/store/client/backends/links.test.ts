@@ -151,3 +151,10 @@ test('a link reports a failure and the reconnect after it, but not a new login',
   await world.run(5_000);
   assert.deepEqual([links.reachable, world.lost, world.reconnected], [['a'], ['a:1'], ['a:1']]);
 });
+
+test('a login that has timed out is not reported as a reconnect, which would discard its gRPC channel', async () => {
+  const logins = [() => Promise.reject(new Error('timed out during the lookup')), async () => 'token'];
+  const { links, world } = openLinks(['a:1'], { leader: 'a' }, { token: () => logins.shift()() });
+  await world.run(1_000);
+  assert.deepEqual([world.dials.length, links.reachable, world.reconnected], [2, ['a'], []]);
+});

@@ -95,8 +95,8 @@ interface Link {
   cancelTimer: () => void;
   /** Whether the last view on the current connection named no leader. */
   isLeaderless: boolean;
-  /** Whether a connection has failed since the last message. One that is closed to log in again has not. */
-  hasFailed: boolean;
+  /** Whether a connection that was in service has failed since the last message. */
+  isLost: boolean;
   /** Null unless the link's member has no leader, and the address may lead to other members. */
   search: LeaderSearch | null;
 }
@@ -300,8 +300,8 @@ export class Links {
   #onMessages(link: Link, messages: readonly ToClient[]): void {
     markAlive(link);
     // Before the login, which needs gRPC.
-    if (link.hasFailed && this.#isInUse(link)) this.#listener.onReconnected(link.at);
-    link.hasFailed = false;
+    if (link.isLost) this.#listener.onReconnected(link.at);
+    link.isLost = false;
     for (const message of messages) {
       if (link.state === 'dialled' && (message[0] === 'who' || this.#login !== null)) void this.#logIn(link);
       if (message[0] === 'verdict') this.#onLoginResult(link, message[1]);
@@ -419,8 +419,11 @@ export class Links {
   #onClosed(link: Link, isOther: boolean): void {
     link.cancelTimer();
     endSearch(link);
-    if (link.member !== null && this.#isInUse(link)) this.#listener.onLost(link.at);
-    Object.assign(link, { channel: null, member: null, isLeaderless: false, hasFailed: true });
+    if (link.member !== null && this.#isInUse(link)) {
+      link.isLost = true;
+      this.#listener.onLost(link.at);
+    }
+    Object.assign(link, { channel: null, member: null, isLeaderless: false });
     link.failures += 1;
     if (!this.#isInUse(link)) return;
     if (link.state === 'refused') return this.#changed();
@@ -462,7 +465,7 @@ function createLink(at: string): Link {
     receivedBytes: 0,
     cancelTimer: () => {},
     isLeaderless: false,
-    hasFailed: false,
+    isLost: false,
     search: null,
   };
 }
@@ -471,7 +474,6 @@ function createLink(at: string): Link {
 function closeToLogIn(link: Link): void {
   link.member = null;
   link.channel?.close(null);
-  link.hasFailed = false;
 }
 
 function endSearch(link: Link): void {
