@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { lookUp } from '../../runtimes/host/net/lookup.ts';
 import { Credentials } from '../../runtimes/host/tls/credentials.ts';
-import { socketTransport } from './connect.ts';
+import { LONG_TIMEOUT, serveMember } from '../server/served.fixture.ts';
+import { connect, socketTransport } from './connect.ts';
 
 test('the timeout of a TLS handshake does not run during the lookup', async (t) => {
   const lookup = t.mock.method(dns, 'lookup', () => {});
@@ -27,4 +28,18 @@ test('a lookup may fail, throw or return a single address, and the next one star
   await assert.rejects(lookUp('member.test'), /thrown/);
   lookup.mock.mockImplementation((_name, _options, callback) => callback(null, '::1', 6));
   assert.deepEqual(await lookUp('member.test'), [{ address: '::1', family: 6 }]);
+});
+
+test('`localhost` leads to 127.0.0.1 also on a machine whose network has only IPv6', async (t) => {
+  await using served = await serveMember();
+  const found = [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ];
+  t.mock.method(dns, 'lookup', (_name, { hints }, callback) =>
+    callback(null, hints & dns.ADDRCONFIG ? found.slice(0, 1) : found),
+  );
+  await using store = connect(`localhost:${served.port}`, { ...LONG_TIMEOUT, discover: false });
+  assert.equal((await store.status()).name, 'a');
+  assert.equal(await store.get('key'), null);
 });

@@ -16,7 +16,8 @@ export function lookUp(name: string): Promise<LookupAddress[]> {
 }
 
 function startLookup(name: string): Promise<LookupAddress[]> {
-  const hints = process.platform === 'win32' ? 0 : dns.ADDRCONFIG;
+  // ADDRCONFIG ignores the loopback interface, so it would hide 127.0.0.1 on a network with only IPv6, and ::1 without it.
+  const hints = process.platform === 'win32' || name === 'localhost' ? 0 : dns.ADDRCONFIG;
   return new Promise((resolve, reject) => {
     // Applications replace `dns.lookup`, and a replacement may ignore `all`.
     dns.lookup(name, { all: true, hints }, (error, found: LookupAddress[] | string, family = 4) => {
