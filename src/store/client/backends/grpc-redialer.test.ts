@@ -76,3 +76,11 @@ test('redials back off, and most if connections are refused', async () => {
   assert.deepEqual(await dialsIn('leaderless'), [0, 800, 2_000, 3_700, 6_300, 10_100, 15_100]);
   assert.deepEqual(await dialsIn('refused'), [0, 15_000]);
 });
+
+test('a channel is kept if its member has recovered meanwhile, because a watch that moves can end as compacted', async () => {
+  for (const state of ['silent', 'leaderless'] as const) {
+    const [suspect, candidate] = [channelTo(state), channelTo('serving')];
+    candidate.resolved = async () => void Object.assign(suspect, channelTo('serving'));
+    assert.deepEqual(await redial(suspect, candidate), { dials: [0], isReplaced: false }, state);
+  }
+});

@@ -3,7 +3,7 @@
  * long as it is open, and a name's addresses for 30 seconds.
  *   1. Check the health of the member on the suspect channel. Usually it serves, and was only slow.
  *   2. If it is silent, or has no leader while the address may lead to other members, open a second channel.
- *   3. Use the second channel if it is better. Otherwise close it, and back off.
+ *   3. Use the second channel if it is better, and the first has not recovered. Otherwise close it, and back off.
  * There is no timer: the calls that are affected ask for each round.
  */
 import { saysNoLeader } from '../../api/calls/status-texts.ts';
@@ -16,6 +16,8 @@ import { mayLeadToOthers, REDIAL_DELAY_MS_MAX, redialDelayMs } from './redial.ts
 
 /** The time for a connection after its lookup, and again for a response that the member gives from its memory. */
 const ANSWER_MS = 2_000;
+/** A member that has only paused answers on both channels at about the same time. */
+const RECHECK_MS = 500;
 /** grpc-js itself retries an address that refuses connections. A second channel then only repeats the lookup. */
 const REFUSED_REDIAL_MS = 15_000;
 
@@ -86,19 +88,20 @@ export class GrpcRedialer<C extends Channel> {
     const candidate = this.#host.openCandidate();
     const found = await this.#healthOf(candidate);
     const isBetter = health === 'silent' ? found !== 'silent' : found === 'serving';
-    const isUsable = isBetter && !(await this.#isOtherCluster(candidate, list));
+    const isUsable =
+      isBetter &&
+      !(await this.#isOtherCluster(candidate, list)) &&
+      (await this.#healthOf(suspect, RECHECK_MS)) === health;
     this.#host.onCandidateChecked(candidate, isUsable ? suspect : null);
   }
 
-  async #healthOf(channel: C): Promise<Health> {
+  async #healthOf(channel: C, answerMs: number = ANSWER_MS): Promise<Health> {
     await channel.resolved();
-    if (!(await channel.connected(ANSWER_MS))) return 'silent';
+    if (!(await channel.connected(answerMs))) return 'silent';
     const { receivedBytes } = channel;
     // etcd reports that it serves even without a leader, unless the call requires one.
-    const outcome = await this.#ask(channel, {
-      ...encodeCall(healthService.check, HealthRequest.of()),
-      requiresLeader: true,
-    });
+    const call = { ...encodeCall(healthService.check, HealthRequest.of()), requiresLeader: true };
+    const outcome = await this.#ask(channel, call, answerMs);
     if (outcome.type === 'reply') return outcome.reply.status === 'serving' ? 'serving' : 'leaderless';
     if (outcome.type === 'notExecuted' && saysNoLeader(outcome.why)) return 'leaderless';
     return channel.receivedBytes === receivedBytes ? 'silent' : 'unclear';
@@ -125,9 +128,9 @@ export class GrpcRedialer<C extends Channel> {
     return (await this.#listMembers(candidate))?.clusterId !== list.clusterId;
   }
 
-  #ask<Reply>(channel: C, call: Call<Reply>) {
+  #ask<Reply>(channel: C, call: Call<Reply>, answerMs: number = ANSWER_MS) {
     this.#closed.signal.throwIfAborted();
-    const waitMs = ANSWER_MS + channel.uploadMs;
+    const waitMs = answerMs + channel.uploadMs;
     return channel.send(call, waitMs, this.#closed.signal, waitMs);
   }
 }
