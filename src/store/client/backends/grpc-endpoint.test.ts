@@ -5,6 +5,7 @@ import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
 import { type TestContext, test } from 'node:test';
 import { NameServer } from '../../../../test/support/name-server.ts';
 import { listen } from '../../../../test/support/ports.ts';
+import { Link } from '../../../../test/support/servers/link.ts';
 import { eventually, PATIENCE_MS } from '../../../../test/support/until.ts';
 import { kvService } from '../../api/kv_pb.ts';
 import { WatchCreate, WatchResponse, watchService } from '../../api/watch_pb.ts';
@@ -41,12 +42,12 @@ async function serve(t: TestContext, onPut: (stream: ServerHttp2Stream) => void 
     stream.respond(HEADERS);
     stream.write(frameOf(WatchResponse.encode(WatchResponse.of({ created: true }))));
   });
-  const address = `127.0.0.1:${await listen(server, 0)}`;
+  const port = await listen(server, 0);
   t.after(() => {
     for (const session of sessions) session.destroy();
     server.close();
   });
-  return { address, sessions, puts, watches };
+  return { address: `127.0.0.1:${port}`, port, sessions, puts, watches };
 }
 
 async function connectEndpoint(t: TestContext, address: string, native = null): Promise<GrpcEndpoint> {
@@ -143,4 +144,18 @@ test('without the native protocol, a quiet watch asks for progress, and does not
     watches[0].write(frameOf(WatchResponse.encode(WatchResponse.of(response))));
   assert.equal((await responses.next()).value.revision, 5);
   await responses.return();
+});
+
+test('without the native protocol, a write after a lost connection does not go to the old address', async (t) => {
+  const names = new NameServer(t);
+  const [other, moved] = [await serve(t), await serve(t)];
+  await using oldAddress = await Link.open(other.port);
+  await using _newAddress = await Link.open(moved.port, { host: '127.0.0.2', port: oldAddress.port });
+  const endpoint = await connectEndpoint(t, `member.test:${oldAddress.port}`);
+  oldAddress.reset();
+  await eventually(() => other.sessions.size === 0 && oldAddress.openConnections === 0);
+  names.address = '127.0.0.2';
+  // A write that crosses the reset is lost with the connection.
+  await eventually(async () => (await endpoint.send(WRITE, PATIENCE_MS, undefined)).type === 'reply');
+  assert.deepEqual([other.puts.length, moved.puts.length], [0, 1]);
 });

@@ -44,7 +44,7 @@ export interface GrpcEndpointOptions {
 }
 
 /**
- * The gRPC channels to one address: usually one, which connects on first use, and again when its connection is lost.
+ * The gRPC channels to one address: usually one, which connects on first use, and is replaced when its connection is lost.
  *
  * A channel that is replaced is retired: it takes no new call, and closes after its last one. Closing it at once would
  * leave the outcome of its writes unknown.
@@ -177,9 +177,10 @@ export class GrpcEndpoint implements Endpoint {
     return new GrpcChannel({
       createClient: (channel) => this.#createClient(channel),
       onSuspect: (channel) => this.#onSuspect(channel),
-      // An HTTP/2 connection has 2^30 stream ids. When they run out, grpc-js keeps it and fails every further call. Its
+      // After a lost connection, grpc-js would dial the address that it has looked up before, which another cluster may
+      // have taken. When a connection's 2^30 stream ids run out, grpc-js keeps it and fails every further call. Its
       // watches stay, because one that resumes may find its revision compacted.
-      onExhausted: (channel) => this.#retire(channel),
+      onUnusable: (channel) => this.#retire(channel),
       onCallEnded: (channel) => this.#onCallEnded(channel),
     });
   }

@@ -38,6 +38,10 @@ export class SilenceDetector {
     return this.#sockets.reduce((bytes, { bytesRead }) => bytes + bytesRead, 0);
   }
 
+  get hasOpenSocket(): boolean {
+    return this.#sockets.some(({ destroyed }) => !destroyed);
+  }
+
   /** How long a ping may wait behind the requests of the open calls. */
   get uploadMs(): number {
     return this.#requestBytes / UPLOAD_BYTES_PER_MS;
