@@ -9,12 +9,13 @@ import { Link } from '../../../../test/support/servers/link.ts';
 import { eventually, PATIENCE_MS } from '../../../../test/support/until.ts';
 import { kvService } from '../../api/kv_pb.ts';
 import { WatchCreate, WatchResponse, watchService } from '../../api/watch_pb.ts';
-import { put } from '../../machine/requests.ts';
+import { put, range } from '../../machine/requests.ts';
 import { serveMember } from '../../server/served.fixture.ts';
 import { connect, connectNatively } from '../connect.ts';
 import { localClock } from '../kv/clock.ts';
 import { encodeCall } from './endpoint.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
+import { RemoteBackend } from './remote.ts';
 
 const KEY = Buffer.from('key');
 const WRITE = encodeCall(kvService.put, put(KEY, KEY));
@@ -158,4 +159,24 @@ test('without the native protocol, a write after a lost connection does not go t
   // A write that crosses the reset is lost with the connection.
   await eventually(async () => (await endpoint.send(WRITE, PATIENCE_MS, undefined)).type === 'reply');
   assert.deepEqual([other.puts.length, moved.puts.length], [0, 1]);
+});
+
+test('a watch stops asking for progress when etcd turns out to have taken the place of a member', async (t) => {
+  await using member = await serveMember();
+  const etcd = await serve(t);
+  let target = member.port;
+  await using relay = await Link.open(() => target);
+  const backend = connectNatively(relay.address, { discover: false, timeoutMs: PATIENCE_MS });
+  t.after(() => backend.close());
+  await backend.call(range(KEY), undefined);
+  const [sendRequest, onOpen] = [t.mock.fn(), t.mock.fn()];
+  t.mock.method(RemoteBackend.prototype, 'watch', (_request, _signal, onStreamOpen) => onStreamOpen(sendRequest));
+  backend.watch(WATCH, new AbortController().signal, onOpen);
+  const [requestProgress] = onOpen.mock.calls[0].arguments;
+  requestProgress();
+  target = etcd.port;
+  relay.reset();
+  await eventually(() => backend.requestBytesMax === undefined, 'the client to fall back to gRPC');
+  requestProgress();
+  assert.equal(sendRequest.mock.callCount(), 1);
 });
