@@ -1,8 +1,11 @@
 // Needs its own process: it replaces `dns.lookup` and the timers.
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import dns from 'node:dns';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { PATIENCE_MS } from '../../../test/support/until.ts';
 import { lookUp } from '../../runtimes/host/net/lookup.ts';
 import { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import { LONG_TIMEOUT, serveMember } from '../server/served.fixture.ts';
@@ -42,4 +45,16 @@ test('`localhost` leads to 127.0.0.1 also on a machine whose network has only IP
   await using store = connect(`localhost:${served.port}`, { ...LONG_TIMEOUT, discover: false });
   assert.equal((await store.status()).name, 'a');
   assert.equal(await store.get('key'), null);
+});
+
+test('a program exits by itself although the first address of a name refuses connections', async () => {
+  await using served = await serveMember();
+  const program = `
+    import dns from 'node:dns';
+    import { connect } from '${import.meta.resolve('./connect.ts')}';
+    const found = [{ address: '::1', family: 6 }, { address: '127.0.0.1', family: 4 }];
+    dns.lookup = (_name, _options, callback) => callback(null, found);
+    await connect('localhost:${served.port}', { discover: false, timeoutMs: ${PATIENCE_MS} }).get('key');`;
+  const words = ['--conditions=coterie-source', '--input-type=module', '--eval', program];
+  await promisify(execFile)(process.execPath, words, { timeout: PATIENCE_MS });
 });

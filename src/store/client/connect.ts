@@ -128,6 +128,8 @@ export function socketTransport(credentials: Credentials | null): NativeTranspor
       const found = isIP(endpoint.host) === 0 ? lookUp(endpoint.host) : null;
       const resolved = found && Promise.allSettled([found]);
       const socket = dial(endpoint, credentials, found ? { lookup: toLookupOption(() => found) } : {}).unref();
+      // For each further address of a name, Node creates a new handle, which keeps the process alive again.
+      socket.once('connect', () => socket.unref());
       onTlsFailure(socket, listener.onTlsFailure);
       return Object.assign(nativeChannel(socket, listener), resolved && { resolved });
     },
