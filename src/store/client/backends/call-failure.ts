@@ -22,6 +22,9 @@ const STREAM_REFUSED = /^(14 UNAVAILABLE: Stream refused by server$|13 INTERNAL:
 /**
  * Whether the connection did not take a call, so that nothing of it was processed (RFC 9113, 8.7). A proxy refuses the
  * calls that cross its GOAWAY. A dropped connection proves no such thing.
+ *
+ * If a GOAWAY itself had the code REFUSED_STREAM, Node would report that for all open streams, and grpc-js gives no way
+ * to tell. That code is meant for single streams, and grpc-js's own retries rely on this too.
  */
 export function isStreamRefused(error: unknown): boolean {
   return isOutOfStreamIds(error) || (isError(error) && STREAM_REFUSED.test(error.message));
