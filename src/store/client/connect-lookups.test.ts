@@ -51,10 +51,12 @@ test('a program exits by itself although the first address of a name refuses con
   await using served = await serveMember();
   const program = `
     import dns from 'node:dns';
-    import { connect } from '${import.meta.resolve('./connect.ts')}';
+    const { connect } = await import(process.argv[1]);
     const found = [{ address: '::1', family: 6 }, { address: '127.0.0.1', family: 4 }];
     dns.lookup = (_name, _options, callback) => callback(null, found);
     await connect('localhost:${served.port}', { discover: false, timeoutMs: ${PATIENCE_MS} }).get('key');`;
   const words = ['--conditions=coterie-source', '--input-type=module', '--eval', program];
-  await promisify(execFile)(process.execPath, words, { timeout: PATIENCE_MS });
+  await promisify(execFile)(process.execPath, [...words, import.meta.resolve('./connect.ts')], {
+    timeout: PATIENCE_MS,
+  });
 });
