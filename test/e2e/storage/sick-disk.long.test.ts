@@ -4,11 +4,17 @@ import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../../../src/exports/coterie.ts';
+import { BackedStore } from '../../../src/store/client/backed-store.ts';
+import { connectBackend } from '../../../src/store/client/connect.ts';
 import { unpackRelease } from '../../releases/archives.ts';
-import { coterie } from '../../support/command.ts';
+import { coterie, execute } from '../../support/command.ts';
 import { MAIN } from '../../support/paths.ts';
+import { freePorts } from '../../support/ports.ts';
 import { TestCluster, type TestNode } from '../../support/servers/cluster.ts';
 import { HangingDisk, NEEDS_HANGING_DISK } from '../../support/servers/hanging-disk.ts';
+import { startNginx } from '../../support/servers/nginx.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { skipWithout, tool } from '../../support/tools.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
 import { RELEASE_0_9 } from '../upgrades/released-data.ts';
 
@@ -88,6 +94,36 @@ test('a follower whose log hangs takes in no more writes, and a watch leaves it'
   const before = await eventually(() => sick.status());
   await fillBuffers(store);
   assert.equal((await eventually(() => sick.status())).revision, before.revision);
+});
+
+test('calls that are spread over all members get past one that has cut itself off', {
+  skip: NEEDS_HANGING_DISK.skip || skipWithout('nginx', 'etcdctl'),
+}, async (t) => {
+  const { disk, cluster, store } = await start(t, 3);
+  const address = `127.0.0.1:${await freePorts(1)}`;
+  await using _nginx = await startNginx(
+    temporaryDirectory(t),
+    `listen ${address} http2; location / { grpc_pass grpc://members; }`,
+    `upstream members { ${cluster.endpoints.map((endpoint) => `server ${endpoint};`).join(' ')} }`,
+  );
+  const sick = await cluster.follower();
+  disk.hang(sick.directory);
+  await store.put('key', 'value');
+  await sick.complaint(/has cut itself off/);
+  await using pinned = new BackedStore(connectBackend([sick.client], {}));
+  await eventually(() =>
+    pinned.get('key').then(
+      () => false,
+      ({ message }) => /has cut itself off/.test(message),
+    ),
+  );
+
+  await using proxied = connect(address, { timeoutMs: PATIENCE_MS });
+  for (let count = 0; count < 30; count += 1) await proxied.put('counted', '');
+  assert.equal((await proxied.get('counted')).version, 30);
+  const flags = [`--endpoints=${cluster.endpoints}`, '--command-timeout=4m', '--dial-timeout=4m'];
+  for (let count = 0; count < 9; count += 1)
+    assert.equal((await execute(tool('etcdctl'), [...flags, 'get', 'key'])).stdout, 'key\nvalue\n');
 });
 
 test("a shard's leader whose flush hangs stops neither reads nor writes", NEEDS_HANGING_DISK, async (t) => {

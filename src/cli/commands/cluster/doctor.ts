@@ -61,6 +61,7 @@ async function* examine(given: Arguments, terminal: Terminal): AsyncGenerator<Me
     cluster.push(result);
   }
   const mayHang = cluster.some(({ code }) => code === 'diskStalled');
+  terminal.progress('measuring the disk: if this does not end, the disk hangs');
   yield* examineMachine(given.text('data') ?? './coterie-data', mayHang);
   yield* cluster;
 }

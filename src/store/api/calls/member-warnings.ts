@@ -96,7 +96,7 @@ function wholeSeconds(ms: number): number {
 }
 
 export const STALL_ADVICE: string =
-  'Check the device, its free space and its I/O limits. The member recovers by itself once its disk has caught up. ' +
+  'Check the device, its free space and its I/O limits. The member returns by itself, at most a minute after its disk has caught up. ' +
   'Until then, do not stop another member.';
 
 /** Returns the stall of a member's disk, as the member that gave `status` knows it. */

@@ -16,12 +16,15 @@ export type CallFailure =
       readonly isUnknownMethod?: true;
       /** The member has no leader, and its own copy of the users, which may be outdated, gave this auth error. */
       readonly unconfirmed?: StoreErrorCode;
+      /** The member has cut itself off and refuses at once. It does so only while the others have a quorum. */
+      readonly isCutOff?: true;
     }
   | { readonly type: 'unknown'; readonly why: string };
 
 const OUTCOME = 'coterie-outcome';
 const CODE = 'coterie-code';
 const REVISION = 'coterie-revision';
+const CUT_OFF = 'coterie-cut-off';
 /**
  * The trailer that carries the failure's explanation. Its value is base64, as gRPC requires for a name that ends in
  * `-bin`.
@@ -35,6 +38,7 @@ export function toTrailers(failure: CallFailure): (readonly [name: string, value
   if (failure.type === 'refused') return [outcome, [CODE, failure.refusal.code]];
   const why = [WHY, Buffer.from(failure.why).subarray(0, WHY_BYTES_MAX).toString('base64')] as const;
   if (failure.type === 'notExecuted' && failure.unconfirmed) return [outcome, why, [CODE, failure.unconfirmed]];
+  if (failure.type === 'notExecuted' && failure.isCutOff) return [outcome, why, [CUT_OFF, 'true']];
   return failure.type === 'answerGone' ? [outcome, why, [REVISION, String(failure.revision)]] : [outcome, why];
 }
 
@@ -52,6 +56,7 @@ export function fromTrailers(trailer: (name: string) => string | undefined, deta
     case 'refused':
       return code === undefined ? null : { type, refusal: { type, code, message: details } };
     case 'notExecuted':
+      if (trailer(CUT_OFF) !== undefined) return { type, why, isCutOff: true };
       return { type, why, ...(code !== undefined && { unconfirmed: code }) };
     case 'answerGone': {
       const revision = Number(trailer(REVISION));

@@ -70,6 +70,8 @@ interface Stall {
 export class DiskStall {
   /** The result of the last tick. */
   waits: Waits = NO_WAITS;
+  /** For how long the member has been cut off, or 0. */
+  cutOffMs = 0;
   readonly #node: MemberNode;
   readonly #peers: Peers;
   readonly #name: string;
@@ -132,6 +134,7 @@ export class DiskStall {
     this.#updateStall();
     const stall = this.#stall;
     this.#node.isCutOff = stall !== null && this.#isDispensable(replicas, stall);
+    this.cutOffMs = this.#node.isCutOff ? this.cutOffMs + NODE_TICK_MS : 0;
     // A replica without a leader repeats its pre-vote for ever, also to itself, and a hung log would hold them all.
     if (this.#node.isCutOff) this.#node.dropHeld((to, { type }) => nodeOf(to) !== this.#name || type === 'preVote');
   }

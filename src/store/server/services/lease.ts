@@ -8,6 +8,7 @@ import type { Authenticator } from './auth/authenticator.ts';
 import { Failure, refusalFailure } from './failure.ts';
 import { HeaderCache } from './header.ts';
 import type { ServiceRegistry } from './registry.ts';
+import { refusalWhileCutOff } from './require-leader.ts';
 import { storeMethodRegistrar } from './store-methods.ts';
 
 /** Limit on pending renewals over all streams, in case clients send them faster than they are processed. */
@@ -52,6 +53,8 @@ function serveKeepAlive(registry: ServiceRegistry, member: Member, authenticator
       if (hasClientEnded && pending === 0) stream.end();
     };
     const renew = async (request: LeaseKeepAliveRequest): Promise<ResponseTo<LeaseKeepAliveRequest> | Failure> => {
+      const refusal = refusalWhileCutOff(member);
+      if (refusal !== null) return refusal;
       try {
         const response = await member.call(request, { signal, principal });
         return isRefused(response) ? refusalFailure(response) : headerCache.withHeader(response);

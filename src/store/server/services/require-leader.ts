@@ -8,11 +8,11 @@
  * A request that has started may be a write, and "no leader" would tell its client that it had no effect. It times out
  * instead, however far off the client's deadline is, so that the client can try another member.
  */
-import { describeHoldUp } from '../../api/calls/member-warnings.ts';
+import { describeHoldUp, describeStall } from '../../api/calls/member-warnings.ts';
 import { watchService } from '../../api/watch_pb.ts';
 import type { Member } from '../api.ts';
 import type { Interceptor } from '../transport/call.ts';
-import { type Failure, NO_LEADER, timedOut } from './failure.ts';
+import { Failure, NO_LEADER, timedOut } from './failure.ts';
 import type { InFlightCall } from './in-flight-calls.ts';
 
 /** Streams end when two consecutive checks find no leader, so that they survive an ordinary election. */
@@ -27,6 +27,9 @@ const WATCH_GRACE_MS = 1_000;
 /** A request times out after 6 to 7.5 s without a leader. etcd's request timeout is 7 s. */
 const TIMEOUT_CHECKS = 5;
 const TIMED_OUT = timedOut('the member has no leader; check that a majority of the members is running and connected');
+
+/** A call's default timeout. The first calls that have waited for the member's return have failed by then. */
+const CUT_OFF_MS_MAX = 5_000;
 
 interface OpenCalls {
   readonly inFlight: Iterable<InFlightCall>;
@@ -46,6 +49,16 @@ export function requireLeaderInterceptor(
     if (requiresLeader(call.headers) && !member.hasLeader && !isInGracePeriod(path)) call.end(NO_LEADER);
     else next(call);
   };
+}
+
+/**
+ * Returns the failure for a call that needs a leader, if the member has cut itself off for longer than a passing stall.
+ * Otherwise a client or proxy that spreads its calls over all members would wait here in vain, again and again.
+ */
+export function refusalWhileCutOff({ name, cutOffMs, heldUpMs }: Member): Failure | null {
+  if (cutOffMs < CUT_OFF_MS_MAX) return null;
+  const why = describeStall({ member: name, stalledMs: heldUpMs, isCutOff: true });
+  return new Failure(NO_LEADER.code, NO_LEADER.details, { type: 'notExecuted', why, isCutOff: true });
 }
 
 /** Ends calls while the member has no leader. Returns a function that stops the checks. */

@@ -10,6 +10,7 @@ import { EncodedChunks, encodeInSlices, isLong } from './encode-slices.ts';
 import { refusalFailure } from './failure.ts';
 import { HeaderCache } from './header.ts';
 import type { ServiceRegistry } from './registry.ts';
+import { refusalWhileCutOff } from './require-leader.ts';
 
 type StoreMethodRegistrar = <Request extends StoreRequest>(method: Method<Request, ResponseTo<Request>>) => void;
 
@@ -24,6 +25,8 @@ export function storeMethodRegistrar(registry: ServiceRegistry, member: Member):
     registry.unary(method, async (request, caller) => {
       const { signal, timeoutMs, encoded, ended, principal, client } = caller;
       caller.waitsForLeader = !isStaleRead(request);
+      const refusal = caller.waitsForLeader ? refusalWhileCutOff(member) : null;
+      if (refusal !== null) return refusal;
       const options = { signal, encoded, ended, principal, client, timeoutMs };
       const response = await member.call(request, options);
       if (isRefused(response)) return refusalFailure(countAuthRefusal('grpc', response));
