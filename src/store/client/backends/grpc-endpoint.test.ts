@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
 import { type TestContext, test } from 'node:test';
 import { NameServer } from '../../../../test/support/name-server.ts';
-import { listen } from '../../../../test/support/ports.ts';
+import { freePorts, listen } from '../../../../test/support/ports.ts';
 import { Link } from '../../../../test/support/servers/link.ts';
 import { eventually, PATIENCE_MS } from '../../../../test/support/until.ts';
 import { kvService } from '../../api/kv_pb.ts';
@@ -48,7 +48,7 @@ async function serve(t: TestContext, onPut: (stream: ServerHttp2Stream) => void 
     for (const session of sessions) session.destroy();
     server.close();
   });
-  return { address: `127.0.0.1:${port}`, port, sessions, puts, watches };
+  return { address: `127.0.0.1:${port}`, port, server, sessions, puts, watches };
 }
 
 async function connectEndpoint(t: TestContext, address: string, native = null): Promise<GrpcEndpoint> {
@@ -179,4 +179,25 @@ test('a watch stops asking for progress when etcd turns out to have taken the pl
   await eventually(() => backend.requestBytesMax === undefined, 'the client to fall back to gRPC');
   requestProgress();
   assert.equal(sendRequest.mock.callCount(), 1);
+});
+
+test('a channel that has connected in the background does not remember its address either', async (t) => {
+  const names = new NameServer(t);
+  const [other, moved] = [await serve(t), await serve(t)];
+  const [port] = await freePorts(1);
+  const endpoint = new GrpcEndpoint(`member.test:${port}`, null, {
+    client: { native: null, leaderlessMembers: new Map() },
+  });
+  t.after(() => endpoint.close());
+  assert.equal(await endpoint.connected(PATIENCE_MS), false);
+  const connected = once(other.server, 'session');
+  await using oldAddress = await Link.open(other.port, { port });
+  await using _newAddress = await Link.open(moved.port, { host: '127.0.0.2', port });
+  const [session] = await connected;
+  await new Promise((resolve) => session.ping(resolve));
+  oldAddress.reset();
+  await once(session, 'close');
+  names.address = '127.0.0.2';
+  await eventually(async () => (await endpoint.send(WRITE, PATIENCE_MS, undefined)).type === 'reply');
+  assert.deepEqual([other.puts.length, moved.puts.length], [0, 1]);
 });

@@ -84,3 +84,10 @@ test('a channel is kept if its member has recovered meanwhile, because a watch t
     assert.deepEqual(await redial(suspect, candidate), { dials: [0], isReplaced: false }, state);
   }
 });
+
+test('a member without a leader is left although its answers are slow', async () => {
+  const suspect = channelTo('leaderless');
+  const { send } = suspect;
+  suspect.send = async (call, waitMs) => (waitMs < 1_000 ? OUTCOMES.silent : send.call(suspect, call));
+  assert.equal((await redial(suspect, channelTo('serving'))).isReplaced, true);
+});

@@ -91,7 +91,7 @@ export class GrpcRedialer<C extends Channel> {
     const isUsable =
       isBetter &&
       !(await this.#isOtherCluster(candidate, list)) &&
-      (await this.#healthOf(suspect, RECHECK_MS)) === health;
+      (await this.#healthOf(suspect, health === 'silent' ? RECHECK_MS : ANSWER_MS)) === health;
     this.#host.onCandidateChecked(candidate, isUsable ? suspect : null);
   }
 

@@ -41,6 +41,23 @@ describe('the remote store, when members fail', () => {
     store = connect(servers.map(({ address }) => address));
   });
 
+  it('asks again after a member that has cut itself off, a bounded number of times, unless another has failed', async () => {
+    let refusals = 0;
+    Object.defineProperty(members[0], 'cutOffMs', { get: () => (refusals++ < 100 ? 60_000 : 0) });
+    await using pinned = connect(servers[0].address, { timeoutMs: PATIENCE_MS });
+    await assert.rejects(pinned.put('key', 'value'), {
+      code: 'unavailable',
+      message: /^[^;]* has cut itself off from its peers$/,
+    });
+    assert.equal(refusals, 8);
+    members[1].instead = () => Promise.reject(new UnavailableError('a shard is down'));
+    await assert.rejects(store.put('key', 'value'), { code: 'unavailable' });
+    assert.deepEqual([refusals, members[1].calls.length], [9, 1]);
+    refusals = 97;
+    await pinned.put('key', 'value');
+    assert.equal(members[0].calls.length, 1);
+  });
+
   afterEach(async () => {
     await store.close();
     await Promise.all(servers.map((server) => server.close()));

@@ -39,7 +39,7 @@ export class FakeMember implements Member {
   diskSpace: Member['diskSpace'] = null;
   waits: Member['waits'] = { diskMs: 0, commandMs: 0 };
   readonly heldUpMs = 0;
-  readonly cutOffMs = 0;
+  cutOffMs = 0;
   readonly environment = realEnvironment;
   readonly watches: Member['watches'] = {
     responseSlicer: new TimeSlicer({ environment: realEnvironment }),
