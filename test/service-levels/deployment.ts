@@ -95,8 +95,8 @@ export class Deployment extends SimulatedStore {
       define: (options, joins) => defineMemberNode({ ...options, reads, announces: !joins }, joins, overrides),
       onStart: (member, incarnation) => {
         this.#checks?.push(this.#attachCheck(member, incarnation));
-        simulatePings(member, () => this.members);
-        member.environment.repeat(NODE_TICK_MS, () => {
+        simulatePings(this, member);
+        this.repeat(member, NODE_TICK_MS, () => {
           if (member.node.isCutOff) meter.fired.add('cutting a member off');
         });
       },

@@ -95,6 +95,20 @@ export class SimulatedStore {
     }
   }
 
+  /** Calls back until the member crashes, but not during a pause. Unlike a member's timer, it leaves a seed's run as it is. */
+  repeat({ name }: RunningMember, intervalMs: number, callback: () => void): void {
+    const machine = this.machines.get(name);
+    const { incarnation } = machine;
+    const run = (): void => {
+      if (!machine.isUp || machine.incarnation !== incarnation) return;
+      schedule();
+      callback();
+      this.#wake();
+    };
+    const schedule = () => this.simulation.after(intervalMs, () => machine.whenRunning(run));
+    schedule();
+  }
+
   untilLeader(): Promise<void> {
     return this.until('a leader is elected', () => this.members.some(({ core }) => core.isLeader));
   }
@@ -131,7 +145,7 @@ export class SimulatedStore {
       define: (options) => define(options, joins),
       onStart: (member, incarnation) => {
         this.running.set(name, { member, incarnation });
-        member.environment.repeat(NODE_TICK_MS, () => member.onTick());
+        this.repeat(member, NODE_TICK_MS, () => member.onTick());
         onStart?.(member, incarnation);
       },
     });

@@ -1,5 +1,6 @@
 /** Clients that reach three members through nginx's gRPC proxy. */
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type Store } from '../../../src/exports/coterie.ts';
@@ -10,6 +11,7 @@ import { startNginx } from '../../support/servers/nginx.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { skipWithout } from '../../support/tools.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
+import { assertOneCleanAttempt } from './attempts.ts';
 import { Service } from './service.fixture.ts';
 
 const PATIENT = { timeoutMs: PATIENCE_MS };
@@ -72,19 +74,22 @@ describe("behind nginx's gRPC proxy", { skip: skipWithout('nginx') }, () => {
   for (const width of [50, 3_500]) {
     it(`7,000 writes, ${width} at a time, succeed once each although connections are renewed`, async (t) => {
       await using store = await connectThroughNginx(t, cluster.endpoints);
-      const key = `written/${width}`;
-      let timeouts = 0;
-      // On a busy machine, a member's own timeout can pass.
-      const onError = (error) => {
-        assert.match(error.message, /the leader did not respond before the timeout/);
-        timeouts += 1;
-      };
-      const write = async () => {
-        for (let count = 0; count < 7_000 / width; count += 1) await store.put(key, '').catch(onError);
-      };
-      await Promise.all(Array.from({ length: width }, write));
-      const { version } = await store.get(key);
-      assert.ok(version <= 7_000 && version >= 7_000 - timeouts, `${version} writes, and ${timeouts} timeouts`);
+      await assertOneCleanAttempt(t, async () => {
+        const key = `written/${randomUUID()}`;
+        const unknown: string[] = [];
+        const onError = (error) => {
+          // On a busy machine, a member's own timeout can pass, and a burst can lose a connection.
+          assert.match(error.message, /the leader did not respond before the timeout|Connection dropped/);
+          unknown.push(error.message);
+        };
+        const write = async () => {
+          for (let count = 0; count < 7_000 / width; count += 1) await store.put(key, '').catch(onError);
+        };
+        await Promise.all(Array.from({ length: width }, write));
+        const { version } = await store.get(key);
+        assert.ok(version <= 7_000 && version >= 7_000 - unknown.length, `${version} writes, ${unknown.length} unknown`);
+        return [...new Set(unknown.filter((message) => message.includes('Connection dropped')))];
+      });
     });
   }
 

@@ -78,8 +78,8 @@ export class SickCluster extends SimulatedStore {
       define: (options, joins) =>
         defineMemberNode({ ...options, leaderDomain: role === 'preferred' ? 'c' : undefined }, joins, limits),
       onStart: (member) => {
-        simulatePings(member, () => (hasRemedy ? this.members : []));
-        member.environment.repeat(NODE_TICK_MS, () => {
+        if (hasRemedy) simulatePings(this, member);
+        this.repeat(member, NODE_TICK_MS, () => {
           if (member.node.isCutOff && !this.cutOffAtMs.has(member.name)) this.cutOffAtMs.set(member.name, this.nowMs);
         });
       },
