@@ -87,7 +87,10 @@ describe("behind nginx's gRPC proxy", { skip: skipWithout('nginx') }, () => {
         };
         await Promise.all(Array.from({ length: width }, write));
         const { version } = await store.get(key);
-        assert.ok(version <= 7_000 && version >= 7_000 - unknown.length, `${version} writes, ${unknown.length} unknown`);
+        assert.ok(
+          version <= 7_000 && version >= 7_000 - unknown.length,
+          `${version} writes, ${unknown.length} unknown`,
+        );
         return [...new Set(unknown.filter((message) => message.includes('Connection dropped')))];
       });
     });
