@@ -97,7 +97,7 @@ export class SimulatedStore {
 
   /** Calls back until the member crashes, but not during a pause. Unlike a member's timer, it leaves a seed's run as it is. */
   repeat({ name }: RunningMember, intervalMs: number, callback: () => void): void {
-    const machine = this.machines.get(name);
+    const machine = this.machines.get(name) ?? assert.fail(`${name} must have booted`);
     const { incarnation } = machine;
     const run = (): void => {
       if (!machine.isUp || machine.incarnation !== incarnation) return;
