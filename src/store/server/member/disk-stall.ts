@@ -41,8 +41,8 @@ const HOLD_UP_MS_MIN = 500;
 type PeakWaits = Pick<Waits, 'logMs' | 'flushMs'>;
 
 /**
- * What a member tells its peers about its disk. A member without a disk tells nothing, releases before 0.8 neither, and
- * releases before 0.10 only its `DiskStatus`.
+ * What a member reports to its peers about its disk. It is empty for a member without a disk, and for releases before
+ * 0.8. Releases 0.8 and 0.9 report only the `DiskStatus`.
  */
 export interface DiskReport extends Partial<DiskStatus>, Partial<PeakWaits> {
   readonly heldUpMs?: number | undefined;

@@ -63,7 +63,7 @@ class TaskAges {
     return this.#tasks.size;
   }
 
-  /** @param idOf  tells a replica's task from its next one */
+  /** @param idOf  returns an id that differs between a replica's consecutive tasks */
   onTick(busy: readonly Replica[], idOf: (replica: Replica) => string): TaskAge[] {
     const tasks = busy.map((replica) => {
       const [id, known] = [idOf(replica), this.#tasks.get(replica)];
