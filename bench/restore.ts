@@ -38,7 +38,7 @@ const segments = positiveInteger('--segments', flags.segments);
 const updatesPerSegment = positiveInteger('--updates', flags.updates);
 const requestMs = positiveInteger('--request-ms', flags['request-ms']);
 
-/** About as many as a follower puts in a part. */
+/** About as many as an uploader puts in a part. */
 const KEYS_PER_PART = 16_000;
 /** A prime, so that consecutive updates are far apart. */
 const STRIDE = 7_919;

@@ -75,22 +75,22 @@ async function embedded(site: Site, all: readonly ServiceSettings[]): Promise<De
 }
 
 async function followed(site: Site, endpoints: readonly string[], servers: readonly Crash[]): Promise<Deployment> {
-  const follower = site.started.use(new Subprocess('the follower'));
+  const uploader = site.started.use(new Subprocess('the uploader'));
   const follow = async (): Promise<void> => {
     const words = ['backup', site.to, '--follow', '--endpoints', endpoints.join()];
-    follower.fork(MAIN, site.hasRole ? [...words, '--aws-credentials'] : words, { env: site.env });
+    uploader.fork(MAIN, site.hasRole ? [...words, '--aws-credentials'] : words, { env: site.env });
   };
   // Like a supervisor, because the command exits if its first attempt fails.
   let isSupervised = true;
-  const supervisor = setInterval(() => isSupervised && !follower.isRunning && follow(), 500);
+  const supervisor = setInterval(() => isSupervised && !uploader.isRunning && follow(), 500);
   site.started.defer(() => clearInterval(supervisor));
-  const crashFollower: Crash = async (whileDown) => {
+  const crashUploader: Crash = async (whileDown) => {
     isSupervised = false;
-    await follower.kill();
+    await uploader.kill();
     await whileDown();
     isSupervised = true;
   };
-  return { services: [await new Service(site, { endpoints }).open()], crashes: [crashFollower, ...servers] };
+  return { services: [await new Service(site, { endpoints }).open()], crashes: [crashUploader, ...servers] };
 }
 
 export const DEPLOYMENTS: Readonly<Record<string, (site: Site) => Promise<Deployment>>> = {

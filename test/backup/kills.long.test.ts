@@ -1,6 +1,6 @@
 // Guard: every round of CI includes this file.
 /**
- * Kills the follower, the store and the bucket's server under the README's checkout, and then restores random moments.
+ * Kills the uploader, the store and the bucket's server under the README's checkout, and then restores random moments.
  * The model is the original store's own history, read with ranges and so independently of any watch.
  */
 import assert from 'node:assert/strict';

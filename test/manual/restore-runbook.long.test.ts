@@ -39,7 +39,7 @@ async function follow({ words: [program, ...words], shown }, time) {
   assert.match(`\n${stdout}`, patternOf(`\n${replace(shown)}`), stderr);
 }
 
-/** Returns a time after the follower has uploaded every change so far, and before any later one. */
+/** Returns a time after the uploader has uploaded every change so far, and before any later one. */
 async function markTime(store) {
   const { revision } = await store.status();
   await eventually(async () => (await store.status()).backup?.revision >= revision, 'the upload');

@@ -117,15 +117,15 @@ async function openEmbedded(directory: string, options = {}): Promise<{ store: S
 }
 
 /** Starts `backup --follow`. It exits if its first attempt fails, as on a busy machine, so this acts as a supervisor. */
-async function follow(follower: Subprocess, { endpoints }: TestCluster, to: string, metrics: string): Promise<void> {
+async function follow(uploader: Subprocess, { endpoints }: TestCluster, to: string, metrics: string): Promise<void> {
   const words = [MAIN, 'backup', to, '--follow', `--endpoints=${endpoints}`, `--metrics=${metrics}`];
   await until(
     () =>
-      follower
+      uploader
         .spawn(process.execPath, words)
         .line(/^following/)
         .catch(() => undefined),
-    () => follower.complaints,
+    () => uploader.complaints,
   );
 }
 
@@ -407,8 +407,8 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
     await using _writes = keepDoing(() => store.put('key', 'value'));
     const [destination, metrics] = [breakableDestination(t), await freeAddress()];
-    await using follower = new Subprocess('follower');
-    await follow(follower, cluster, destination.to, metrics);
+    await using uploader = new Subprocess('uploader');
+    await follow(uploader, cluster, destination.to, metrics);
     await using prometheus = await Prometheus.start({ shop: [...cluster.endpoints, metrics] });
     await prometheus.expectAlerts(
       { CoterieContinuousBackupFailing: { job: 'shop' }, CoterieContinuousBackupLagging: { job: 'shop' } },
@@ -416,7 +416,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
     await prometheus.expectAlerts(
       { CoterieContinuousBackupStopped: { job: 'shop' } },
-      { fail: () => follower.kill(), repair: () => follow(follower, cluster, destination.to, metrics) },
+      { fail: () => uploader.kill(), repair: () => follow(uploader, cluster, destination.to, metrics) },
     );
   });
 
@@ -499,8 +499,8 @@ describe('healthy stores', { skip }, () => {
     const embedded = await openEmbedded(join(directory, 'embedded'));
     await using _embedded = embedded.store;
     const metrics = await freeAddress();
-    await using follower = new Subprocess('follower');
-    await follow(follower, cluster, join(directory, 'backup'), metrics);
+    await using uploader = new Subprocess('uploader');
+    await follow(uploader, cluster, join(directory, 'backup'), metrics);
     const scale = { secondsPerMinute: 10, secondsMax: Number.POSITIVE_INFINITY };
     await using prometheus = await Prometheus.start(
       {

@@ -77,7 +77,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     series: {
       ...member('a', { up: '1 0x40 1', coterie_build_info: '1 stale _x40 1' }),
       ...member('a', {}, 'shop', 'cluster="west", '),
-      ...target('follower', { up: '1x50' }),
+      ...target('uploader', { up: '1x50' }),
     },
     firing: { '5m': [], '10m': ['CoterieDown'], '3h': ['CoterieDown'], '3h30m': [] },
   },
@@ -109,7 +109,7 @@ export const CASES: Readonly<Record<string, Case>> = {
       }),
       ...member('new-1', { process_start_time_seconds: '_x3 180x40' }),
       ...member('new-2', { process_start_time_seconds: '_x7 420x40' }),
-      ...target('follower', {
+      ...target('uploader', {
         coterie_continuous_backup_failing: '0x5 1x2 0x30',
         [LAG]: '0x5 60+60x2 0x30',
       }),

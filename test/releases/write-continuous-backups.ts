@@ -167,10 +167,10 @@ export async function writeShardedBackup(
   const admin = (line: string, input?: string) => run(`${line} --endpoints ${endpoints}`, { input });
   const whileFollowing = async (login: string[], work: () => Promise<unknown>): Promise<void> => {
     const flags = ['--follow', `--interval=${INTERVAL_MS}ms`, `--endpoints=${endpoints}`, ...login];
-    await using follower = new Subprocess('follower');
-    await follower.spawn(process.execPath, [main, 'backup', recorder.destination, ...flags]).line(/^following/);
+    await using uploader = new Subprocess('uploader');
+    await uploader.spawn(process.execPath, [main, 'backup', recorder.destination, ...flags]).line(/^following/);
     await work();
-    assert.equal(await follower.stop(), 0, follower.complaints);
+    assert.equal(await uploader.stop(), 0, uploader.complaints);
   };
   const asRoot = [`--user=${ROOT.user}:${ROOT.password}`];
 

@@ -1,6 +1,6 @@
 import type { ContinuousBackupStatus } from './member-status.ts';
 
-/** Renders a follower's gauges in Prometheus's text format, for a member and for `coterie backup --follow`. */
+/** Renders an uploader's gauges in Prometheus's text format, for a member and for `coterie backup --follow`. */
 export function renderBackupMetrics({ lagMs, error, lastFullBackupAtMs }: ContinuousBackupStatus): string {
   const gauges = [
     ['lag_seconds', 'Age of the oldest change that the continuous backup lacks, or 0.', lagMs / 1000],

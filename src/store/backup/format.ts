@@ -2,7 +2,7 @@
  * The objects of a continuous backup. `layout.ts` says where they are kept, and `docs/internals/server.md` why.
  * Each is a body in the kernel's codec, in the envelope of `envelope.ts`.
  *
- * Times are those of the follower's wall clock, in milliseconds since the Unix epoch.
+ * Times are those of the uploader's wall clock, in milliseconds since the Unix epoch.
  */
 import { decode } from '../../kernel/data/decode.ts';
 import {
@@ -47,10 +47,10 @@ export interface Commit {
   readonly revision: number;
   /** A time at which the revision had not been committed yet. */
   readonly afterMs: number;
-  /** When the follower received these changes. The revision had been committed by then. */
+  /** When the uploader received these changes. The revision had been committed by then. */
   readonly seenAtMs: number;
   /**
-   * Number of the revision's changes in earlier segments. A follower that restarts begins an incomplete revision again,
+   * Number of the revision's changes in earlier segments. An uploader that restarts begins an incomplete revision again,
    * so 0 discards what a reader has collected of it.
    */
   readonly offset: number;
@@ -93,7 +93,7 @@ export interface Segment {
   readonly position: Position;
   /** In revision order. Empty in a segment that only records the position. */
   readonly commits: readonly Commit[];
-  /** The leases that changes name for the first time, unless they had ended before the follower could ask. */
+  /** The leases that changes name for the first time, unless they had ended before the uploader could ask. */
   readonly leases: readonly LeaseTtl[];
 }
 

@@ -89,7 +89,7 @@ export class ChainFolder {
     throw this.missing(this.startPath);
   }
 
-  /** Starts a chain here. Returns null if another follower was first. */
+  /** Starts a chain here. Returns null if another uploader was first. */
   async create(start: Omit<ChainStart, 'chainId'>): Promise<Chain | null> {
     const whole = { ...start, chainId: randomBytes(16).toString('hex') };
     const isCreated = await this.destination.create(

@@ -4,7 +4,7 @@ import { count, finite, nullable, record } from '../../kernel/data/schema.ts';
 import type { DirectoryGuard } from '../../runtimes/host/directory/guard.ts';
 import { HintFile } from '../../runtimes/host/directory/hint-file.ts';
 import type { DestinationSettings } from './destinations/settings.ts';
-import type { BacklogState } from './follower/backlog.ts';
+import type { BacklogState } from './uploader/backlog.ts';
 
 export interface LocalRecord extends BacklogState {
   /** A result of `destinationIdOf`, or null if the last owner of a shared directory had no backup. */

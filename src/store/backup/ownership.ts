@@ -19,7 +19,7 @@ export async function isInUse(destination: Destination, signal: AbortSignal): Pr
 /**
  * Gives the destination to a store, by starting an empty chain for it. Nothing is deleted: the earlier chains can be
  * restored until the new owner's retention has passed.
- * @param position  where the chain starts. Without it, the chain goes to the first follower whose store has the id
+ * @param position  where the chain starts. Without it, the chain goes to the first uploader whose store has the id
  */
 export async function takeOver(
   destination: Destination,
@@ -33,19 +33,19 @@ export async function takeOver(
     const chain = await folder.create({ storeId, cause: 'takeover', startedAtMs: Date.now() });
     if (chain === null) continue;
     if (position !== null && !(await createEmptySegment(chain, 1, chain.start.startedAtMs, position))) continue;
-    await interruptFollowers(earlier);
+    await interruptUploaders(earlier);
     return;
   }
 }
 
-/** When a follower last wrote to the chain. */
+/** When an uploader last wrote to the chain. */
 export async function lastActiveAtMs(chain: Chain): Promise<number> {
   const last = await orDamage(chain.readLastSegment());
   return last === null || isDamage(last) ? chain.start.startedAtMs : last.writtenAtMs;
 }
 
-/** Takes the next segment number of each chain that may be followed. Its follower then looks for the owner again. */
-async function interruptFollowers(folders: readonly ChainFolder[]): Promise<void> {
+/** Takes the next segment number of each chain that may be followed. Its uploader then looks for the owner again. */
+async function interruptUploaders(folders: readonly ChainFolder[]): Promise<void> {
   for (const folder of folders.toReversed()) {
     try {
       const chain = await folder.open();
@@ -53,14 +53,14 @@ async function interruptFollowers(folders: readonly ChainFolder[]): Promise<void
       await appendEmptySegment(chain);
       if (chain.start.cause === 'takeover') return;
     } catch (error) {
-      if (!isDamage(error)) throw error; // a follower also checks the owner once a minute
+      if (!isDamage(error)) throw error; // an uploader also checks the owner once a minute
     }
   }
 }
 
 async function appendEmptySegment(chain: Chain): Promise<void> {
   for (let last = await chain.readLastSegment(); last !== null; last = await chain.readLastSegment()) {
-    // The times stay, because they say when the chain's own follower was last active.
+    // The times stay, because they say when the chain's own uploader was last active.
     if (await createEmptySegment(chain, last.number + 1, last.writtenAtMs, last.position)) return;
   }
 }

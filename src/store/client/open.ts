@@ -3,7 +3,7 @@ import { printable } from '../../kernel/text/printable.ts';
 import { type DataPath, dataPath } from '../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint, schemesOf } from '../../runtimes/host/net/endpoint.ts';
 import { WITHOUT_TLS } from '../api/security/options.ts';
-import type { BackupSettings } from '../backup/hosted-follower.ts';
+import type { BackupSettings } from '../backup/hosted-uploader.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { BackedStore } from './backed-store.ts';
 import type { Backend } from './backends/backend.ts';

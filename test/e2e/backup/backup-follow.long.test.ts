@@ -107,10 +107,10 @@ for (const kind of sample(['sharded', 'single-group'], (_, index) => index === 0
   });
 }
 
-test('the follower leaves a member that is cut off', async (t) => {
+test('the uploader leaves a member that is cut off', async (t) => {
   const cluster = await startCluster(t, 3);
   const [to, [cutOff, ...others]] = [newPath(), cluster.nodes];
-  const follower = await follow(t, to, '--endpoints', cluster.endpoints.join());
+  const uploader = await follow(t, to, '--endpoints', cluster.endpoints.join());
   cluster.isolate(cutOff);
   await cluster.leader([cutOff]);
   await using store = connect(
@@ -119,7 +119,7 @@ test('the follower leaves a member that is cut off', async (t) => {
   );
   const { revision } = await store.put('key', 'value');
   await eventually(async () => (await succeed('restore', to, '--list', '--json')).includes(`"revision":${revision}`));
-  assert.equal((await follower.stop()).code, 0);
+  assert.equal((await uploader.stop()).code, 0);
   await assertRestores(to, store);
 });
 
@@ -132,10 +132,10 @@ test('a shared directory is refused at the backup of another store, until it tak
   assert.match(refused.stderr, /on the same disk.*\n.*it belongs to the store with the id.*--take-over.*\n$/);
 
   assert.match(await succeed('backup', to, '--take-over', '--data', directory), /now belongs to this store/);
-  const follower = await follow(t, to, '--take-over', '--data', directory);
-  assert.match(follower.lines[0], /nothing was changed/);
+  const uploader = await follow(t, to, '--take-over', '--data', directory);
+  assert.match(uploader.lines[0], /nothing was changed/);
   await write(store, 1);
-  assert.equal((await follower.stop()).code, 0);
+  assert.equal((await uploader.stop()).code, 0);
   await assertRestores(to, store);
 });
 
@@ -150,12 +150,12 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     const [address, to, [closed]] = [await startEtcd(t), newPath(), await freePorts(1)];
     await using store = connect(address);
     await write(store, 1);
-    const follower = await follow(t, to, '--endpoints', `127.0.0.1:${closed},${address}`);
+    const uploader = await follow(t, to, '--endpoints', `127.0.0.1:${closed},${address}`);
     await write(store, 2);
     await etcdctl(address, 'user', 'add', 'reader:secret');
-    await eventually(() => follower.lines.filter((line) => line.startsWith('saved a full backup')).length === 2);
+    await eventually(() => uploader.lines.filter((line) => line.startsWith('saved a full backup')).length === 2);
     await write(store, 3);
-    assert.deepEqual(await follower.stop(), { code: 0, stderr: '' });
+    assert.deepEqual(await uploader.stop(), { code: 0, stderr: '' });
     await assertRestores(to, store);
   });
 

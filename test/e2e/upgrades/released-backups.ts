@@ -2,7 +2,7 @@
  * Restores and continues the continuous backups that releases wrote, which `test/releases/write-continuous-backups.ts`
  * describes. `released-backups.test.ts` and its long form share these checks.
  *
- * They hold on any date. No follower here has a retention, and a restored store starts each TTL again.
+ * They hold on any date. No uploader here has a retention, and a restored store starts each TTL again.
  */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
@@ -128,10 +128,10 @@ const CONTINUE: Readonly<Record<Kind, (t: TestContext, fixture: Fixture) => Prom
     await using store = connect(endpoints, { ...OPTIONS, ...ROOT });
     await store.put('continued', 'yes');
     const flags = ['--follow', `--endpoints=${endpoints}`, `--user=${ROOT.user}:${ROOT.password}`];
-    await using follower = new Subprocess('follower');
-    await follower.spawn(process.execPath, [MAIN, 'backup', destination, ...flags]).line(/^following/);
+    await using uploader = new Subprocess('uploader');
+    await uploader.spawn(process.execPath, [MAIN, 'backup', destination, ...flags]).line(/^following/);
     await untilBackedUp(destination, (await store.put('continued', 'twice')).revision);
-    assert.equal(await follower.stop(), 0, follower.complaints);
+    assert.equal(await uploader.stop(), 0, uploader.complaints);
   },
 };
 

@@ -12,10 +12,10 @@ import { BackgroundDestination } from '../../../store/backup/destinations/backgr
 import type { Destination } from '../../../store/backup/destinations/destination.ts';
 import { refuseToCreate } from '../../../store/backup/destinations/mistyped.ts';
 import { checkPlacement } from '../../../store/backup/destinations/placement.ts';
-import type { FollowedStore } from '../../../store/backup/follower/followed-store.ts';
-import { Follower, type FollowerOptions } from '../../../store/backup/follower/follower.ts';
-import { takeOverUnlessOwner } from '../../../store/backup/follower/take-over.ts';
 import { readRetention } from '../../../store/backup/retention.ts';
+import type { SourceStore } from '../../../store/backup/uploader/source-store.ts';
+import { takeOverUnlessOwner } from '../../../store/backup/uploader/take-over.ts';
+import { Uploader, type UploaderOptions } from '../../../store/backup/uploader/uploader.ts';
 import type { Arguments } from '../../arguments.ts';
 import { CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { parseDestination } from '../../flags/destination.ts';
@@ -31,13 +31,13 @@ const RECOVERY_POLL_MS = 1_000;
 interface Run {
   readonly given: Arguments;
   readonly terminal: Terminal;
-  readonly store: FollowedStore;
+  readonly store: SourceStore;
   readonly destination: Destination;
   /** Aborts when the user interrupts the command. */
   readonly signal: AbortSignal;
 }
 
-interface FollowSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> {
+interface FollowSettings extends Pick<UploaderOptions, 'intervalMs' | 'keepMs'> {
   readonly metrics: Endpoint | null;
 }
 
@@ -54,11 +54,11 @@ export async function backUpContinuously(given: Arguments, terminal: Terminal): 
   const { signal } = interrupted;
   void terminal.interrupted().then(() => interrupted.abort(new CommandFailure('interrupted')));
   const destination = new BackgroundDestination(destinationSettings);
-  const releaseProcess = keepProcess(); // a follower does not
+  const releaseProcess = keepProcess(); // an uploader does not
   try {
     const warning = data && (await checkPlacement(destinationSettings, data, UsageError));
     if (warning) printWarning(given, terminal, printable(warning));
-    return await withFollowedStore(given, terminal, signal, async (store) => {
+    return await withSourceStore(given, terminal, signal, async (store) => {
       const run = { given, terminal, store, destination, signal };
       if (given.has('take-over')) await takeOver(run);
       return settings === null ? EXIT.ok : await follow(run, settings);
@@ -80,11 +80,11 @@ async function parseFollowFlags(given: Arguments, terminal: Terminal): Promise<F
   };
 }
 
-function withFollowedStore<T>(
+function withSourceStore<T>(
   given: Arguments,
   terminal: Terminal,
   signal: AbortSignal,
-  use: (store: FollowedStore) => Promise<T>,
+  use: (store: SourceStore) => Promise<T>,
 ): Promise<T> {
   const options = { needsOwner: given.has('follow'), signal };
   return withTarget(given, terminal, options, {
@@ -111,32 +111,32 @@ async function follow(run: Run, { metrics, ...options }: FollowSettings): Promis
   const to = destination.name;
   const print = (event: string, message: string, fields: object = {}): Promise<number> =>
     printResult(given, terminal, { event, message, ...fields }, `${printable(message)}\n`);
-  let follower: Follower | null = null;
-  await using _server = metrics && (await serveBackupMetrics(metrics, () => follower?.status() ?? null));
+  let uploader: Uploader | null = null;
+  await using _server = metrics && (await serveBackupMetrics(metrics, () => uploader?.status() ?? null));
   let isStarting = true;
-  follower = new Follower({
+  uploader = new Uploader({
     ...options,
     store,
     destination,
     onLog: (line) => void print('progress', line),
     onWarning: (code, message) => {
-      const endsTheCommand = isStarting && code === 'backupFailing' && follower?.status().error !== null;
+      const endsTheCommand = isStarting && code === 'backupFailing' && uploader?.status().error !== null;
       if (!endsTheCommand) printWarning(given, terminal, printable(message));
     },
   });
   try {
-    const revision = await untilRestorable(follower, signal);
+    const revision = await untilRestorable(uploader, signal);
     isStarting = false;
     if (revision !== null) await print('following', `following: ${to} has revision ${revision}`, { to, revision });
-    await reportRecoveries(follower, signal, () => print('recovered', `the backup to ${to} works again`));
-    if (!(await follower.close())) return EXIT.failed; // the follower has said why
-    const last = follower.status().revision;
+    await reportRecoveries(uploader, signal, () => print('recovered', `the backup to ${to} works again`));
+    if (!(await uploader.close())) return EXIT.failed; // the uploader has said why
+    const last = uploader.status().revision;
     return await print('stopped', `stopped: ${to} has revision ${last}`, { to, revision: last });
   } catch (error) {
-    await follower.finishPruning(); // otherwise a destination that is full would fail every start
+    await uploader.finishPruning(); // otherwise a destination that is full would fail every start
     throw error;
   } finally {
-    await follower.close(0);
+    await uploader.close(0);
   }
 }
 
@@ -144,12 +144,12 @@ async function follow(run: Run, { metrics, ...options }: FollowSettings): Promis
  * Waits until the destination can restore the store, and returns its revision, or null after an interruption.
  * @throws the first failure, which more likely comes from a wrong flag than from an outage
  */
-async function untilRestorable(follower: Follower, signal: AbortSignal): Promise<number | null> {
+async function untilRestorable(uploader: Uploader, signal: AbortSignal): Promise<number | null> {
   const failed = new AbortController();
-  follower.started.catch((error) => failed.abort(error));
+  uploader.started.catch((error) => failed.abort(error));
   while (!signal.aborted) {
     await sleep(START_POLL_MS, failed.signal);
-    const { revision, error } = follower.status();
+    const { revision, error } = uploader.status();
     if (error !== null) throw new CommandFailure(error);
     if (revision !== null) return revision;
   }
@@ -157,10 +157,10 @@ async function untilRestorable(follower: Follower, signal: AbortSignal): Promise
 }
 
 /** Resolves once the signal has aborted. */
-async function reportRecoveries(follower: Follower, signal: AbortSignal, report: () => unknown): Promise<void> {
+async function reportRecoveries(uploader: Uploader, signal: AbortSignal, report: () => unknown): Promise<void> {
   for (let wasFailing = false; !signal.aborted; ) {
     await sleep(RECOVERY_POLL_MS, signal).catch(() => {});
-    const isFailing = follower.status().error !== null;
+    const isFailing = uploader.status().error !== null;
     if (wasFailing && !isFailing) report();
     wasFailing = isFailing;
   }

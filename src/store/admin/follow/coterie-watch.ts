@@ -1,6 +1,6 @@
 import { repeat } from '../../../runtimes/host/time.ts';
 import type { WatchResponse } from '../../api/watch_pb.ts';
-import { type ChangeStream, reachedBy, watchAllFrom } from '../../backup/follower/followed-store.ts';
+import { type ChangeStream, reachedBy, watchAllFrom } from '../../backup/uploader/source-store.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
 
 /** A member that lags reports less progress than was asked for, so it is asked again. */

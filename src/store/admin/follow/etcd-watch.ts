@@ -7,7 +7,7 @@
  *   catch up there. So after etcd has read events from its history, the previous revision must still be readable.
  */
 import { WatchResponse } from '../../api/watch_pb.ts';
-import { reachedBy, watchAllFrom } from '../../backup/follower/followed-store.ts';
+import { reachedBy, watchAllFrom } from '../../backup/uploader/source-store.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
 import { RefusedError } from '../../client/kv/errors.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';

@@ -1,6 +1,6 @@
-/** Turns a server's snapshot, which has history and may be etcd's, into a follower's. */
+/** Turns a server's snapshot, which has history and may be etcd's, into an uploader's. */
 import { KeyValue } from '../../api/kv_pb.ts';
-import type { Snapshot } from '../../backup/follower/followed-store.ts';
+import type { Snapshot } from '../../backup/uploader/source-store.ts';
 import { RECEIVED_BACKUP } from '../../server/maintenance/backup-file.ts';
 import type { RestoreRecord, RestoreSource } from '../../server/maintenance/restore-source.ts';
 import { LatestVersions } from '../restore/latest-versions.ts';

@@ -1,4 +1,4 @@
-/** The metrics port of a follower that runs as a command. */
+/** The metrics port of an uploader that runs as a command. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';

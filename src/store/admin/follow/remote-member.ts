@@ -7,11 +7,11 @@ import { Empty } from '../../api/header_pb.ts';
 import type { WatchResponse } from '../../api/watch_pb.ts';
 import {
   type ChangeStream,
-  type FollowedStore,
   READ_REVISION,
   type Snapshot,
+  type SourceStore,
   type StoreHead,
-} from '../../backup/follower/followed-store.ts';
+} from '../../backup/uploader/source-store.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
 import { RefusedError } from '../../client/kv/errors.ts';
 import { CoterieWatch } from './coterie-watch.ts';
@@ -32,7 +32,7 @@ interface Server {
   readonly hasAuthStatus: boolean;
 }
 
-export class RemoteMember implements FollowedStore {
+export class RemoteMember implements SourceStore {
   readonly #connection: MemberConnection;
   readonly #backend: RemoteBackend;
   /** Read again for each watch, because the server may have been replaced when the previous one broke. */

@@ -6,7 +6,7 @@ import { assert } from '../../../kernel/assert.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Credentials } from '../../../runtimes/host/tls/credentials.ts';
-import type { ChangeStream, FollowedStore, Snapshot, StoreHead } from '../../backup/follower/followed-store.ts';
+import type { ChangeStream, Snapshot, SourceStore, StoreHead } from '../../backup/uploader/source-store.ts';
 import { GrpcEndpoint } from '../../client/backends/grpc-endpoint.ts';
 import { cannotConnect, NO_MEMBER, noMember } from '../../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../../client/connect.ts';
@@ -16,7 +16,7 @@ import { type MemberConnection, RemoteMember } from './remote-member.ts';
 /** The time that a member gets before the next one is tried. It is enough for a login. */
 const MEMBER_TIMEOUT_MS = 4_000;
 
-export class RemoteStore implements FollowedStore, AsyncDisposable {
+export class RemoteStore implements SourceStore, AsyncDisposable {
   readonly #connections: readonly MemberConnection[];
   /** The first is in use. */
   #members: readonly RemoteMember[];

@@ -2,7 +2,7 @@
  * A destination in an S3-compatible bucket. It uses four calls of S3's REST API: PutObject, GetObject, ListObjectsV2 and
  * DeleteObject. It contacts no host but the bucket's.
  *
- * Requests cost money. A follower makes one PUT for each interval with changes, which is up to 2.6 million in 30 days
+ * Requests cost money. An uploader makes one PUT for each interval with changes, which is up to 2.6 million in 30 days
  * with the default interval, or one for about every 4 MiB of changes. Each minute it makes a LIST and a GET, and a PUT
  * if nothing has changed. A full backup takes two PUTs, and one for about every 4 MiB. Pruning takes one DELETE for
  * each object, and a check of the whole backup one GET.

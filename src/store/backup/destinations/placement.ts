@@ -20,7 +20,7 @@ export async function checkPlacement(
 ): Promise<string | null> {
   if (destination.kind !== 'directory') return null;
   const locating = Promise.all([locate(resolve(destination.path)), locate(resolve(data.path))]);
-  // The follower reports a destination that cannot be read.
+  // The uploader reports a destination that cannot be read.
   const found = await Promise.race([locating.catch(() => undefined), unfakedSleep(CHECK_MS_MAX)]);
   if (found === undefined) return null;
   const [ofBackup, ofData] = found;

@@ -11,7 +11,7 @@ import type { StoreRefusal } from '../../api/command_pb.ts';
 import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import type { BackupSettings } from '../../backup/hosted-follower.ts';
+import type { BackupSettings } from '../../backup/hosted-uploader.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
@@ -93,7 +93,7 @@ export class EmbeddedBackend implements Backend {
     // package.
     if (directory !== undefined) loadLmdb();
     server ??= await import('../../server/index.ts');
-    const following = backup && { backup, ...(await import('../../backup/hosted-follower.ts')) };
+    const following = backup && { backup, ...(await import('../../backup/hosted-uploader.ts')) };
     const failure: Failure = { error: null };
     const onFailed = (error: Error): void => {
       failure.error = error;

@@ -218,19 +218,19 @@ test('only the leader of a cluster follows, and an instance without data joins b
   const start = (name: string) => open(newPath(), { name, ...options });
   const stores = new Map(await Promise.all(['a', 'b', 'c'].map(async (name) => [name, await start(name)] as const)));
   t.after(() => Promise.all([...stores.values()].map((store) => store.close())));
-  const findFollower = () =>
+  const findUploader = () =>
     eventually(async () => {
       const statuses = await Promise.all([...stores.values()].map((store) => store.status()));
       const [only, ...others] = statuses.filter(({ backup }) => backup !== undefined);
       return others.length === 0 && only?.name === only?.leader && only?.name[0];
     });
 
-  const leader = await findFollower();
+  const leader = await findUploader();
   const { revision } = await stores.get(leader).put('key', 'before');
   await stores.get(leader).close();
   assert.equal(await revisionIn(to), revision);
   stores.set(leader, await start(leader));
-  const next = stores.get(await findFollower());
+  const next = stores.get(await findUploader());
   const after = await next.put('key', 'after');
   await eventually(async () => (await revisionIn(to)) === after.revision);
 });

@@ -8,7 +8,7 @@ import { refuseToCreate } from '../../backup/destinations/mistyped.ts';
 import { openDestination } from '../../backup/destinations/open.ts';
 import { checkPlacement } from '../../backup/destinations/placement.ts';
 import { type DestinationSettings, type OptionSource, resolveDestination } from '../../backup/destinations/settings.ts';
-import type { BackupSettings } from '../../backup/hosted-follower.ts';
+import type { BackupSettings } from '../../backup/hosted-uploader.ts';
 import { destinationIdOf } from '../../backup/local-record.ts';
 import { isInUse } from '../../backup/ownership.ts';
 import { readRetention } from '../../backup/retention.ts';

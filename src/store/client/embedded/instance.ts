@@ -7,7 +7,7 @@ import { printable } from '../../../kernel/text/printable.ts';
 import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
-import type { BackupSettings } from '../../backup/hosted-follower.ts';
+import type { BackupSettings } from '../../backup/hosted-uploader.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import { createMemberServer, servePlaceholder } from '../../server/etcd.ts';
 import { type MemberOptions, type Server, type ServerOptions, startServer } from '../../server/index.ts';
@@ -105,19 +105,19 @@ async function withBackup(
 ): Promise<InstanceRuntime<Server>> {
   if (!backup) return runtime;
   const { checkNewStore } = await import('./backup-option.ts');
-  const { HostedFollower } = await import('../../backup/hosted-follower.ts');
+  const { HostedUploader } = await import('../../backup/hosted-uploader.ts');
   const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
   const destination = new BackgroundDestination(backup.destination); // its thread ends with the member's
   const startServer: typeof runtime.startServer = async (member) => {
     if (member.joins === undefined) await checkNewStore(backup, { directory, name: member.name, isInstance: true });
     const server = await runtime.startServer(member);
-    const follower = new HostedFollower(server.member, {
+    const uploader = new HostedUploader(server.member, {
       ...backup,
       destination,
       onWarning: (code, message) => onWarning(printable(message), code),
     });
-    follower.followWhileLeading();
-    return { ...server, close: () => follower.close().finally(server.close) };
+    uploader.followWhileLeading();
+    return { ...server, close: () => uploader.close().finally(server.close) };
   };
   return { ...runtime, startServer };
 }

@@ -3,12 +3,12 @@
  * for their upload. If it exits without them, it says so. The store stays open, because the program's own `beforeExit`
  * listeners may still write.
  *
- * A process that runs the follower answers for all changes of the store, and any other process for its own writes.
+ * A process that runs the uploader answers for all changes of the store, and any other process for its own writes.
  */
 import { writeSync } from 'node:fs';
 import { printable } from '../../../kernel/text/printable.ts';
 import { keepProcess, realNow, unfakedSleep } from '../../../runtimes/host/time.ts';
-import type { BackupSettings } from '../../backup/hosted-follower.ts';
+import type { BackupSettings } from '../../backup/hosted-uploader.ts';
 import { type Progress, SharedProgress } from '../../backup/shared-progress.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { Backend, StoreStatus } from '../backends/backend.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
-import type { HostedFollower } from '../../backup/hosted-follower.ts';
+import type { HostedUploader } from '../../backup/hosted-uploader.ts';
 import { localRecordIn, NO_BACKUP } from '../../backup/local-record.ts';
 import type { Listener, ServerParts } from '../../server/index.ts';
 import { startSharedServer } from '../../server/shared-server.ts';
@@ -16,7 +16,7 @@ const { port, data: options } = enterNodeThread<OwnerThreadData>();
 const post = (message: OwnerMessage): void => port.postMessage(message);
 const NO_LISTENER: Listener = { close: async () => {} };
 let consoleUrl: string | null = null;
-let follower: HostedFollower | null = null;
+let uploader: HostedUploader | null = null;
 
 await run().catch((error) => post({ type: 'failed', failure: serializeError(error) }));
 process.exit(); // ends only this thread
@@ -51,7 +51,7 @@ async function run(): Promise<void> {
     const failure = await Promise.race([failed.promise, closeRequested.then(() => null)]);
     if (failure !== null) throw failure;
   } finally {
-    await follower?.close();
+    await uploader?.close();
     await close();
   }
 }
@@ -59,15 +59,15 @@ async function run(): Promise<void> {
 /** As the first listener, it is closed last, when no process can write any more. */
 async function follow({ member }: ServerParts): Promise<Listener> {
   if (options.backup === null) return noteMissingBackup(member.node.guard ?? null);
-  const { HostedFollower } = await import('../../backup/hosted-follower.ts');
+  const { HostedUploader } = await import('../../backup/hosted-uploader.ts');
   const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
-  const hosted = new HostedFollower(member, {
+  const hosted = new HostedUploader(member, {
     ...options.backup,
     destination: new BackgroundDestination(options.backup.destination), // its thread ends with this one
     onWarning: (code, message) => post({ type: 'warning', code, message }),
   });
   hosted.follow();
-  follower = hosted;
+  uploader = hosted;
   return { close: () => hosted.close().then(() => hosted.closeAgain()) };
 }
 

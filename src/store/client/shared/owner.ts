@@ -6,7 +6,7 @@ import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import { backupForThread } from '../../backup/destinations/transfer.ts';
-import type { BackupSettings } from '../../backup/hosted-follower.ts';
+import type { BackupSettings } from '../../backup/hosted-uploader.ts';
 import type { MemberSettings, Occasion } from '../backends/embedded.ts';
 import { deserializeError, type SerializedError } from '../backends/thread-errors.ts';
 import type { ConsoleSettings } from '../console/open-option.ts';

@@ -88,7 +88,7 @@ async function readChain(folder: ChainFolder): Promise<ChainEntry | UnreadableCh
 
 async function readEntry(chain: Chain, lostStart: BackupError | null): Promise<ChainEntry> {
   const { folder } = chain;
-  // The manifests are read first, because the follower writes one only after the segments that it needs.
+  // The manifests are read first, because the uploader writes one only after the segments that it needs.
   const { backups, damagedBackups } = await readManifests(chain);
   const firstSegments = [...backups.map(({ backup }) => backup), ...damagedBackups.map(({ name }) => name)];
   const lastSegment = Math.max((await folder.lastSegment()) ?? 0, ...firstSegments.map(firstSegmentOf));
@@ -132,7 +132,7 @@ export async function wasPruned({ chain, backups }: ChainEntry): Promise<boolean
   return backups.some(({ backup }) => !remaining.includes(backup));
 }
 
-/** When the chain's follower last saw its store. */
+/** When the chain's uploader last saw its store. */
 export function endMs({ tail, backups }: ChainEntry): number {
   return Math.max(tail?.writtenAtMs ?? 0, backups.at(-1)?.takenAtMs ?? 0);
 }

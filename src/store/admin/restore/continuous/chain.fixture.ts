@@ -25,12 +25,12 @@ interface FullBackupOptions {
 export const START_MS: number = Date.UTC(2026, 2, 1, 14);
 const signal = new AbortController().signal;
 
-/** Writes a chain as a follower would, with a model of its store and a clock that the test sets. */
+/** Writes a chain as an uploader would, with a model of its store and a clock that the test sets. */
 export class ChainWriter {
   readonly chain: Chain;
   nowMs: number;
   revision: number;
-  /** The follower's last confirmed time. */
+  /** The uploader's last confirmed time. */
   completeAtMs: number;
   users: Users | null = null;
   segments = 0;
@@ -77,7 +77,7 @@ export class ChainWriter {
     return commit;
   }
 
-  /** Uploads a segment. By default the follower has every change up to now. */
+  /** Uploads a segment. By default the uploader has every change up to now. */
   async upload({ revision = this.revision, completeAtMs = this.nowMs }: Partial<Position> = {}): Promise<void> {
     this.segments += 1;
     this.completeAtMs = completeAtMs;

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { keepProcess } from '../../../../runtimes/host/time.ts';
 import { MemoryDestination } from '../../../backup/destinations/memory.fixture.ts';
-import { prune } from '../../../backup/follower/prune.ts';
 import { takeOver } from '../../../backup/ownership.ts';
+import { prune } from '../../../backup/uploader/prune.ts';
 import { ChainWriter, START_MS } from './chain.fixture.ts';
 import { findLatestMoment } from './latest-moment.ts';
 

@@ -10,11 +10,11 @@ export type Target =
 export interface Moment {
   readonly chain: number;
   readonly revision: number;
-  /** Null if the follower was so far behind that only the revision identifies the state. */
+  /** Null if the uploader was so far behind that only the revision identifies the state. */
   readonly timeMs: number | null;
 }
 
-/** A restore to a time may stop this much before it, because the follower had not yet confirmed the time. */
+/** A restore to a time may stop this much before it, because the uploader had not yet confirmed the time. */
 export const LAG_MS_MAX = 5_000;
 
 export function formatTime(timeMs: number): string {

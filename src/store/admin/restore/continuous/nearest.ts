@@ -37,7 +37,7 @@ export async function findNearest(chains: readonly ChainEntry[], target: Target,
   };
 }
 
-/** Returns the first moment after `timeMs` at which the follower had caught up, if the chain has one. */
+/** Returns the first moment after `timeMs` at which the uploader had caught up, if the chain has one. */
 export async function findEndOfLag(
   entry: ChainEntry,
   base: Manifest,

@@ -106,7 +106,7 @@ test('every revision and every time of a random chain gives the store as it was,
   await fc.assert(property, { numRuns: seedCount(8, 500) });
 });
 
-test('a revision counts only when it is complete, and starts again after a restart of the follower', async () => {
+test('a revision counts only when it is complete, and starts again after a restart of the uploader', async () => {
   const { destination, writer } = await twoBackups();
   writer.nowMs += 1_000;
   const abandoned = writer.commit({ n: 'half', other: 'half' });
@@ -162,7 +162,7 @@ describe('times', () => {
     assert.deepEqual(await refusal(destination, atSecond(12.001), /ends before it/), { earlier: 8 });
   });
 
-  test('a time at which the follower was down or catching up is refused, but not one at which the store was idle', async () => {
+  test('a time at which the uploader was down or catching up is refused, but not one at which the store was idle', async () => {
     const { destination, writer } = await twoBackups();
     writer.nowMs = START_MS + 100_000;
     writer.commit({ n: '9' });

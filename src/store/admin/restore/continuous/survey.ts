@@ -17,7 +17,7 @@ export interface Gap {
 }
 
 export interface Minute {
-  /** When the follower saw the changes. */
+  /** When the uploader saw the changes. */
   readonly startMs: number;
   /** The state before the first of them. */
   readonly revisionBefore: number;

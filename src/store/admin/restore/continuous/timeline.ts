@@ -33,7 +33,7 @@ export class Timeline {
     this.lastTimed = { chain: entry.number, revision: base.revision, timeMs: base.takenAtMs };
   }
 
-  /** The last change passed, with the time at which the follower saw it. */
+  /** The last change passed, with the time at which the uploader saw it. */
   get lastChange(): Moment {
     const timeMs = this.isInGap(this.#seenAtMs) ? null : this.#seenAtMs;
     return { chain: this.#entry.number, revision: this.#changedRevision, timeMs };

@@ -3,16 +3,16 @@ import { hash } from 'node:crypto';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
 import type { Fingerprint, Position } from '../format.ts';
-import { changeOf, type FollowedStore, reachedBy, WATCH_SILENCE_MS_MAX } from './followed-store.ts';
-import type { FollowerClock } from './timing.ts';
+import { changeOf, reachedBy, type SourceStore, WATCH_SILENCE_MS_MAX } from './source-store.ts';
+import type { UploaderClock } from './timing.ts';
 
 const DIGEST_BYTES = 8;
 /** The last revision alone would not do: a store and its copy may both end with the same heartbeat. */
 export const FINGERPRINTS_MAX = 16;
 
 export interface HistorySource {
-  readonly store: FollowedStore;
-  readonly clock: FollowerClock;
+  readonly store: SourceStore;
+  readonly clock: UploaderClock;
   readonly signal: AbortSignal;
 }
 
@@ -94,7 +94,7 @@ export async function compareHistory(
   source: HistorySource,
   { revision, fingerprints }: Position,
 ): Promise<'identical' | 'different' | 'unknown'> {
-  // Read only now, because another follower of this store may have uploaded until a moment ago.
+  // Read only now, because another uploader of this store may have uploaded until a moment ago.
   const head = await source.store.readHead(source.signal);
   if (head.revision < revision) return 'different';
   // Every store was once empty, so that fingerprint does not show that the changes after it can still be read.

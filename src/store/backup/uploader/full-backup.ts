@@ -5,7 +5,7 @@ import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
 import { encodeLargeObject, type LeaseTtl, type Manifest, type Part, partV1 } from '../format.ts';
 import { newBackupName } from '../layout.ts';
 import type { Tail } from './attach.ts';
-import { type Failures, type FollowerContext, upload } from './context.ts';
+import { type Failures, type UploaderContext, upload } from './context.ts';
 import { removeParts } from './prune.ts';
 
 /** Before compression. */
@@ -20,7 +20,7 @@ type Contents = Pick<Part, 'keys' | 'leases' | 'users'>;
  * @param tail  the end of the chain before the snapshot is taken, so that every later change is in a later segment
  */
 export async function uploadParts(
-  context: FollowerContext,
+  context: UploaderContext,
   { chain, segment }: Tail,
   failures: Failures,
   signal: AbortSignal,
@@ -54,7 +54,7 @@ export async function uploadParts(
 
 /** Uploads an object whose name is random. */
 export async function uploadNew(
-  context: FollowerContext,
+  context: UploaderContext,
   path: string,
   object: Uint8Array,
   failures: Failures,

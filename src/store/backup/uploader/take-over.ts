@@ -4,12 +4,12 @@ import { type Chain, listChains } from '../layout.ts';
 import { lastActiveAtMs, storeIdOf, takeOver } from '../ownership.ts';
 import { canFollow, openNewestFirst, readStartPosition } from './attach.ts';
 import { FINGERPRINTS_MAX } from './fingerprint.ts';
-import type { FollowedStore } from './followed-store.ts';
+import type { SourceStore } from './source-store.ts';
 import { systemClock } from './timing.ts';
 
 /** Returns false, and writes nothing, if the destination is known to belong to this store alone. */
 export async function takeOverUnlessOwner(
-  store: FollowedStore,
+  store: SourceStore,
   destination: Destination,
   signal: AbortSignal,
 ): Promise<boolean> {

@@ -1,8 +1,8 @@
-/** A follower's clock, and how its loops wait. No wait keeps the process alive. */
+/** An uploader's clock, and how its loops wait. No wait keeps the process alive. */
 import { realNow, repeat } from '../../../runtimes/host/time.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 
-export interface FollowerClock {
+export interface UploaderClock {
   /** The wall clock, in whole milliseconds since the Unix epoch. */
   wallMs(): number;
   /** Monotonic. */
@@ -12,7 +12,7 @@ export interface FollowerClock {
 }
 
 /** Its timers go on under a test's fake timers, so that `close()` ends. */
-export const systemClock: FollowerClock = {
+export const systemClock: UploaderClock = {
   wallMs: () => Date.now(),
   elapsedMs: realNow,
   after(delayMs, call) {
@@ -26,10 +26,10 @@ export const systemClock: FollowerClock = {
 
 /** A condition variable: loops wait for a predicate, and each change of state is followed by `notify`. */
 export class Condition {
-  readonly #clock: FollowerClock;
+  readonly #clock: UploaderClock;
   readonly #waiters = new Set<() => void>();
 
-  constructor(clock: FollowerClock) {
+  constructor(clock: UploaderClock) {
     this.#clock = clock;
   }
 

@@ -1,8 +1,8 @@
 /** Knows what a restore lacks: up to which revision it reaches, and how old the first change beyond that is. */
-import type { ChainFollower } from './chain-follower.ts';
+import type { ChainUploader } from './chain-uploader.ts';
 import type { FullBackups } from './full-backups.ts';
 import { PROBE_INTERVAL_MS } from './segment-writer.ts';
-import type { FollowerClock } from './timing.ts';
+import type { UploaderClock } from './timing.ts';
 
 /** While all is well, the latest probe that the watch has reached is no older. */
 export const PROBE_AGE_MS_MAX: number = 2 * PROBE_INTERVAL_MS;
@@ -15,15 +15,15 @@ export interface BacklogState {
 }
 
 export class Backlog {
-  readonly #clock: FollowerClock;
-  readonly #chain: ChainFollower;
+  readonly #clock: UploaderClock;
+  readonly #chain: ChainUploader;
   readonly #fullBackups: FullBackups;
   #revision: number | null;
-  /** The last time at which a restore was known to lack nothing, or else when the follower started. */
+  /** The last time at which a restore was known to lack nothing, or else when the uploader started. */
   #safeAtMs: number;
 
-  /** @param earlier  the last state of an earlier follower. It counts until the destination can be read */
-  constructor(clock: FollowerClock, chain: ChainFollower, fullBackups: FullBackups, earlier: BacklogState | null) {
+  /** @param earlier  the last state of an earlier uploader. It counts until the destination can be read */
+  constructor(clock: UploaderClock, chain: ChainUploader, fullBackups: FullBackups, earlier: BacklogState | null) {
     this.#clock = clock;
     this.#chain = chain;
     this.#fullBackups = fullBackups;
@@ -51,7 +51,7 @@ export class Backlog {
       this.#safeAtMs = backlog.afterMs;
       isEmpty = backlog.isEmpty && this.#clock.wallMs() - backlog.afterMs <= PROBE_AGE_MS_MAX;
     } else if (tail === null && latestProbe?.revision === this.#revision) {
-      this.#safeAtMs = latestProbe.atMs; // nothing was written since the earlier follower's last upload
+      this.#safeAtMs = latestProbe.atMs; // nothing was written since the earlier uploader's last upload
     }
     return { revision: this.#revision, behindSinceMs: isEmpty ? null : this.#safeAtMs };
   }

@@ -3,19 +3,19 @@ import type { Chain } from '../layout.ts';
 import { storeIdOf } from '../ownership.ts';
 import { attach, isRefusal, type Tail } from './attach.ts';
 import type { Probe } from './change-buffer.ts';
-import { type FollowerContext, RETRY_MS_MAX } from './context.ts';
-import type { StoreHead } from './followed-store.ts';
+import { RETRY_MS_MAX, type UploaderContext } from './context.ts';
 import { SegmentWriter, type WriterOptions } from './segment-writer.ts';
+import type { StoreHead } from './source-store.ts';
 import { backoffMs } from './timing.ts';
 
 /** Only a takeover ends a refusal, so it is retried less often. */
 const REFUSAL_RETRY_MS = 10_000;
 
-export interface ChainFollowerOptions extends Pick<WriterOptions, 'intervalMs' | 'isAwaited' | 'failures'> {
+export interface ChainUploaderOptions extends Pick<WriterOptions, 'intervalMs' | 'isAwaited' | 'failures'> {
   readonly onNewChain: (chain: Chain, previous: Tail | null) => void;
 }
 
-export class ChainFollower {
+export class ChainUploader {
   /** Settles with the first attempt to find or start the chain. */
   readonly started: Promise<void>;
   /** The end of the chain, as far as it is known to hold this store's changes. Null until that is found. */
@@ -28,8 +28,8 @@ export class ChainFollower {
   /** The latest `authVersion` of the store. */
   authVersion: string | null = null;
   isRefused = false;
-  readonly #context: FollowerContext;
-  readonly #options: ChainFollowerOptions;
+  readonly #context: UploaderContext;
+  readonly #options: ChainUploaderOptions;
   readonly #started = Promise.withResolvers<void>();
   readonly #differing = new Set<string>();
   /** The id of the latest `ownChain`, and the number of failures before it was found. */
@@ -37,7 +37,7 @@ export class ChainFollower {
   /** Writers in a row that have ended without an upload. */
   #attempts = 0;
 
-  constructor(context: FollowerContext, options: ChainFollowerOptions) {
+  constructor(context: UploaderContext, options: ChainUploaderOptions) {
     this.#context = context;
     this.#options = options;
     this.started = this.#started.promise;
@@ -98,7 +98,7 @@ export class ChainFollower {
   async #follow(signal: AbortSignal): Promise<void> {
     const { changed } = this.#context;
     const { intervalMs, isAwaited, failures, onNewChain } = this.#options;
-    // First of all, because it may show that nothing has changed since the last follower stopped.
+    // First of all, because it may show that nothing has changed since the last uploader stopped.
     const probe = await this.probe(signal);
     const storeId = storeIdOf(probe.clusterId);
     const onGap = (chain: Chain): void => this.#setOwnChain(chain);

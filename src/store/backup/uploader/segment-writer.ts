@@ -5,18 +5,18 @@
  *   - `probe` reads the store's revision every second. Once the watch has reached it, the buffer is complete as of then.
  *   - `write` turns the buffer into the next segment. It retries a failed upload with the same bytes.
  *
- * After any other failure the writer ends, and the follower looks for the end of the chain again.
+ * After any other failure the writer ends, and the uploader looks for the end of the chain again.
  */
 import { encodeLargeObject, isDamage, type LeaseTtl, orDamage, type Segment, segmentV1 } from '../format.ts';
 import { listChains } from '../layout.ts';
 import { storeIdOf } from '../ownership.ts';
 import type { Attachment, Tail } from './attach.ts';
 import { ChangeBuffer, type Probe } from './change-buffer.ts';
-import { type Failures, type FollowerContext, inBatches, upload } from './context.ts';
-import { type ChangeStream, changeOf, reachedBy, type StoreHead, WATCH_SILENCE_MS_MAX } from './followed-store.ts';
+import { type Failures, inBatches, type UploaderContext, upload } from './context.ts';
+import { type ChangeStream, changeOf, reachedBy, type StoreHead, WATCH_SILENCE_MS_MAX } from './source-store.ts';
 
 export const PROBE_INTERVAL_MS = 1_000;
-/** An idle follower records its position this often. Otherwise lost segments would look like idleness. */
+/** An idle uploader records its position this often. Otherwise lost segments would look like idleness. */
 const IDLE_INTERVAL_MS = 60_000;
 const OWNER_CHECK_INTERVAL_MS = 60_000;
 const KNOWN_LEASES_MAX = 100_000;
@@ -31,7 +31,7 @@ export interface WriterOptions {
 }
 
 export class SegmentWriter {
-  readonly #context: FollowerContext;
+  readonly #context: UploaderContext;
   readonly #options: WriterOptions;
   readonly #attachment: Attachment;
   readonly #buffer: ChangeBuffer;
@@ -48,7 +48,7 @@ export class SegmentWriter {
   #heardAtMs: number;
   #checkedAtMs: number;
 
-  constructor(context: FollowerContext, attachment: Attachment, probe: Probe, options: WriterOptions) {
+  constructor(context: UploaderContext, attachment: Attachment, probe: Probe, options: WriterOptions) {
     this.#context = context;
     this.#options = options;
     this.#attachment = attachment;

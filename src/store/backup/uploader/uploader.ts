@@ -1,7 +1,7 @@
 /**
  * Backs a store up continuously. `docs/internals/server.md#continuous-backup` has the design.
  *
- * `ChainFollower` appends the store's changes to a chain, `FullBackups` adds a full backup now and then, and `Pruner`
+ * `ChainUploader` appends the store's changes to a chain, `FullBackups` adds a full backup now and then, and `Pruner`
  * deletes what is no longer needed. All retry for good. This class starts and stops them, and reports their state.
  */
 import { errorMessage } from '../../../kernel/realms.ts';
@@ -11,37 +11,37 @@ import type { Destination } from '../destinations/destination.ts';
 import type { Chain } from '../layout.ts';
 import type { Tail } from './attach.ts';
 import { Backlog, type BacklogState, PROBE_AGE_MS_MAX } from './backlog.ts';
-import { ChainFollower } from './chain-follower.ts';
+import { ChainUploader } from './chain-uploader.ts';
 import type { Probe } from './change-buffer.ts';
-import { Failures, type FollowerContext } from './context.ts';
-import type { FollowedStore } from './followed-store.ts';
+import { Failures, type UploaderContext } from './context.ts';
 import { FullBackups } from './full-backups.ts';
 import { Pruner } from './pruner.ts';
 import { PROBE_INTERVAL_MS } from './segment-writer.ts';
-import { Condition, type FollowerClock, systemClock } from './timing.ts';
+import type { SourceStore } from './source-store.ts';
+import { Condition, systemClock, type UploaderClock } from './timing.ts';
 
-export type FollowerWarning = 'backupFailing' | 'backupLagging';
+export type UploaderWarning = 'backupFailing' | 'backupLagging';
 
-export interface FollowerOptions {
-  readonly store: FollowedStore;
+export interface UploaderOptions {
+  readonly store: SourceStore;
   readonly destination: Destination;
   /** The least time between two segments. Default: 1000. */
   readonly intervalMs?: number | undefined;
   /** How far back a restore must remain possible. Default: nothing is deleted. */
   readonly keepMs?: number | undefined;
-  readonly onWarning: (code: FollowerWarning, message: string) => void;
+  readonly onWarning: (code: UploaderWarning, message: string) => void;
   /** Receives a line for each chain and each full backup. */
   readonly onLog?: ((line: string) => void) | undefined;
-  readonly clock?: FollowerClock | undefined;
-  /** The last report of an earlier follower of this store. */
+  readonly clock?: UploaderClock | undefined;
+  /** The last report of an earlier uploader of this store. */
   readonly earlier?: BacklogState | null | undefined;
-  /** Receives each change of the report, until the follower stops. */
-  readonly onReport?: ((report: FollowerReport) => void) | undefined;
+  /** Receives each change of the report, until the uploader stops. */
+  readonly onReport?: ((report: UploaderReport) => void) | undefined;
   /** While this is true, changes do not wait for the interval. */
   readonly isAwaited?: (() => boolean) | undefined;
 }
 
-export interface FollowerReport extends BacklogState {
+export interface UploaderReport extends BacklogState {
   /** Whether further changes cannot be made restorable just now. */
   readonly isFailing: boolean;
 }
@@ -52,7 +52,7 @@ const DEFAULT_CLOSE_TIMEOUT_MS = 10_000;
 const FAILURES_TO_REPORT = 2;
 /** Added to the interval. */
 const LAG_MS_TO_WARN = 30_000;
-/** After its process was suspended, a follower first gets the time to catch up. */
+/** After its process was suspended, an uploader first gets the time to catch up. */
 const LAGGING_CHECKS_TO_WARN = 5;
 /** For each topic. */
 const WARNING_INTERVAL_MS = 600_000;
@@ -66,12 +66,12 @@ const WARNING_CODES = {
 
 type Topic = keyof typeof WARNING_CODES;
 
-export class Follower {
-  /** Settles with the first attempt to find or start the store's chain. The follower goes on in either case. */
+export class Uploader {
+  /** Settles with the first attempt to find or start the store's chain. The uploader goes on in either case. */
   readonly started: Promise<void>;
-  readonly #options: FollowerOptions;
-  readonly #context: FollowerContext;
-  readonly #chain: ChainFollower;
+  readonly #options: UploaderOptions;
+  readonly #context: UploaderContext;
+  readonly #chain: ChainUploader;
   readonly #fullBackups: FullBackups;
   readonly #pruner: Pruner | null;
   readonly #backlog: Backlog;
@@ -86,11 +86,11 @@ export class Follower {
   readonly #warnedAtMs = new Map<Topic, number>();
   #closing: Promise<boolean> | null = null;
 
-  constructor(options: FollowerOptions) {
+  constructor(options: UploaderOptions) {
     const { store, destination, intervalMs = DEFAULT_INTERVAL_MS, keepMs, clock = systemClock } = options;
     this.#options = options;
     this.#context = { store, destination, clock, changed: new Condition(clock) };
-    this.#chain = new ChainFollower(this.#context, {
+    this.#chain = new ChainUploader(this.#context, {
       intervalMs,
       isAwaited: options.isAwaited ?? (() => false),
       failures: this.#segmentFailures,
@@ -171,7 +171,7 @@ export class Follower {
   }
 
   /**
-   * Waits until a restore reaches the probe. It also lets the follower record the time, take a full backup that is due,
+   * Waits until a restore reaches the probe. It also lets the uploader record the time, take a full backup that is due,
    * and prune, because a script may never run for longer. Those are not worth waiting for a retry.
    */
   async #finish(probe: Probe, signal: AbortSignal): Promise<void> {
@@ -206,7 +206,7 @@ export class Follower {
     }
   }
 
-  #report(): FollowerReport {
+  #report(): UploaderReport {
     // A daily full backup that fails keeps no change from being restored.
     const failures = this.#fullBackups.isRestorable ? [this.#segmentFailures] : this.#uploadFailures;
     return { ...this.#backlog.measure(), isFailing: this.#firstError(failures) !== null };
@@ -270,6 +270,6 @@ export class Follower {
   }
 }
 
-function isSameReport(a: FollowerReport, b: FollowerReport): boolean {
+function isSameReport(a: UploaderReport, b: UploaderReport): boolean {
   return a.revision === b.revision && a.isFailing === b.isFailing && a.behindSinceMs === b.behindSinceMs;
 }

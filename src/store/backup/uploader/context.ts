@@ -1,17 +1,17 @@
-/** What the parts of a follower share. */
+/** What the parts of an uploader share. */
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { Destination } from '../destinations/destination.ts';
-import type { FollowedStore } from './followed-store.ts';
-import { backoffMs, type Condition, type FollowerClock } from './timing.ts';
+import type { SourceStore } from './source-store.ts';
+import { backoffMs, type Condition, type UploaderClock } from './timing.ts';
 
 /** Short, because changes wait for the next attempt. */
 export const RETRY_MS_MAX = 2_000;
 
-export interface FollowerContext {
-  readonly store: FollowedStore;
+export interface UploaderContext {
+  readonly store: SourceStore;
   readonly destination: Destination;
-  readonly clock: FollowerClock;
-  /** Notified of every change to the follower's state. */
+  readonly clock: UploaderClock;
+  /** Notified of every change to the uploader's state. */
   readonly changed: Condition;
 }
 
@@ -40,10 +40,10 @@ export class Failures {
 
 /**
  * Creates an object, and retries until the destination has responded.
- * @returns false if another follower has created it
+ * @returns false if another uploader has created it
  */
 export async function upload(
-  { destination, changed }: FollowerContext,
+  { destination, changed }: UploaderContext,
   path: string,
   object: Uint8Array,
   failures: Failures,

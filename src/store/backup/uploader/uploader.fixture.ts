@@ -1,4 +1,4 @@
-/** A follower of a member in this process, with a clock that the test moves, and a plain reader of its chains. */
+/** An uploader of a member in this process, with a clock that the test moves, and a plain reader of its chains. */
 import assert from 'node:assert/strict';
 import { eventually, until } from '../../../../test/support/until.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
@@ -12,16 +12,16 @@ import { LONG_TIMEOUT } from '../../server/served.fixture.ts';
 import type { Destination } from '../destinations/destination.ts';
 import type { Manifest, Segment } from '../format.ts';
 import { type Chain, listChains } from '../layout.ts';
-import { Follower, type FollowerOptions } from './follower.ts';
 import { followMember } from './member-store.ts';
-import type { FollowerClock } from './timing.ts';
+import type { UploaderClock } from './timing.ts';
+import { Uploader, type UploaderOptions } from './uploader.ts';
 
 export const NO_SIGNAL: AbortSignal = new AbortController().signal;
 const SHORT_DELAY_MS = 2_000;
 const TICK_MS = 5;
 
 /** Time stands still until `advance`. Short delays pass by themselves, so probes and retries go on. */
-export class TestClock implements FollowerClock {
+export class TestClock implements UploaderClock {
   #nowMs = Date.UTC(2027, 2, 1);
   readonly #pendingDelaysMs = new Map<unknown, number>();
 
@@ -58,10 +58,10 @@ export class TestClock implements FollowerClock {
   }
 }
 
-export class TestFollower extends Follower {
+export class TestUploader extends Uploader {
   readonly warnings: string[];
 
-  constructor(member: Member, destination: Destination, clock: FollowerClock, options: Partial<FollowerOptions> = {}) {
+  constructor(member: Member, destination: Destination, clock: UploaderClock, options: Partial<UploaderOptions> = {}) {
     const warnings: string[] = [];
     const onWarning = (code: string, message: string): void => void warnings.push(`${code}: ${message}`);
     super({ store: followMember(member), destination, clock, onWarning, ...options });

@@ -4,10 +4,10 @@ import { EVERYTHING } from '../../machine/requests.ts';
 import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
 
 /**
- * What a follower needs of a store: a member in this thread, or Coterie or etcd over the network. No method writes to
- * the store, or keeps an embedding process alive. Any of them may fail, and the follower then starts again.
+ * What an uploader needs of a store: a member in this thread, or Coterie or etcd over the network. No method writes to
+ * the store, or keeps an embedding process alive. Any of them may fail, and the uploader then starts again.
  */
-export interface FollowedStore {
+export interface SourceStore {
   /** A linearizable read. */
   readHead(signal: AbortSignal): Promise<StoreHead>;
   /**

@@ -12,6 +12,7 @@ import { compact, put, remove, txn } from '../../machine/requests.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
 import { listChains } from '../layout.ts';
+import { followMember } from './member-store.ts';
 import {
   assertChainEquals,
   call,
@@ -20,10 +21,9 @@ import {
   readManifests,
   readSegments,
   TestClock,
-  TestFollower,
+  TestUploader,
   write,
-} from './follower.fixture.ts';
-import { followMember } from './member-store.ts';
+} from './uploader.fixture.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
@@ -32,7 +32,7 @@ async function setUp(t) {
   t.after(() => served[Symbol.asyncDispose]());
   const { member } = served;
   const [destination, clock] = [new MemoryDestination(), new TestClock()];
-  const follow = (options?) => new TestFollower(member, destination, clock, options);
+  const follow = (options?) => new TestUploader(member, destination, clock, options);
   const chain = async (at = 0) => (await openChains(destination))[at];
   return { served, member, destination, clock, follow, chain };
 }
@@ -75,12 +75,12 @@ for (const shards of [null, ['k3', 'k6'], 4]) {
 
 test('following writes nothing to the store, and records each TTL once', async (t) => {
   const { member, follow, chain } = await setUp(t);
-  const follower = follow();
-  await follower.reaches(1);
+  const uploader = follow();
+  await uploader.reaches(1);
   await call(member, { type: 'leaseGrant', id: 7n, ttlSeconds: 600 });
-  await follower.reaches((await call(member, put(bytes('a'), bytes('1'), { lease: 7n }))).revision);
+  await uploader.reaches((await call(member, put(bytes('a'), bytes('1'), { lease: 7n }))).revision);
   await call(member, put(bytes('b'), bytes('1'), { lease: 7n }));
-  await follower.close();
+  await uploader.close();
   assert.deepEqual(
     (await readSegments(await chain())).flatMap(({ leases }) => leases),
     [[7n, 600]],
@@ -92,7 +92,7 @@ test('following writes nothing to the store, and records each TTL once', async (
   assert.equal(member.status().appliedSlot, appliedSlot);
 });
 
-test('a revision that spans segments counts only when complete, also if the follower dies in between', async (t) => {
+test('a revision that spans segments counts only when complete, also if the uploader dies in between', async (t) => {
   const { member, destination, follow, chain } = await setUp(t);
   await follow().close();
   for (let at = 0; at < 30; at += 1) {
@@ -126,7 +126,7 @@ test('a revision that spans segments counts only when complete, also if the foll
   await assertChainEquals(await chain(), member);
 });
 
-test('while the destination is down the follower stops reading, reports its lag, and loses nothing', async (t) => {
+test('while the destination is down the uploader stops reading, reports its lag, and loses nothing', async (t) => {
   const { member, destination, clock, follow, chain } = await setUp(t);
   const store = followMember(member);
   let received = 0;
@@ -140,43 +140,43 @@ test('while the destination is down the follower stops reading, reports its lag,
     }
     return { requestProgress: stream.requestProgress, [Symbol.asyncIterator]: counted };
   };
-  await using follower = follow({ store: { ...store, watch } });
-  await follower.reaches(1);
+  await using uploader = follow({ store: { ...store, watch } });
+  await uploader.reaches(1);
   destination.before = fail;
   let revision = 0;
   for (let at = 0; at < 20; at += 1) ({ revision } = await call(member, put(bytes(`k${at}`), randomBytes(2 ** 20))));
-  await follower.warns(/^backupFailing/);
+  await uploader.warns(/^backupFailing/);
   clock.advance(120_000);
-  await follower.warns(/^backupLagging: .* is 120 s behind: the destination is down/);
-  assert.deepEqual([follower.status().lagMs, follower.status().error], [120_000, 'the destination is down']);
+  await uploader.warns(/^backupLagging: .* is 120 s behind: the destination is down/);
+  assert.deepEqual([uploader.status().lagMs, uploader.status().error], [120_000, 'the destination is down']);
   assert(received < 15, `${received} values were read`);
 
   destination.before = () => {};
-  await follower.reaches(revision);
-  await eventually(() => follower.status().lagMs === 0);
-  assert.equal(follower.status().error, null);
-  assert.equal(follower.warnings.filter((warning) => warning.startsWith('backupFailing')).length, 1);
+  await uploader.reaches(revision);
+  await eventually(() => uploader.status().lagMs === 0);
+  assert.equal(uploader.status().error, null);
+  assert.equal(uploader.warnings.filter((warning) => warning.startsWith('backupFailing')).length, 1);
   await assertChainEquals(await chain(), member);
 });
 
 test('close() gives up at its time limit, and says what is missing', async (t) => {
   const { member, destination, follow } = await setUp(t);
-  const follower = follow();
-  await follower.reaches(1);
+  const uploader = follow();
+  await uploader.reaches(1);
   destination.before = fail;
   await write(member, 'a');
-  await follower.warns(/is down/);
-  assert.equal(await follower.close(1_000), false);
-  assert.match(follower.warnings.at(-1), /lacks the last changes: the destination is down/);
+  await uploader.warns(/is down/);
+  assert.equal(await uploader.close(1_000), false);
+  assert.match(uploader.warnings.at(-1), /lacks the last changes: the destination is down/);
 });
 
 test('an upload whose response was lost is not repeated under another number', async (t) => {
   const { member, destination, follow, chain } = await setUp(t);
   destination.afterCreate = fail;
-  const follower = follow();
-  await follower.reaches(1);
-  for (const key of ['a', 'b', 'c']) await follower.reaches(await write(member, key));
-  await follower.close(0);
+  const uploader = follow();
+  await uploader.reaches(1);
+  for (const key of ['a', 'b', 'c']) await uploader.reaches(await write(member, key));
+  await uploader.close(0);
   const commits = (await readSegments(await chain())).flatMap(({ commits }) => commits);
   assert.deepEqual(
     commits.map(({ revision }) => revision),
@@ -185,15 +185,15 @@ test('an upload whose response was lost is not repeated under another number', a
   await assertChainEquals(await chain(), member);
 });
 
-test('two followers of one store write one chain', async (t) => {
+test('two uploaders of one store write one chain', async (t) => {
   const { member, destination, follow, chain } = await setUp(t);
-  const followers = [follow(), follow()];
-  for (let at = 0; at < 20; at += 1) await followers[at % 2].reaches(await write(member, `k${at % 7}`, `${at}`));
-  assert.deepEqual(await Promise.all(followers.map((follower) => follower.close())), [true, true]);
+  const uploaders = [follow(), follow()];
+  for (let at = 0; at < 20; at += 1) await uploaders[at % 2].reaches(await write(member, `k${at % 7}`, `${at}`));
+  assert.deepEqual(await Promise.all(uploaders.map((uploader) => uploader.close())), [true, true]);
   assert.equal((await openChains(destination)).length, 1);
   await assertChainEquals(await chain(), member);
   assert.deepEqual(
-    followers.flatMap(({ warnings }) => warnings),
+    uploaders.flatMap(({ warnings }) => warnings),
     [],
   );
 });
@@ -204,7 +204,7 @@ test('a commit is dated between the last time without it and when it was seen', 
   await write(member, 'before');
   await follow().close();
   clock.advance(3_600_000);
-  await follow().close(); // nothing has changed, so the hour without a follower is no gap
+  await follow().close(); // nothing has changed, so the hour without an uploader is no gap
   await write(member, 'missed');
   clock.advance(600_000);
   await follow().close();
@@ -215,17 +215,17 @@ test('a commit is dated between the last time without it and when it was seen', 
   );
 });
 
-test('an idle follower records its position once a minute, and has no lag', async (t) => {
+test('an idle uploader records its position once a minute, and has no lag', async (t) => {
   const { member, clock, follow, chain } = await setUp(t);
   await write(member, 'a');
-  await using follower = follow();
-  await follower.reaches(2);
+  await using uploader = follow();
+  await uploader.reaches(2);
   const before = await (await chain()).folder.lastSegment();
   await clock.untilTimerOf(60_000);
   for (const stepMs of [59_000, 1_000]) {
     assert.equal(await (await chain()).folder.lastSegment(), before);
     clock.advance(stepMs);
-    await eventually(() => follower.status().lagMs === 0);
+    await eventually(() => uploader.status().lagMs === 0);
   }
   await eventually(async () => (await (await chain()).folder.lastSegment()) === before + 1);
   assert((await (await chain()).readLastSegment()).position.completeAtMs >= clock.wallMs() - 1_000);
@@ -233,14 +233,14 @@ test('an idle follower records its position once a minute, and has no lag', asyn
 
 test('a full backup follows a change of the users, and each day', async (t) => {
   const { member, clock, follow, chain } = await setUp(t);
-  await using follower = follow();
-  await follower.reaches(await write(member, 'a'));
+  await using uploader = follow();
+  await uploader.reaches(await write(member, 'a'));
   const hasManifests = (count) => eventually(async () => (await readManifests(await chain())).length === count);
   await call(member, AuthRequest.of({ action: 'addRole', role: 'reader' }));
   await hasManifests(2);
   const { backup } = (await readManifests(await chain()))[1];
   assert.deepEqual([...(await (await chain()).readPart(backup, 1)).users.roles.keys()], ['reader']);
-  await follower.reaches(await write(member, 'b'));
+  await uploader.reaches(await write(member, 'b'));
   clock.advance(DAY_MS);
   await hasManifests(3);
   await assertChainEquals(await chain(), member);
@@ -351,23 +351,23 @@ for (const [when, hasEarlierChain] of [
     destination.before = failParts;
     for (const lagMs of [600_000, 1_200_000]) {
       clock.advance(600_000);
-      await using follower = follow();
-      await follower.warns(/is down/);
-      assert.equal(follower.status().lagMs, lagMs);
+      await using uploader = follow();
+      await uploader.warns(/is down/);
+      assert.equal(uploader.status().lagMs, lagMs);
     }
   });
 }
 
-test('a follower starts again if its destination is emptied or its last segment is damaged', async (t) => {
+test('an uploader starts again if its destination is emptied or its last segment is damaged', async (t) => {
   const { member, destination, clock, follow, chain } = await setUp(t);
-  const follower = follow();
-  await follower.reaches(await write(member, 'a'));
+  const uploader = follow();
+  await uploader.reaches(await write(member, 'a'));
   destination.objects.clear();
-  await follower.reaches(await write(member, 'b'));
+  await uploader.reaches(await write(member, 'b'));
   await clock.untilTimerOf(60_000);
   clock.advance(60_000);
-  await follower.warns(/has a gap/);
-  await follower.close();
+  await uploader.warns(/has a gap/);
+  await uploader.close();
   const { folder } = await (await listChains(destination, NO_SIGNAL)).at(-1).open();
   await assertChainEquals(await folder.open(), member);
 
@@ -379,31 +379,31 @@ test('a follower starts again if its destination is emptied or its last segment 
 
 test('a segment that goes missing is noticed within an hour, and a full backup replaces it', async (t) => {
   const { member, destination, clock, follow, chain } = await setUp(t);
-  await using follower = follow();
-  await follower.reaches(1);
-  await follower.reaches(await write(member, 'a'));
+  await using uploader = follow();
+  await uploader.reaches(1);
+  await uploader.reaches(await write(member, 'a'));
   const { folder } = await chain();
   const lost = await folder.lastSegment();
-  await follower.reaches(await write(member, 'b'));
+  await uploader.reaches(await write(member, 'b'));
   destination.objects.delete(folder.segmentPath(lost));
   await clock.untilTimerOf(3_600_000);
   clock.advance(3_600_000);
-  await follower.warns(new RegExp(`^backupFailing: ${folder.segmentPath(lost)} in memory is missing`));
+  await uploader.warns(new RegExp(`^backupFailing: ${folder.segmentPath(lost)} in memory is missing`));
   await eventually(async () => (await readManifests(await chain())).at(-1).firstSegment > lost);
 });
 
 test('a restore into the followed store, whose keys no watch shows, starts a new chain', async (t) => {
   const { served, member, destination, follow } = await setUp(t);
   await enableSharding([served], ['t']);
-  const follower = follow();
-  await follower.reaches(1);
+  const uploader = follow();
+  await uploader.reaches(1);
   async function* records() {
     yield { type: 'key', kv: KeyValue.of({ key: bytes('a'), createRevision: 2, modRevision: 2, version: 1 }), sub: 0 };
   }
   await using target = connectDestination([served.address], {});
   await restoreInto({ id: 'backup', records }, target, { revision: 10, onProgress: () => {} });
-  await follower.reaches(await write(member, 'b'));
-  await follower.close();
+  await uploader.reaches(await write(member, 'b'));
+  await uploader.close();
   await assertChainEquals((await openChains(destination)).at(-1), member);
 });
 
@@ -417,8 +417,8 @@ test('a comparison with the history that gets no response is given up, and tried
     [Symbol.asyncIterator]: () => ({ next: () => once(signal, 'abort').then(() => ({ done: true })) }),
   });
   const watch = (start, signal) => (watches++ === 0 ? silent(signal) : store.watch(start, signal));
-  await using follower = follow({ store: { ...store, watch } });
+  await using uploader = follow({ store: { ...store, watch } });
   await eventually(() => watches > 0);
   clock.advance(30_000);
-  await follower.reaches(revision);
+  await uploader.reaches(revision);
 });

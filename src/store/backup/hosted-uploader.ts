@@ -1,17 +1,17 @@
-/** Runs the follower of a member that `open()` has started with the option `backup`. */
+/** Runs the uploader of a member that `open()` has started with the option `backup`. */
 import type { HintFile } from '../../runtimes/host/directory/hint-file.ts';
 import type { RunningMember } from '../server/index.ts';
 import { BackgroundDestination } from './destinations/background.ts';
 import type { DestinationSettings } from './destinations/settings.ts';
-import type { BacklogState } from './follower/backlog.ts';
-import { Follower, type FollowerOptions, type FollowerReport } from './follower/follower.ts';
-import { followMember } from './follower/member-store.ts';
-import { systemClock } from './follower/timing.ts';
 import { type LocalRecord, localRecordIn } from './local-record.ts';
 import { SharedProgress } from './shared-progress.ts';
+import type { BacklogState } from './uploader/backlog.ts';
+import { followMember } from './uploader/member-store.ts';
+import { systemClock } from './uploader/timing.ts';
+import { Uploader, type UploaderOptions, type UploaderReport } from './uploader/uploader.ts';
 
 /** `destinations/transfer.ts` passes them to the member's thread. */
-export interface BackupSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> {
+export interface BackupSettings extends Pick<UploaderOptions, 'intervalMs' | 'keepMs'> {
   readonly destination: DestinationSettings;
   /** Shows whether the data directory's record is of this destination. */
   readonly destinationId: number;
@@ -28,19 +28,19 @@ const LAST_UPLOAD_MS_MAX = 2_000;
 export function followInBackground(
   member: RunningMember,
   settings: BackupSettings,
-  onWarning: FollowerOptions['onWarning'],
+  onWarning: UploaderOptions['onWarning'],
 ): () => Promise<void> {
   const destination = new BackgroundDestination(settings.destination);
-  const follower = new HostedFollower(member, { ...settings, destination, onWarning });
-  follower.follow();
-  return () => follower.close().finally(() => destination.close());
+  const uploader = new HostedUploader(member, { ...settings, destination, onWarning });
+  uploader.follow();
+  return () => uploader.close().finally(() => destination.close());
 }
 
-type HostedOptions = Omit<FollowerOptions, 'store'> & Pick<BackupSettings, 'progress' | 'destinationId'>;
+type HostedOptions = Omit<UploaderOptions, 'store'> & Pick<BackupSettings, 'progress' | 'destinationId'>;
 
-export class HostedFollower {
+export class HostedUploader {
   readonly #member: RunningMember;
-  readonly #options: FollowerOptions;
+  readonly #options: UploaderOptions;
   readonly #progress: SharedProgress;
   /** Null without a data directory. */
   readonly #recordFile: HintFile<LocalRecord> | null;
@@ -49,7 +49,7 @@ export class HostedFollower {
   #record: BacklogState | null;
   /** What an exit takes for uploaded until the destination has been read. In a first run, it waits only for new changes. */
   readonly #assumedRevision: number;
-  #follower: Follower | null = null;
+  #uploader: Uploader | null = null;
   #cancelStop: (() => void) | null = null;
   #closing: Promise<void> | null = null;
   /** The revision up to which `close` has uploaded, or null unless it has succeeded. */
@@ -65,12 +65,12 @@ export class HostedFollower {
     const found = this.#recordFile?.read() ?? null;
     this.#record = found?.destinationId === destinationId ? found : null;
     this.#assumedRevision = found === null ? member.status().revision : 0;
-    member.backupStatus = () => this.#follower?.status();
+    member.backupStatus = () => this.#uploader?.status();
   }
 
   /** For the only member of a store. */
   follow(): void {
-    this.#follower ??= new Follower({
+    this.#uploader ??= new Uploader({
       ...this.#options,
       earlier: this.#record,
       onReport: (report) => this.#onReport(report),
@@ -98,21 +98,21 @@ export class HostedFollower {
   async closeAgain(): Promise<void> {
     if (this.#closedAtRevision === null || this.#member.status().revision <= this.#closedAtRevision) return;
     // The next owner, if there is one, uploads whatever this misses, so a failure deserves no warning.
-    await new Follower({ ...this.#options, onWarning: () => {} }).close(LAST_UPLOAD_MS_MAX);
+    await new Uploader({ ...this.#options, onWarning: () => {} }).close(LAST_UPLOAD_MS_MAX);
   }
 
   async #close(): Promise<void> {
-    const follower = this.#follower;
+    const uploader = this.#uploader;
     const isLeaderless = this.#cancelStop !== null;
     this.#cancelStop?.();
-    if (follower === null) return;
-    // Without a leader, the follower would wait in vain to learn that nothing is left.
-    const hasNothingLeft = isLeaderless && (follower.status().revision ?? 0) >= this.#member.status().revision;
-    if (await follower.close(hasNothingLeft ? 0 : undefined)) this.#closedAtRevision = follower.status().revision;
+    if (uploader === null) return;
+    // Without a leader, the uploader would wait in vain to learn that nothing is left.
+    const hasNothingLeft = isLeaderless && (uploader.status().revision ?? 0) >= this.#member.status().revision;
+    if (await uploader.close(hasNothingLeft ? 0 : undefined)) this.#closedAtRevision = uploader.status().revision;
     this.#progress.write(null);
   }
 
-  #onReport({ revision, behindSinceMs, isFailing }: FollowerReport): void {
+  #onReport({ revision, behindSinceMs, isFailing }: UploaderReport): void {
     this.#progress.write({ revision: revision ?? this.#assumedRevision, isFailing });
     this.#save({ revision, behindSinceMs });
   }
@@ -138,8 +138,8 @@ export class HostedFollower {
 
   /** The next leader continues from the store's history. */
   #stop(): void {
-    void this.#follower?.close(0);
-    this.#follower = null;
+    void this.#uploader?.close(0);
+    this.#uploader = null;
     this.#progress.write(null);
     this.#save({ revision: null, behindSinceMs: null });
   }

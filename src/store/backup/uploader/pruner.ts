@@ -1,9 +1,9 @@
 /**
- * Prunes the destination when a follower starts, and then regularly. It waits for no upload, because a destination that
+ * Prunes the destination when an uploader starts, and then regularly. It waits for no upload, because a destination that
  * is full accepts none until it has been pruned.
  */
 import type { Chain } from '../layout.ts';
-import type { Failures, FollowerContext } from './context.ts';
+import type { Failures, UploaderContext } from './context.ts';
 import { prune } from './prune.ts';
 import { backoffMs } from './timing.ts';
 
@@ -19,13 +19,13 @@ export interface PrunerOptions {
 }
 
 export class Pruner {
-  readonly #context: FollowerContext;
+  readonly #context: UploaderContext;
   readonly #options: PrunerOptions;
   /** The chain of the last attempt that succeeded, or null while another is due. */
   #prunedChainId: string | null = null;
   #isBusy = false;
 
-  constructor(context: FollowerContext, options: PrunerOptions) {
+  constructor(context: UploaderContext, options: PrunerOptions) {
     this.#context = context;
     this.#options = options;
   }

@@ -4,47 +4,47 @@ import { eventually } from '../../../test/support/until.ts';
 import { PutRequest } from '../api/kv_pb.ts';
 import { startMember } from '../server/index.ts';
 import { MemoryDestination } from './destinations/memory.fixture.ts';
-import { HostedFollower } from './hosted-follower.ts';
+import { HostedUploader } from './hosted-uploader.ts';
 import { listChains } from './layout.ts';
 import { createProgressMemory } from './shared-progress.ts';
 
 async function startFollowed(t: TestContext) {
   const member = await startMember({ name: 'a', directory: null, cluster: null });
   const destination = new MemoryDestination();
-  const follower = new HostedFollower(member, {
+  const uploader = new HostedUploader(member, {
     destination,
     destinationId: 1,
     progress: createProgressMemory(),
     intervalMs: 3_600_000,
     onWarning: assert.fail,
   });
-  t.after(() => follower.close().finally(() => member.close()));
-  follower.followWhileLeading();
+  t.after(() => uploader.close().finally(() => member.close()));
+  uploader.followWhileLeading();
   await eventually(() => member.status().backup?.revision);
   const put = async () => (await member.call(PutRequest.of({ key: Uint8Array.of(1) }))).revision;
   const uploaded = async () => {
     const [folder] = await listChains(destination, t.signal);
     return (await (await folder.open()).readLastSegment()).position.revision;
   };
-  return { follower, destination, put, uploaded };
+  return { uploader, destination, put, uploaded };
 }
 
 test('closing again uploads what was written during the close', async (t) => {
-  const { follower, put, uploaded } = await startFollowed(t);
+  const { uploader, put, uploaded } = await startFollowed(t);
   const before = await put();
-  await follower.close();
+  await uploader.close();
   const during = await put();
   assert.equal(await uploaded(), before);
-  await follower.closeAgain();
+  await uploader.closeAgain();
   assert.equal(await uploaded(), during);
 });
 
 test('closing again makes no request if nothing was written', async (t) => {
-  const { follower, destination, put } = await startFollowed(t);
+  const { uploader, destination, put } = await startFollowed(t);
   await put();
-  await follower.close();
+  await uploader.close();
   const requests: string[] = [];
   destination.before = (method) => void requests.push(method);
-  await follower.closeAgain();
+  await uploader.closeAgain();
   assert.deepEqual(requests, []);
 });

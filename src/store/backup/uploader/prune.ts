@@ -61,7 +61,7 @@ async function planRemovals(folders: readonly ChainFolder[], oldestMs: number, n
   return removals;
 }
 
-/** A follower may not have noticed a takeover yet, or that its chain is gone. */
+/** An uploader may not have noticed a takeover yet, or that its chain is gone. */
 async function isOwner(own: Chain, folders: readonly ChainFolder[]): Promise<boolean> {
   for (const folder of folders.filter(({ number }) => number > own.folder.number)) {
     const later = await orDamage(folder.open());

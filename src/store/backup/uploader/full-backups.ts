@@ -2,14 +2,14 @@
 import { encodeObject, isDamage, type Manifest, manifestV1, orDamage } from '../format.ts';
 import { type Chain, listChains } from '../layout.ts';
 import { openNewestFirst, type Tail } from './attach.ts';
-import type { ChainFollower } from './chain-follower.ts';
-import type { Failures, FollowerContext } from './context.ts';
+import type { ChainUploader } from './chain-uploader.ts';
+import type { Failures, UploaderContext } from './context.ts';
 import { uploadNew, uploadParts } from './full-backup.ts';
 import { backoffMs } from './timing.ts';
 
 /** Bounds the number of segments that a restore reads. */
 const FULL_BACKUP_INTERVAL_MS = 24 * 3_600_000;
-/** The follower checks this often that the objects for a restore of the latest moment still exist. */
+/** The uploader checks this often that the objects for a restore of the latest moment still exist. */
 const CHECK_INTERVAL_MS = 3_600_000;
 /** Each attempt may read the whole store, so the backoff is longer than for segments. */
 const RETRY_MS_MAX = 60_000;
@@ -28,20 +28,20 @@ export interface FullBackupOptions {
 export class FullBackups {
   /** The newest full backup that was found or taken. It may be of an earlier chain. */
   newest: Manifest | null = null;
-  readonly #context: FollowerContext;
-  readonly #follower: ChainFollower;
+  readonly #context: UploaderContext;
+  readonly #uploader: ChainUploader;
   readonly #options: FullBackupOptions;
   #isBusy = false;
 
-  constructor(context: FollowerContext, follower: ChainFollower, options: FullBackupOptions) {
+  constructor(context: UploaderContext, uploader: ChainUploader, options: FullBackupOptions) {
     this.#context = context;
-    this.#follower = follower;
+    this.#uploader = uploader;
     this.#options = options;
   }
 
   /** Whether the current chain has a full backup, without which it cannot be restored. */
   get isRestorable(): boolean {
-    return this.newest !== null && this.newest.chainId === this.#follower.tail?.chain.start.chainId;
+    return this.newest !== null && this.newest.chainId === this.#uploader.tail?.chain.start.chainId;
   }
 
   get isIdle(): boolean {
@@ -51,12 +51,12 @@ export class FullBackups {
   /** Ends only by rejecting with the signal's reason. */
   async run(signal: AbortSignal): Promise<never> {
     const { changed } = this.#context;
-    const follower = this.#follower;
+    const uploader = this.#uploader;
     for (;;) {
-      await changed.until(() => follower.writer !== null, signal);
+      await changed.until(() => uploader.writer !== null, signal);
       this.#isBusy = true;
       try {
-        if (follower.tail !== null) await this.#check(follower.tail, signal);
+        if (uploader.tail !== null) await this.#check(uploader.tail, signal);
         this.#options.attempts.clear();
       } catch (error) {
         signal.throwIfAborted();
@@ -87,7 +87,7 @@ export class FullBackups {
   #isDue(): boolean {
     if (this.newest === null || !this.isRestorable) return true;
     const ageMs = Math.abs(this.#context.clock.wallMs() - this.newest.takenAtMs);
-    return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== this.#follower.authVersion;
+    return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== this.#uploader.authVersion;
   }
 
   async #take(start: Tail, signal: AbortSignal): Promise<void> {
@@ -97,9 +97,9 @@ export class FullBackups {
     const isOther = (tail: Tail | null): boolean => tail?.chain.start.chainId !== chain.start.chainId;
     const hasReached = (tail: Tail | null): boolean =>
       tail !== null && tail.segment >= manifest.firstSegment && tail.position.revision >= manifest.revision;
-    const probe = await this.#follower.probe(signal);
-    await this.#follower.flush(probe, (tail) => isOther(tail) || hasReached(tail), signal);
-    if (isOther(this.#follower.tail)) return;
+    const probe = await this.#uploader.probe(signal);
+    await this.#uploader.flush(probe, (tail) => isOther(tail) || hasReached(tail), signal);
+    if (isOther(this.#uploader.tail)) return;
     const object = await encodeObject(manifestV1, manifest);
     await uploadNew(this.#context, chain.folder.manifestPath(manifest.backup), object, this.#options.uploads, signal);
     this.newest = manifest;

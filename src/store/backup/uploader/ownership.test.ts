@@ -10,6 +10,8 @@ import { serveMember } from '../../server/served.fixture.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
 import { ChainFolder } from '../layout.ts';
 import { isInUse, storeIdOf, takeOver } from '../ownership.ts';
+import { followMember } from './member-store.ts';
+import { takeOverUnlessOwner } from './take-over.ts';
 import {
   assertChainEquals,
   call,
@@ -17,11 +19,9 @@ import {
   openChains,
   readManifests,
   TestClock,
-  TestFollower,
+  TestUploader,
   write,
-} from './follower.fixture.ts';
-import { followMember } from './member-store.ts';
-import { takeOverUnlessOwner } from './take-over.ts';
+} from './uploader.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -36,7 +36,7 @@ function setUp(t) {
     for (const key of keys) await write(member, key);
     const real = followMember(member);
     const store = { ...real, readHead: async (signal) => ({ ...(await real.readHead(signal)), clusterId }) };
-    return { member, store, follow: (options?) => new TestFollower(member, destination, clock, { store, ...options }) };
+    return { member, store, follow: (options?) => new TestUploader(member, destination, clock, { store, ...options }) };
   }
   const paths = () => [...destination.objects.keys()].sort();
   return { destination, clock, storeWith, paths };
@@ -81,9 +81,9 @@ for (const [name, keys] of [
     for (const key of ['a', 'b']) await write(original.member, key);
     await running.close();
     const before = paths();
-    const follower = (await storeWith(1n, ...keys)).follow();
-    assert.equal(await follower.close(), false);
-    await assert.rejects(follower.started, { code: 'destinationTaken', message: /is a copy or an older state/ });
+    const uploader = (await storeWith(1n, ...keys)).follow();
+    assert.equal(await uploader.close(), false);
+    await assert.rejects(uploader.started, { code: 'destinationTaken', message: /is a copy or an older state/ });
     assert.deepEqual(paths(), before);
     assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), false);
   });
@@ -119,7 +119,7 @@ test('a running store forks if a copy continues its chain, and each then keeps t
   assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), false);
 });
 
-test('a running follower does not fork if it is its store that has lost changes', async (t) => {
+test('a running uploader does not fork if it is its store that has lost changes', async (t) => {
   const { destination, storeWith } = setUp(t);
   const [original, wiped] = [await storeWith(1n, 'a', 'b'), await storeWith(1n)];
   const broken = new AbortController();
@@ -130,10 +130,10 @@ test('a running follower does not fork if it is its store that has lost changes'
     watch: (revision, signal) =>
       current().watch(revision, broken.signal.aborted ? signal : AbortSignal.any([signal, broken.signal])),
   };
-  await using follower = original.follow({ store });
-  await follower.reaches(3);
+  await using uploader = original.follow({ store });
+  await uploader.reaches(3);
   broken.abort();
-  await follower.warns(/is a copy or an older state/);
+  await uploader.warns(/is a copy or an older state/);
   assert.equal((await openChains(destination)).length, 1);
 });
 
@@ -235,22 +235,22 @@ for (const [when, isCompacted] of [
     await write(member, 'b');
     const revision = await write(member, 'c');
     if (isCompacted) await call(member, compact(revision));
-    await using follower = follow({ keepMs: HOUR_MS });
-    await follower.reaches(revision);
-    await eventually(() => follower.status().error === null);
-    assert.equal(await follower.close(), true);
+    await using uploader = follow({ keepMs: HOUR_MS });
+    await uploader.reaches(revision);
+    await eventually(() => uploader.status().error === null);
+    assert.equal(await uploader.close(), true);
     await assertChainEquals((await openChains(destination)).at(-1), member);
   });
 }
 
 test('a destination that fills up is pruned once a backup becomes old enough, while an upload is stuck', async (t) => {
   const { clock, member, follow } = await withFullDestination(t);
-  await using follower = follow({ keepMs: 2.5 * DAY_MS });
+  await using uploader = follow({ keepMs: 2.5 * DAY_MS });
   const revision = await write(member, 'b');
-  await follower.warns(/no space left/);
-  await follower.finishPruning();
+  await uploader.warns(/no space left/);
+  await uploader.finishPruning();
   clock.advance(2 * DAY_MS);
-  await follower.reaches(revision);
+  await uploader.reaches(revision);
 });
 
 for (const [what, hinder] of Object.entries({
@@ -262,14 +262,14 @@ for (const [what, hinder] of Object.entries({
     const released = Promise.withResolvers<void>();
     let removals = 0;
     destination.before = (method) => (method === 'remove' && ++removals ? hinder(released.promise) : undefined);
-    await using follower = follow({ keepMs: HOUR_MS });
+    await using uploader = follow({ keepMs: HOUR_MS });
     try {
-      await eventually(() => removals > 0 && follower.status().lastFullBackupAtMs === clock.wallMs());
-      await follower.reaches(await write(member, 'b'));
+      await eventually(() => removals > 0 && uploader.status().lastFullBackupAtMs === clock.wallMs());
+      await uploader.reaches(await write(member, 'b'));
       await call(member, AuthRequest.of({ action: 'addRole', role: 'reader' }));
       const [chain] = await openChains(destination);
       await eventually(async () => (await chain.folder.listManifests()).length === 5);
-      if (what === 'fails') await follower.warns(/deleting is denied/);
+      if (what === 'fails') await uploader.warns(/deleting is denied/);
     } finally {
       released.resolve();
     }
@@ -293,8 +293,8 @@ test('a refused copy stays refused once its history is compacted, until a takeov
   const { destination, clock, storeWith, paths } = setUp(t);
   await (await storeWith(1n, 'a')).follow().close();
   const copy = await storeWith(1n, 'x');
-  await using follower = copy.follow();
-  await follower.warns(/is a copy/);
+  await using uploader = copy.follow();
+  await uploader.warns(/is a copy/);
   const before = paths();
   await call(copy.member, compact(await write(copy.member, 'y')));
   let attempts = 0;
@@ -310,7 +310,7 @@ test('a refused copy stays refused once its history is compacted, until a takeov
   assert.equal(await takeOverUnlessOwner(copy.store, destination, NO_SIGNAL), true);
   await eventually(() => {
     clock.advance(10_000);
-    return follower.status().revision !== null;
+    return uploader.status().revision !== null;
   });
   await assertChainEquals((await openChains(destination))[1], copy.member);
 });

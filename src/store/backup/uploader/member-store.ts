@@ -4,9 +4,9 @@ import { toWatchResponse } from '../../machine/watch/watches.ts';
 import type { Member } from '../../server/api.ts';
 import { WatchGoal, watchParts } from '../../server/keyspace/watch-parts.ts';
 import { decodeRecord, type RestoreRecord } from '../../server/maintenance/restore-source.ts';
-import { type ChangeStream, type FollowedStore, READ_REVISION, type Snapshot, watchAllFrom } from './followed-store.ts';
+import { type ChangeStream, READ_REVISION, type Snapshot, type SourceStore, watchAllFrom } from './source-store.ts';
 
-export function followMember(member: Member): FollowedStore {
+export function followMember(member: Member): SourceStore {
   return {
     async readHead(signal) {
       const response = await member.call(READ_REVISION, { signal });

@@ -6,8 +6,8 @@
  *   - unknown, because the history is compacted or the last segment is damaged: start a new chain, after a gap.
  *   - different: this is a copy or an older state of the chain's store. Try the previous chain, and refuse in the end.
  *
- * One case of different changes is no refusal. If a running follower's own upload is still in its store's history, a copy
- * has continued the chain from there. Nothing shows which of the two is the original, so the follower starts a fork.
+ * One case of different changes is no refusal. If a running uploader's own upload is still in its store's history, a copy
+ * has continued the chain from there. Nothing shows which of the two is the original, so the uploader starts a fork.
  */
 import { BackupError } from '../../server/maintenance/backup-file.ts';
 import type { Destination } from '../destinations/destination.ts';
@@ -26,7 +26,7 @@ export interface Tail {
 export interface Attachment extends Tail {
   /** The number of the destination's newest chain. Once that changes, the owner may have changed too. */
   readonly newestChain: number;
-  /** Whether this follower has just started the chain. */
+  /** Whether this uploader has just started the chain. */
   readonly isNew: boolean;
 }
 
@@ -39,7 +39,7 @@ type Plan =
 export interface Search extends HistorySource {
   readonly destination: Destination;
   readonly storeId: string;
-  /** The end of the chain as this follower last knew it, or null if it has just started. */
+  /** The end of the chain as this uploader last knew it, or null if it has just started. */
   readonly own: Tail | null;
   /** The ids of the chains that were found to differ. The search adds to them, so that a compaction ends no refusal. */
   readonly differing: Set<string>;
@@ -65,8 +65,8 @@ export async function attach(search: Search): Promise<Attachment> {
 }
 
 /**
- * Whether every follower of this store would be accepted at the destination. Writes nothing.
- * That is not certain after a gap: a running follower may have seen the chain differ before the history was compacted.
+ * Whether every uploader of this store would be accepted at the destination. Writes nothing.
+ * That is not certain after a gap: a running uploader may have seen the chain differ before the history was compacted.
  */
 export async function canFollow(search: Search): Promise<boolean> {
   try {
@@ -88,7 +88,7 @@ async function choosePlan(search: Search, folders: readonly ChainFolder[]): Prom
   if (newest === undefined) return { type: 'start', cause: 'first', number: 1 };
   const number = newest.folder.number + 1;
   if (newest.chain === null) {
-    // Only the chain's own follower still knows whose it was.
+    // Only the chain's own uploader still knows whose it was.
     if (newest.folder.number === search.own?.chain.folder.number) return { type: 'start', cause: 'gap', number };
     throw refusal(search, `nothing shows whose backup it is, because ${newest.folder.startPath} is missing or damaged`);
   }
