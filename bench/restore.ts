@@ -2,8 +2,8 @@
  * Measures `coterie restore` from a continuous backup with a day's segments, in a bucket that delays each request.
  *
  * The backup has a million entries of 200 bytes, each with an index row, and each segment has ten changes. The command
- * runs from the sources, against a stand-in for S3 on the same machine, and its result is checked. It keeps up to 32
- * requests in flight, so the delays alone add up to about 80 seconds.
+ * runs from the sources, against a stand-in for S3 on the same machine, and its result is checked. It keeps up to 128
+ * requests in flight, so the delays alone add up to about 20 seconds.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

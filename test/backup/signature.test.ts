@@ -72,3 +72,20 @@ test("Google's signature has its own prefix in the key, the scope and the algori
     `GOOG4-HMAC-SHA256 Credential=id/20270101/auto/storage/goog4_request, SignedHeaders=host;x-goog-date, Signature=${signature}`,
   );
 });
+
+test('a cached signing key is not used for another secret, date, region, service or scheme', () => {
+  const credentials = { accessKeyId: 'id', secretAccessKey: 'secret' };
+  const request = { method: 'GET', target: '/', headers: { host: 'a' }, bodyHash: '', timestamp: '20270101T235959Z' };
+  const scope = { scheme: 'AWS4', region: 'a', service: 's3' };
+  for (const [object, change] of [
+    [credentials, { secretAccessKey: 'other' }],
+    [request, { timestamp: '20270102T000000Z' }],
+    [scope, { region: 'b' }],
+    [scope, { service: 'storage' }],
+    [scope, { scheme: 'GOOG4' }],
+  ]) {
+    authorize(request, scope, credentials);
+    Object.assign(object, change);
+    assert.equal(authorize(request, scope, credentials), authorize(request, scope, { ...credentials }));
+  }
+});

@@ -14,6 +14,7 @@ import { BackupError } from '../server/maintenance/backup-error.ts';
 const MAGIC = Buffer.from('coterie chain\n');
 const VERSION = 1;
 const CHECKSUM_BYTES = 32;
+const CHUNK_BYTES_MAX = 16 * 2 ** 20;
 
 export function seal(body: Uint8Array): Uint8Array {
   const content = Buffer.concat([MAGIC, Uint8Array.of(VERSION), gzipSync(body, { level: constants.Z_BEST_SPEED })]);
@@ -36,10 +37,16 @@ export function unseal(object: Uint8Array, what: string, decode: (body: Uint8Arr
     throw new BackupError('backupFormat', `${found}: use that version or a newer one`);
   }
   try {
-    return decode(gunzipSync(content.subarray(MAGIC.length + 1)));
+    return decode(gunzip(content.subarray(MAGIC.length + 1)));
   } catch (error) {
     throw damagedObject(what, errorMessage(error));
   }
+}
+
+/** A gzip stream ends with the size of its body. The default chunk is too large for a segment, and too small for a part. */
+function gunzip(stream: Uint8Array): Uint8Array {
+  const bodyBytes = Buffer.from(stream.subarray(-4)).readUInt32LE();
+  return gunzipSync(stream, { chunkSize: Math.min(bodyBytes + constants.Z_MIN_CHUNK, CHUNK_BYTES_MAX) });
 }
 
 export function damagedObject(what: string, why: string): BackupError {

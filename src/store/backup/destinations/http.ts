@@ -1,7 +1,6 @@
 /** Sends one HTTP request, and reads the whole response. Unlike `fetch`, it follows no redirect and decodes no content. */
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import { buffer } from 'node:stream/consumers';
 import { lookUpOrRecall } from './lookup.ts';
 
 export interface HttpRequest {
@@ -55,7 +54,11 @@ export function exchange(request: HttpRequest, limits: Limits, signal: AbortSign
   outgoing.on('response', (incoming) => {
     clearTimeout(responseTimer);
     const head = { status: incoming.statusCode ?? 0, headers: incoming.headers };
-    buffer(incoming).then((content) => resolve({ ...head, body: content }), reject);
+    // `buffer` of node:stream/consumers goes through a Blob, which costs a restore's many small requests more.
+    const chunks: Buffer[] = [];
+    incoming.on('data', (chunk: Buffer) => chunks.push(chunk));
+    incoming.on('end', () => resolve({ ...head, body: Buffer.concat(chunks) }));
+    incoming.on('error', reject);
   });
   outgoing.end(body);
   return promise.finally(() => {

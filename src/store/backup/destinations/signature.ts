@@ -5,7 +5,7 @@
  * https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
  * https://cloud.google.com/storage/docs/authentication/signatures
  */
-import { createHmac, hash } from 'node:crypto';
+import { createHmac, createSecretKey, hash, type KeyObject } from 'node:crypto';
 import { unescape as decode } from 'node:querystring';
 
 export interface RequestToSign {
@@ -26,11 +26,19 @@ export interface SigningScope {
   readonly service: string;
 }
 
+interface SigningCredentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+}
+
+/** The last key of each set of credentials, with all that it was derived from. Deriving one takes four HMACs. */
+const signingKeys = new WeakMap<SigningCredentials, { readonly inputs: string; readonly key: KeyObject }>();
+
 /** Returns the value of the header `authorization`. */
 export function authorize(
   { method, target, headers, bodyHash, timestamp }: RequestToSign,
   { scheme, region, service }: SigningScope,
-  { accessKeyId, secretAccessKey }: { readonly accessKeyId: string; readonly secretAccessKey: string },
+  credentials: SigningCredentials,
 ): string {
   const [path, query] = splitAt('?', target);
   const sorted = Object.entries(headers).sort(([a], [b]) => compare(a, b));
@@ -47,14 +55,25 @@ export function authorize(
   const algorithm = `${scheme}-HMAC-SHA256`;
   const scope = [timestamp.slice(0, 'YYYYMMDD'.length), region, service, `${scheme.toLowerCase()}_request`];
   const stringToSign = [algorithm, timestamp, scope.join('/'), hash('sha256', canonicalRequest)].join('\n');
-  const signingKey = scope.reduce(hmac, Buffer.from(scheme + secretAccessKey));
-  const signature = hmac(signingKey, stringToSign).toString('hex');
-  return `${algorithm} Credential=${accessKeyId}/${scope.join('/')}, SignedHeaders=${signedHeaders}, Signature=${signature}`;
+  const signature = createHmac('sha256', signingKey(credentials, scheme, scope))
+    .update(stringToSign)
+    .digest('hex');
+  return `${algorithm} Credential=${credentials.accessKeyId}/${scope.join('/')}, SignedHeaders=${signedHeaders}, Signature=${signature}`;
 }
 
 /** Escapes all but the unreserved characters of RFC 3986. */
 export function uriEncode(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`);
+}
+
+function signingKey(credentials: SigningCredentials, scheme: string, scope: readonly string[]): KeyObject {
+  const secret = scheme + credentials.secretAccessKey;
+  const inputs = [...scope, secret].join('\n');
+  const cached = signingKeys.get(credentials);
+  if (cached?.inputs === inputs) return cached.key;
+  const key = createSecretKey(scope.reduce(hmac, Buffer.from(secret)));
+  signingKeys.set(credentials, { inputs, key });
+  return key;
 }
 
 function canonicalQuery(query: string): string {
