@@ -3,9 +3,10 @@ import { formatDuration, SECOND_MS } from '../../kernel/duration.ts';
 import { printable } from '../../kernel/text/printable.ts';
 import type { ChainEntry } from '../../store/admin/restore/continuous/catalog.ts';
 import { describeMoment, formatTime, type Moment } from '../../store/admin/restore/continuous/moment.ts';
-import type { ChainSurvey, Gap, Minute } from '../../store/admin/restore/continuous/survey.ts';
+import type { ChainSurvey, Coverage, Gap, Minute } from '../../store/admin/restore/continuous/survey.ts';
 import type { DestinationSurvey } from '../../store/admin/restore/continuous/survey-destination.ts';
 import type { ChainStart } from '../../store/backup/format.ts';
+import type { BackupError } from '../../store/server/maintenance/backup-error.ts';
 import { columns, counted } from './columns.ts';
 
 interface ReportOptions {
@@ -45,12 +46,35 @@ export function ageOf({ timeMs }: Pick<Moment, 'timeMs'>): number | null {
   return timeMs === null ? null : Date.now() - timeMs;
 }
 
-export function problemsOf({ catalog, chains }: DestinationSurvey): string[] {
-  return [...catalog.unreadable.map(({ error }) => error.message), ...chains.flatMap(({ problems }) => problems)];
+export function problemsOf({ catalog, chains }: DestinationSurvey): BackupError[] {
+  return [...catalog.unreadable.map(({ error }) => error), ...chains.flatMap(({ problems }) => problems)];
 }
 
 export function surveyToJson(survey: DestinationSurvey): Record<string, unknown> {
-  return { destination: survey.catalog.name, chains: survey.chains.map(chainToJson), problems: problemsOf(survey) };
+  const problems = problemsOf(survey).map(({ message }) => message);
+  return { destination: survey.catalog.name, chains: survey.chains.map(chainToJson), problems };
+}
+
+/** Sums up all chains. */
+export function coverageOf({ chains }: DestinationSurvey): Coverage {
+  const sum = (field: keyof Coverage): number => chains.reduce((total, { coverage }) => total + coverage[field], 0);
+  return {
+    fullBackupsRead: sum('fullBackupsRead'),
+    fullBackupsListed: sum('fullBackupsListed'),
+    segmentsRead: sum('segmentsRead'),
+    segmentsListed: sum('segmentsListed'),
+  };
+}
+
+export function describeCoverage(coverage: Coverage, sinceMs: number): string {
+  const objects = (fullBackups: number, segments: number): string =>
+    `${counted(fullBackups, 'full backup')} and ${counted(segments, 'segment')}`;
+  const read = objects(coverage.fullBackupsRead, coverage.segmentsRead);
+  const listed = objects(coverage.fullBackupsListed, coverage.segmentsListed);
+  return (
+    `Read: ${read}, for the time since ${formatTime(sinceMs)} and for the latest moment, and every start and manifest\n` +
+    `Only listed, which finds missing objects but no damage: ${listed}\n`
+  );
 }
 
 function chainToJson({ entry, backups, range, gaps, minutes, isWhole }: ChainSurvey): Record<string, unknown> {
@@ -104,7 +128,7 @@ function describeChain(
           `${counted(backups.length, 'full backup')}, the latest with ${counted(backups.at(-1)?.keys ?? 0, 'key')}`,
         ]),
     ...gaps.map(describeGap),
-    ...problems.slice(0, PROBLEMS_SHOWN).map((problem) => `Problem: ${problem}`),
+    ...problems.slice(0, PROBLEMS_SHOWN).map(({ message }) => `Problem: ${message}`),
     ...(hidden > 0 ? [`and ${counted(hidden, 'more problem')}`] : []),
   ];
   const origin = entry.lostStart === null ? `store ${printable(storeId)}, ${CAUSES[cause]}` : 'an unknown store';

@@ -12,7 +12,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Schema } from '../../kernel/data/schema.ts';
 import { BackupError } from '../server/maintenance/backup-file.ts';
-import type { Destination } from './destinations/destination.ts';
+import type { Destination, ReadOptions } from './destinations/destination.ts';
 import {
   type ChainStart,
   chainStartV1,
@@ -142,6 +142,22 @@ export class ChainFolder {
     return this.#numbersIn(`parts/${backup}`);
   }
 
+  /** Unlike `Chain`, it does not check that the segment is of this chain. */
+  readSegment(number: number, options?: ReadOptions): Promise<Segment> {
+    return this.#read(segmentV1, this.segmentPath(number), (segment) => segment.number === number, options);
+  }
+
+  /** Unlike `Chain`, it does not check that the manifest is of this chain. */
+  readManifest(backup: string, options?: ReadOptions): Promise<Manifest> {
+    return this.#read(manifestV1, this.manifestPath(backup), (manifest) => manifest.backup === backup, options);
+  }
+
+  /** Unlike `Chain`, it does not check that the part is of this chain. */
+  readPart(backup: string, number: number): Promise<Part> {
+    const isExpected = (part: Part): boolean => part.backup === backup && part.number === number;
+    return this.#read(partV1, this.partPath(backup, number), isExpected);
+  }
+
   /** How messages refer to an object. */
   describe(path: string): string {
     return `${path} in ${this.destination.name}`;
@@ -149,6 +165,23 @@ export class ChainFolder {
 
   missing(path: string): BackupError {
     return new BackupError('backupDamaged', `${this.describe(path)} is missing`);
+  }
+
+  misplaced(path: string): BackupError {
+    return damagedObject(this.describe(path), 'it holds another object, which was copied or renamed');
+  }
+
+  async #read<T>(
+    schema: Schema<T>,
+    path: string,
+    isExpected: (value: T) => boolean,
+    options?: ReadOptions,
+  ): Promise<T> {
+    const object = await this.destination.read(path, this.signal, options);
+    if (object === null) throw this.missing(path);
+    const value = await decodeObject(schema, object, this.describe(path));
+    if (!isExpected(value)) throw this.misplaced(path);
+    return value;
   }
 
   async #numbersIn(folder: string): Promise<number[]> {
@@ -171,17 +204,16 @@ export class Chain {
     this.start = start;
   }
 
-  readSegment(number: number): Promise<Segment> {
-    return this.#read(segmentV1, this.folder.segmentPath(number), (segment) => segment.number === number);
+  async readSegment(number: number, options?: ReadOptions): Promise<Segment> {
+    return this.#own(await this.folder.readSegment(number, options), this.folder.segmentPath(number));
   }
 
-  readManifest(backup: string): Promise<Manifest> {
-    return this.#read(manifestV1, this.folder.manifestPath(backup), (manifest) => manifest.backup === backup);
+  async readManifest(backup: string): Promise<Manifest> {
+    return this.#own(await this.folder.readManifest(backup), this.folder.manifestPath(backup));
   }
 
-  readPart(backup: string, number: number): Promise<Part> {
-    const isExpected = (part: Part): boolean => part.backup === backup && part.number === number;
-    return this.#read(partV1, this.folder.partPath(backup, number), isExpected);
+  async readPart(backup: string, number: number): Promise<Part> {
+    return this.#own(await this.folder.readPart(backup, number), this.folder.partPath(backup, number));
   }
 
   /** Returns null if the chain has no segment yet. */
@@ -190,16 +222,8 @@ export class Chain {
     return number === null ? null : await this.readSegment(number);
   }
 
-  async #read<T extends { readonly chainId: string }>(
-    schema: Schema<T>,
-    path: string,
-    isExpected: (value: T) => boolean,
-  ): Promise<T> {
-    const { folder } = this;
-    const object = await folder.destination.read(path, folder.signal);
-    if (object === null) throw folder.missing(path);
-    const value = await decodeObject(schema, object, folder.describe(path));
-    if (value.chainId === this.start.chainId && isExpected(value)) return value;
-    throw damagedObject(folder.describe(path), 'it holds another object, which was copied or renamed');
+  #own<T extends { readonly chainId: string }>(value: T, path: string): T {
+    if (value.chainId !== this.start.chainId) throw this.folder.misplaced(path);
+    return value;
   }
 }

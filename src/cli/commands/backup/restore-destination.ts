@@ -40,7 +40,7 @@ export async function withDestination<T>(
   const requests = new AbortController();
   setMaxListeners(0, requests.signal); // each of the parallel requests listens
   try {
-    return await use(retryReads(await openGivenDestination(given, terminal)), requests.signal);
+    return await use(await openGivenDestination(given, terminal), requests.signal);
   } finally {
     requests.abort();
   }
@@ -53,8 +53,9 @@ export function parseChain(given: Arguments): number | undefined {
 export async function restoreFromDestination(given: Arguments, terminal: Terminal, plan: Plan): Promise<number> {
   const [target, chain] = [parseTarget(given.text('at')), parseChain(given)];
   using run = new RestoreRun(given, terminal, plan);
-  return await withDestination(given, terminal, async (destination, signal) => {
-    const catalog = await readCatalog(destination, signal);
+  return await withDestination(given, terminal, async (opened, signal) => {
+    const destination = retryReads(opened);
+    const catalog = await readCatalog(destination, signal, target);
     const selection = await selectChain(catalog, target, chain);
     const revision = chooseStartRevision(run, catalog, selection);
     await run.checkTarget();

@@ -24,10 +24,13 @@ const CONTINUOUS_FLAGS: Readonly<Record<string, Flag>> = {
     help: 'Restore nothing, but fail if the latest moment of a continuous backup is older than this, such as 5m',
   },
   list: { help: 'Show what a continuous backup can restore, its gaps, and the changes in each minute' },
-  since: { value: 'TIME', help: 'With --list: show every minute since this time, or of a duration such as 24h' },
+  since: {
+    value: 'TIME',
+    help: 'With --list or --check: read what was uploaded since this time, or in a duration such as 25h',
+  },
   chain: {
     value: 'N',
-    help: 'Use this chain of a continuous backup, if several could be meant or it has lost its start',
+    help: 'Use this chain of a continuous backup, if several could be meant or its start cannot be read',
   },
   'take-over': { help: 'After the restore, let the restored store back up to SOURCE instead of the old store' },
   ...DESTINATION_FLAGS,
@@ -71,6 +74,9 @@ also takes a time, and the result is never later than that time. Find the moment
 --max-age is a quick check for a cron job. It also fails if the latest moment is ambiguous or lacks an object, but
 only --check finds damage within objects. Allow over a minute plus the backup's interval, and any time for which
 the store is closed.
+
+Run --check --since 25h daily, and a whole --check monthly. With --since, it verifies what is new and what the latest
+moment needs, and only lists the rest. It also fails if the newest full backup is three days older than that moment.
 
 With - as SOURCE, standard input is saved to a private file in $TMPDIR, and verified before anything changes. With
 --at or a continuous backup, the data is sorted there.
@@ -127,7 +133,8 @@ function checkFlags(given: Arguments, isContinuous: boolean): void {
     const needs = 'needs an existing directory or s3://BUCKET/PREFIX';
     throw new UsageError(`--${forContinuous} is for a continuous backup, and ${needs}: got ${source}`);
   }
-  if (given.has('since') && !given.has('list')) throw new UsageError('--since needs --list');
+  if (given.has('since') && !given.has('list') && !given.has('check'))
+    throw new UsageError('--since needs --list or --check');
   const [inspection, another] = ['max-age', 'list', 'check'].filter((flag) => given.has(flag));
   if (another !== undefined) throw new UsageError(`--${inspection} cannot be combined with --${another}`);
   // With a file, --check has always ignored the flags that say where to restore.

@@ -14,11 +14,17 @@ export interface Destination {
    */
   create(path: string, body: Uint8Array, signal: AbortSignal): Promise<boolean>;
   /** Returns null if the object does not exist. */
-  read(path: string, signal: AbortSignal): Promise<Uint8Array | null>;
+  read(path: string, signal: AbortSignal, options?: ReadOptions): Promise<Uint8Array | null>;
   /** Returns the names of the objects and folders directly in a folder, in any order. The root folder is `''`. */
   list(folder: string, signal: AbortSignal): Promise<string[]>;
   /** Deletes an object, if it exists. */
   remove(path: string, signal: AbortSignal): Promise<void>;
   /** Runs `seal` of `envelope.ts` in the destination's own thread, if it has one. */
   seal?(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+}
+
+/** For a destination that keeps retrying, as that of a restore does. Others ignore them. */
+export interface ReadOptions {
+  /** Whether the caller's result no longer depends on the object, so that it is not worth a long wait. */
+  isOptional(): boolean;
 }

@@ -5,26 +5,26 @@ import { isDamage, type Manifest, orDamage, type Segment } from '../../../backup
 import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import { openWithoutStart } from './lost-start.ts';
-import type { Moment } from './moment.ts';
-import { readAhead } from './read-ahead.ts';
+import { type Manifests, ownManifests, readManifests } from './manifests.ts';
+import { isAtOrBefore, type Moment, type Target } from './moment.ts';
+import { isUnreadable, UnreadableError } from './unreadable.ts';
 
-export interface ChainEntry {
+export interface ChainEntry extends Manifests {
   readonly number: number;
   readonly chain: Chain;
   /** Why the chain's start cannot be read, so that its store and its cause are unknown. Otherwise null. */
   readonly lostStart: BackupError | null;
-  /** The intact manifests, the oldest first. */
-  readonly backups: readonly Manifest[];
-  readonly damagedBackups: readonly { readonly name: string; readonly error: BackupError }[];
   /** The highest number of a segment that exists or must exist, or 0. */
   readonly lastSegment: number;
+  /** Why that segment cannot be read, so that the chain's end is unknown. Otherwise null. */
+  readonly lostEnd: BackupError | null;
   /** The last intact segment, without its changes. Null if none was found. */
   readonly tail: Omit<Segment, 'commits' | 'leases'> | null;
   /** The highest revision that the chain is known to have seen, and a time at which the store had reached it. */
   readonly head: { readonly revision: number; readonly timeMs: number };
 }
 
-/** A chain whose start is missing or damaged. It may be missing altogether. */
+/** A chain whose start is missing or damaged, or which cannot be listed. It may be missing altogether. */
 export interface UnreadableChain {
   readonly number: number;
   readonly error: BackupError;
@@ -39,15 +39,31 @@ export interface Catalog {
   readonly unreadable: readonly UnreadableChain[];
 }
 
+/** What is read of a chain besides its start. */
+interface Contents {
+  readonly manifests: Manifests;
+  readonly lastSegment: number;
+  /** Null if the chain has no segment. */
+  readonly last: Segment | BackupError | null;
+}
+
 /** How far back from its end a chain is searched for an intact segment. */
 const TAIL_SEGMENTS_MAX = 100;
 
-/** @throws BackupError  if the destination cannot be read, or holds no chain */
-export async function readCatalog(destination: Destination, signal: AbortSignal): Promise<Catalog> {
+/**
+ * Reads everything at once, so that however many objects are unreadable, their retries take the time of one.
+ * @param target  decides which manifests are optional
+ * @throws BackupError  if the destination cannot be read, or holds no chain
+ */
+export async function readCatalog(
+  destination: Destination,
+  signal: AbortSignal,
+  target: Target = { type: 'latest' },
+): Promise<Catalog> {
   const chains: ChainEntry[] = [];
   const unreadable: UnreadableChain[] = [];
   const folders = await listChains(destination, signal);
-  for await (const found of readAhead(folders, readChain)) {
+  for (const found of await Promise.all(folders.map((folder) => readChain(folder, target)))) {
     if (found === null) continue;
     if ('error' in found) unreadable.push(found);
     else chains.push(found);
@@ -75,53 +91,54 @@ function findMissingChains(folders: readonly ChainFolder[], chains: readonly Cha
   });
 }
 
-async function readChain(folder: ChainFolder): Promise<ChainEntry | UnreadableChain | null> {
+async function readChain(folder: ChainFolder, target: Target): Promise<ChainEntry | UnreadableChain | null> {
   const { number } = folder;
-  const chain = await orDamage(folder.open());
+  const [chain, contents] = await Promise.all([orDamage(folder.open()), orDamage(readContents(folder, target))]);
   if (chain === null) return null;
-  if (!isDamage(chain)) return await readEntry(chain, null);
-  const opened = await openWithoutStart(folder);
+  if (isDamage(contents)) return { number, error: contents, rest: null };
+  if (!isDamage(chain)) return await toEntry(chain, contents, null);
+  const opened = openWithoutStart(folder, contents.manifests.backups);
   if (opened === null) return { number, error: chain, rest: null };
-  const error = new BackupError(chain.code, `${chain.message} (with --chain ${number}, a restore does without it)`);
-  return { number, error, rest: await readEntry(opened, chain) };
+  const message = `${chain.message} (with --chain ${number}, a restore does without it)`;
+  const error = isUnreadable(chain) ? new UnreadableError(message) : new BackupError('backupDamaged', message);
+  return { number, error, rest: await toEntry(opened, contents, chain) };
 }
 
-async function readEntry(chain: Chain, lostStart: BackupError | null): Promise<ChainEntry> {
-  const { folder } = chain;
-  // The manifests are read first, because the uploader writes one only after the segments that it needs.
-  const { backups, damagedBackups } = await readManifests(chain);
-  const firstSegments = [...backups.map(({ backup }) => backup), ...damagedBackups.map(({ name }) => name)];
-  const lastSegment = Math.max((await folder.lastSegment()) ?? 0, ...firstSegments.map(firstSegmentOf));
-  const last = await readTail(chain, lastSegment);
+async function readContents(folder: ChainFolder, target: Target): Promise<Contents> {
+  // The manifests are listed first, because the uploader writes one only after the segments that it needs.
+  const names = await folder.listManifests();
+  const lastSegment = Math.max((await folder.lastSegment()) ?? 0, ...names.map(firstSegmentOf));
+  const [manifests, last] = await Promise.all([
+    readManifests(folder, names, (backup) => isAtOrBefore(backup, target)),
+    lastSegment === 0 ? null : orDamage(folder.readSegment(lastSegment)),
+  ]);
+  return { manifests, lastSegment, last };
+}
+
+async function toEntry(chain: Chain, contents: Contents, lostStart: BackupError | null): Promise<ChainEntry> {
+  const { folder, start } = chain;
+  const { lastSegment } = contents;
+  const { backups, damagedBackups } = ownManifests(folder, start.chainId, contents.manifests);
+  const isForeign = contents.last !== null && !isDamage(contents.last) && contents.last.chainId !== start.chainId;
+  const end = isForeign ? folder.misplaced(folder.segmentPath(lastSegment)) : contents.last;
+  const [last, lostEnd] = isDamage(end) ? [await findIntactBefore(chain, lastSegment), end] : [end, null];
   const states = [
-    { revision: 0, timeMs: chain.start.startedAtMs },
+    { revision: 0, timeMs: start.startedAtMs },
     ...backups.map(({ revision, takenAtMs }) => ({ revision, timeMs: takenAtMs })),
     ...(last === null ? [] : [{ revision: last.position.revision, timeMs: last.writtenAtMs }]),
     ...(last?.commits ?? []).slice(-1).map(({ revision, seenAtMs }) => ({ revision, timeMs: seenAtMs })),
   ];
   const head = states.reduce((highest, state) => (state.revision > highest.revision ? state : highest));
   const tail = last === null ? null : { ...last, commits: [], leases: [] };
-  return { number: folder.number, chain, lostStart, backups, damagedBackups, lastSegment, tail, head };
+  return { number: folder.number, chain, lostStart, backups, damagedBackups, lastSegment, lostEnd, tail, head };
 }
 
-async function readManifests(chain: Chain): Promise<Pick<ChainEntry, 'backups' | 'damagedBackups'>> {
-  const backups: Manifest[] = [];
-  const damaged: { name: string; error: BackupError }[] = [];
-  const read = async (name: string) => ({ name, found: await orDamage(chain.readManifest(name)) });
-  for await (const { name, found } of readAhead(await chain.folder.listManifests(), read)) {
-    if (isDamage(found)) damaged.push({ name, error: found });
-    else backups.push(found);
-  }
-  backups.sort((a, b) => a.revision - b.revision || a.takenAtMs - b.takenAtMs);
-  // A manifest that was pruned after the listing is not damaged.
-  const remaining = damaged.length === 0 ? [] : await chain.folder.listManifests();
-  return { backups, damagedBackups: damaged.filter(({ name }) => remaining.includes(name)) };
-}
-
-async function readTail(chain: Chain, lastSegment: number): Promise<Segment | null> {
-  for (let number = lastSegment; number > Math.max(0, lastSegment - TAIL_SEGMENTS_MAX); number -= 1) {
-    const segment = await orDamage(chain.readSegment(number));
+/** The result only describes the chain. A replay reads these segments again, and waits for them as usual. */
+async function findIntactBefore(chain: Chain, lastSegment: number): Promise<Segment | null> {
+  for (let number = lastSegment - 1; number > Math.max(0, lastSegment - TAIL_SEGMENTS_MAX); number -= 1) {
+    const segment = await orDamage(chain.readSegment(number, { isOptional: () => true }));
     if (!isDamage(segment)) return segment;
+    if (isUnreadable(segment)) break;
   }
   return null;
 }

@@ -2,7 +2,7 @@
 import type { Manifest } from '../../../backup/format.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import { type Catalog, type ChainEntry, chainsWithoutStart, endMs, outlasts } from './catalog.ts';
-import { compareToTarget, describeTarget, formatTime, LAG_MS_MAX, type Target } from './moment.ts';
+import { compareToTarget, describeTarget, formatTime, isAtOrBefore, LAG_MS_MAX, type Target } from './moment.ts';
 
 export type Choice =
   | { readonly type: 'chosen'; readonly entry: ChainEntry; readonly warnings: readonly string[] }
@@ -26,12 +26,39 @@ export function chooseChain(catalog: Catalog, target: Target): Choice {
   return target.type === 'latest' ? chooseLatest(catalog) : chooseCovering(catalog, target);
 }
 
+/**
+ * Returns the damage that hides whether another chain has the target too, with other data. Chains before the last
+ * takeover that precedes the chosen one do not count.
+ */
+export function findDoubts({ chains, unreadable }: Catalog, chosen: ChainEntry, target: Target): BackupError[] {
+  const takeover = chains.findLast(({ number, chain }) => number <= chosen.number && chain.start.cause === 'takeover');
+  const isRival = ({ number }: { number: number }): boolean =>
+    number !== chosen.number && number >= (takeover?.number ?? 0);
+  return [
+    ...unreadable.filter(isRival).map(({ error }) => error),
+    ...chains.filter(isRival).flatMap((entry) => findDoubt(entry, target) ?? []),
+  ];
+}
+
+function findDoubt(entry: ChainEntry, target: Target): BackupError | null {
+  const { chain, backups, damagedBackups, lostEnd } = entry;
+  const lostManifest = damagedBackups.at(-1)?.error ?? null;
+  // A chain that has no manifest at all holds nothing to restore.
+  if (backups.length === 0) return lostManifest;
+  if (lostEnd !== null) return lostEnd;
+  const hasStarted = target.type !== 'time' || chain.start.startedAtMs <= target.timeMs;
+  return hasStarted && reaches(entry, target) && backupsBefore(entry, target).length === 0 ? lostManifest : null;
+}
+
+export function describeDoubt({ message }: BackupError, chosen: ChainEntry): string {
+  const unknown = `So nothing shows whether chain ${chosen.number} is the right one, or that of a copy of the store`;
+  return `${message}. ${unknown}: look at the chains with --list, and name one with --chain`;
+}
+
 /** Returns the full backups from which a target can be reached, the best first. */
 export function backupsBefore(entry: ChainEntry, target: Target): Manifest[] {
   const backups = target.type === 'time' ? datedBackups(entry) : entry.backups;
-  const isBefore = ({ revision, takenAtMs }: Manifest): boolean =>
-    compareToTarget({ revision, timeMs: takenAtMs }, target) <= 0;
-  return backups.filter(isBefore).reverse();
+  return backups.filter((backup) => isAtOrBefore(backup, target)).reverse();
 }
 
 /**
@@ -60,7 +87,7 @@ function chooseLatest(catalog: Catalog): Choice {
   if (newest === undefined) return { type: 'none', why: 'no store has uploaded anything yet' };
   if (newest.backups.length === 0) {
     const unfinished = `chain ${newest.number}, the newest, has no complete full backup yet`;
-    return { type: 'none', why: newest.damagedBackups.at(-1)?.error.message ?? unfinished };
+    return { type: 'none', why: (newest.damagedBackups.at(-1)?.error ?? newest.lostEnd)?.message ?? unfinished };
   }
   const earlier = chains.filter(({ number }) => number <= newest.number);
   const rivals = findRivals(earlier).filter(({ backups }) => backups.length > 0);
@@ -84,8 +111,8 @@ function chooseLatest(catalog: Catalog): Choice {
 }
 
 /** The takeover itself may have written a segment, which has the time of the chain's start. */
-function isEmptyTakeover({ chain: { start }, backups, lastSegment, tail }: ChainEntry): boolean {
-  if (start.cause !== 'takeover' || backups.length > 0) return false;
+function isEmptyTakeover({ chain: { start }, backups, damagedBackups, lastSegment, tail }: ChainEntry): boolean {
+  if (start.cause !== 'takeover' || backups.length + damagedBackups.length > 0) return false;
   return lastSegment === 0 || (tail?.number === lastSegment && tail.writtenAtMs === start.startedAtMs);
 }
 
@@ -113,7 +140,7 @@ function chooseCovering({ chains, unreadable }: Catalog, target: Target): Choice
     ),
   ];
   // A chain whose last segments are damaged may have reached the target. A replay names the segment.
-  const entry = covering[0] ?? started.findLast(({ tail, lastSegment }) => tail?.number !== lastSegment);
+  const entry = covering[0] ?? started.findLast(({ lostEnd }) => lostEnd !== null);
   if (entry !== undefined) {
     const warnings = unknown.map((problem) => `${problem}, so that chain was not considered`);
     return { type: 'chosen', entry, warnings };

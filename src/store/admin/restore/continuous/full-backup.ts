@@ -1,5 +1,5 @@
 /** Reads the parts of a full backup. */
-import { damagedObject, type Manifest, type Part } from '../../../backup/format.ts';
+import { damagedObject, type Manifest, orDamage, type Part } from '../../../backup/format.ts';
 import type { Chain } from '../../../backup/layout.ts';
 import { numbersBetween, readAhead, sizeOfRows } from './read-ahead.ts';
 
@@ -17,6 +17,14 @@ export async function* readParts(chain: Chain, { backup, parts, keys }: Manifest
     folder.describe(folder.manifestPath(backup)),
     `it lists ${keys} keys, but its parts have ${found}`,
   );
+}
+
+/**
+ * Reads the first part of each full backup, all at once. Those that are unreadable wait together, and then fail at once
+ * in `readParts`.
+ */
+export async function probeBackups(chain: Chain, backups: readonly Manifest[]): Promise<void> {
+  await Promise.all(backups.map(async ({ backup }) => void (await orDamage(chain.readPart(backup, 1)))));
 }
 
 /**

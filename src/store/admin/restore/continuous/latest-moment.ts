@@ -8,10 +8,12 @@ import { isDamage, orDamage } from '../../../backup/format.ts';
 import { firstSegmentOf } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-error.ts';
 import { type ChainEntry, readCatalog, wasPruned } from './catalog.ts';
-import { chooseChain, onlyChain } from './choose-chain.ts';
+import { chooseChain, describeDoubt, findDoubts, onlyChain } from './choose-chain.ts';
 import { requireParts } from './full-backup.ts';
 import type { Moment } from './moment.ts';
 import { numbersBetween } from './read-ahead.ts';
+import { type RetryOptions, retryReads } from './retry-reads.ts';
+import { isUnreadable } from './unreadable.ts';
 
 export interface LatestMoment {
   /** The backup has every change that was committed before its time. */
@@ -19,10 +21,10 @@ export interface LatestMoment {
   readonly warnings: readonly string[];
 }
 
-interface Options {
+interface Options extends RetryOptions {
   readonly chain: number | undefined;
   readonly signal: AbortSignal;
-  /** For each request with its retries. A scheduled check must end before the next one starts. */
+  /** For each request, and for its retries. A scheduled check must end before the next one starts. */
   readonly timeoutMs: number;
 }
 
@@ -30,19 +32,26 @@ interface Options {
 export async function findLatestMoment(destination: Destination, options: Options): Promise<LatestMoment> {
   const refuse = (code: BackupError['code'], why: string): BackupError =>
     new BackupError(code, `the latest moment in ${destination.name} cannot be relied on: ${why}`);
+  const retrying = retryReads(withTimeout(destination, options.timeoutMs), options);
   for (;;) {
-    const catalog = await readCatalog(withTimeout(destination, options.timeoutMs), options.signal);
-    const choice = chooseChain(onlyChain(catalog, options.chain), { type: 'latest' });
+    const catalog = onlyChain(await readCatalog(retrying, options.signal), options.chain);
+    const choice = chooseChain(catalog, { type: 'latest' });
     if (choice.type === 'none') throw refuse('backupUnusable', choice.why);
-    const moment = await orDamage(readEnd(choice.entry));
-    if (!isDamage(moment)) return { moment, warnings: choice.warnings };
-    if (!(await wasPruned(choice.entry))) throw refuse(moment.code, moment.message);
+    const { entry } = choice;
+    // Cron jobs rely on the exit code, which the missing or corrupt objects of other chains do not change.
+    const doubts = findDoubts(catalog, entry, { type: 'latest' });
+    const unreadable = doubts.find(isUnreadable);
+    if (unreadable !== undefined) throw refuse('backupUnusable', describeDoubt(unreadable, entry));
+    const moment = await orDamage(readEnd(entry));
+    const warnings = [...choice.warnings, ...doubts.slice(0, 1).map((doubt) => describeDoubt(doubt, entry))];
+    if (!isDamage(moment)) return { moment, warnings };
+    if (!(await wasPruned(entry))) throw refuse(moment.code, moment.message);
   }
 }
 
 /** An older full backup is no substitute for the newest, because it may lack changes to users and roles. */
 async function readEnd(entry: ChainEntry): Promise<LatestMoment['moment']> {
-  const { chain, backups, damagedBackups, lastSegment, tail } = entry;
+  const { chain, backups, damagedBackups, lastSegment, lostEnd, tail } = entry;
   const { folder } = chain;
   if (entry.lostStart !== null) throw entry.lostStart; // no uploader continues such a chain
   const base = backups.at(-1);
@@ -53,8 +62,9 @@ async function readEnd(entry: ChainEntry): Promise<LatestMoment['moment']> {
   const existing = new Set(await folder.listSegmentsBetween(base.firstSegment, lastSegment));
   const missing = numbersBetween(base.firstSegment, lastSegment).find((number) => !existing.has(number));
   if (missing !== undefined) throw folder.missing(folder.segmentPath(missing));
-  // If the catalog found the last segment damaged, reading it again throws the reason.
-  const { position } = tail?.number === lastSegment ? tail : await chain.readSegment(lastSegment);
+  if (lostEnd !== null) throw lostEnd;
+  assert(tail !== null, `chain ${entry.number} has a full backup, but no segment`);
+  const { position } = tail;
   // A full backup is completed only after the chain has reached its revision.
   if (position.revision < base.revision) throw folder.missing(folder.segmentPath(lastSegment + 1));
   return { chain: entry.number, revision: position.revision, timeMs: position.completeAtMs };
@@ -62,7 +72,11 @@ async function readEnd(entry: ChainEntry): Promise<LatestMoment['moment']> {
 
 function withTimeout(destination: Destination, timeoutMs: number): Destination {
   const { name } = destination;
-  const limit = async <T>(signal: AbortSignal, request: (signal: AbortSignal) => Promise<T>): Promise<T> => {
+  const limit = async <T>(
+    path: string,
+    signal: AbortSignal,
+    request: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> => {
     const timeout = AbortSignal.timeout(timeoutMs);
     try {
       return await request(AbortSignal.any([signal, timeout]));
@@ -70,14 +84,14 @@ function withTimeout(destination: Destination, timeoutMs: number): Destination {
       if (!timeout.aborted) throw error;
       throw new BackupError(
         'backupUnusable',
-        `cannot read ${name}: a request got no result within ${timeoutMs / 1000} s`,
+        `cannot read ${path === '' ? name : `${path} in ${name}`}: a request got no result within ${timeoutMs / 1000} s`,
       );
     }
   };
   return {
     name,
-    read: (path, signal) => limit(signal, (limited) => destination.read(path, limited)),
-    list: (folder, signal) => limit(signal, (limited) => destination.list(folder, limited)),
+    read: (path, signal) => limit(path, signal, (limited) => destination.read(path, limited)),
+    list: (folder, signal) => limit(folder, signal, (limited) => destination.list(folder, limited)),
     create: (path, body, signal) => destination.create(path, body, signal),
     remove: (path, signal) => destination.remove(path, signal),
   };

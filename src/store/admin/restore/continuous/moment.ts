@@ -1,4 +1,5 @@
 /** The points in a continuous backup that a restore is asked for, reaches or suggests. */
+import type { Manifest } from '../../../backup/format.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 
 export type Target =
@@ -42,6 +43,10 @@ export function describeTarget(target: Target): string {
 export function compareToTarget(state: { readonly revision: number; readonly timeMs: number }, target: Target): number {
   if (target.type === 'latest') return -1;
   return target.type === 'time' ? state.timeMs - target.timeMs : state.revision - target.revision;
+}
+
+export function isAtOrBefore({ revision, takenAtMs }: Manifest, target: Target): boolean {
+  return compareToTarget({ revision, timeMs: takenAtMs }, target) <= 0;
 }
 
 /** The moments around a target that can be restored. */

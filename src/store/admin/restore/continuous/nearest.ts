@@ -3,7 +3,7 @@ import { isDamage, type Manifest, type Segment } from '../../../backup/format.ts
 import { type ChainEntry, momentOfBackup } from './catalog.ts';
 import { compareToTarget, type Moment, type Nearest, type Target } from './moment.ts';
 import { numbersBetween, readAhead } from './read-ahead.ts';
-import { surveyChain } from './survey.ts';
+import { surveyChain, verifyBackups } from './survey.ts';
 import { sizeOfSegment, Timeline } from './timeline.ts';
 
 /** The last segments of each chain are read. The others are only listed, so that an error does not take minutes. */
@@ -17,14 +17,8 @@ export interface Attempt extends Partial<Nearest> {
 /** Chooses among the full backups, the ends of the chains and of their gaps, and the moments of the attempt. */
 export async function findNearest(chains: readonly ChainEntry[], target: Target, attempt?: Attempt): Promise<Nearest> {
   const moments = attempt?.after ? [attempt.after] : [];
-  for (const entry of chains) {
-    const options = { readsFromSegment: entry.lastSegment + 1 - SEGMENTS_READ, readsParts: false, onObject() {} };
-    const { backups, range, gaps } = await surveyChain(entry, options);
-    moments.push(...backups.map((backup) => momentOfBackup(entry, backup)));
-    // The survey may not have read the damaged segment that stopped the replay. Only a full backup leads past that.
-    if (entry.number === attempt?.chain) continue;
-    moments.push(...gaps.flatMap(({ from, to }) => (to === null ? [from] : [from, to])), ...(range ? [range.to] : []));
-  }
+  const found = await Promise.all(chains.map((entry) => findMoments(entry, entry.number === attempt?.chain)));
+  moments.push(...found.flat());
   const timeOf = ({ chain, timeMs }: Moment): number =>
     timeMs ?? chains.find(({ number }) => number === chain)?.head.timeMs ?? 0;
   const sorted = moments.toSorted(
@@ -35,6 +29,18 @@ export async function findNearest(chains: readonly ChainEntry[], target: Target,
     before: attempt?.before ?? sorted.findLast((moment) => !isLater(moment)) ?? null,
     after: sorted.find(isLater) ?? null,
   };
+}
+
+async function findMoments(entry: ChainEntry, hasFailed: boolean): Promise<Moment[]> {
+  const options = { readsFromSegment: entry.lastSegment + 1 - SEGMENTS_READ, readsParts: false, onObject() {} };
+  // A survey may not read the damaged segment that stopped the replay. Only a full backup leads past that.
+  if (hasFailed) return (await verifyBackups(entry, options)).backups.map((backup) => momentOfBackup(entry, backup));
+  const { backups, range, gaps } = await surveyChain(entry, options);
+  return [
+    ...backups.map((backup) => momentOfBackup(entry, backup)),
+    ...gaps.flatMap(({ from, to }) => (to === null ? [from] : [from, to])),
+    ...(range === null ? [] : [range.to]),
+  ];
 }
 
 /** Returns the first moment after `timeMs` at which the uploader had caught up, if the chain has one. */

@@ -1,4 +1,5 @@
-const REQUESTS_MAX = 32;
+import { REQUESTS_MAX } from './request-slots.ts';
+
 const BYTES_MAX = 32 * 2 ** 20;
 /** The estimate of an object's size falls by this factor with each smaller object. */
 const ESTIMATE_DECAY = 0.9;

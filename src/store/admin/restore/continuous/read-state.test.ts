@@ -436,3 +436,24 @@ test('a listing reads only the recent segments, but finds every missing one', as
   assert.deepEqual(minutes.at(-1), { startMs: START_MS + 120_000, revisionBefore: 8, changes: 3, deletions: 2 });
   assert.equal(isWhole, false);
 });
+
+test('a check of one day of seven takes a sixth of the requests', async () => {
+  const destination = new MemoryDestination();
+  const writer = await ChainWriter.start(destination);
+  const segmentsPerDay = 300;
+  for (let day = 0; day < 7; day += 1) {
+    await writer.backUp();
+    await writer.follow(...Array(segmentsPerDay).fill({ n: '' }));
+  }
+  const countRequests = async (scope) => {
+    let requests = 0;
+    destination.before = () => {
+      requests += 1;
+    };
+    await survey(destination, scope);
+    return requests;
+  };
+  const day = await countRequests({ type: 'checkSince', timeMs: writer.nowMs - segmentsPerDay * 1_000 });
+  const week = await countRequests({ type: 'everything' });
+  assert(day > segmentsPerDay && day <= week / 6, `${day} of ${week} requests`);
+});

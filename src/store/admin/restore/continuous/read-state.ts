@@ -6,17 +6,28 @@
  *
  * A damaged full backup is replaced by an older one, which needs more segments. A damaged segment is never skipped.
  */
+import { counted } from '../../../../kernel/text/counted.ts';
 import { isDamage, type Manifest, orDamage } from '../../../backup/format.ts';
 import { firstSegmentOf } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-error.ts';
 import type { RestoreSource } from '../../../server/maintenance/restore-source.ts';
 import { LatestVersions } from '../latest-versions.ts';
 import { type Catalog, type ChainEntry, chainsWithoutStart, needsChainNumbers, wasPruned } from './catalog.ts';
-import { backupsBefore, chooseChain, onlyChain } from './choose-chain.ts';
-import { readParts } from './full-backup.ts';
-import { formatTime, type Moment, type Nearest, type Target, unreachable } from './moment.ts';
+import { backupsBefore, chooseChain, describeDoubt, findDoubts, onlyChain } from './choose-chain.ts';
+import { probeBackups, readParts } from './full-backup.ts';
+import { ownManifests, readManifests } from './manifests.ts';
+import {
+  describeTarget,
+  formatTime,
+  isAtOrBefore,
+  type Moment,
+  type Nearest,
+  type Target,
+  unreachable,
+} from './moment.ts';
 import { findEndOfLag, findNearest } from './nearest.ts';
 import { replay } from './replay.ts';
+import { isUnreadable } from './unreadable.ts';
 
 /** A chain that has been chosen for a target. Nothing has been downloaded yet. */
 export interface Selection {
@@ -41,10 +52,10 @@ export type OnReadProgress = (phase: 'full backup' | 'changes' | 'sorting', done
 
 interface DamagedBackup {
   readonly backup: Manifest;
-  readonly problem: string;
+  readonly error: BackupError;
 }
 
-/** @throws BackupError  if no chain has the target, or several do */
+/** @throws BackupError  if no chain has the target, or several may have it */
 export async function selectChain(whole: Catalog, target: Target, chain: number | undefined): Promise<Selection> {
   const catalog = onlyChain(whole, chain);
   const { chains } = catalog;
@@ -55,6 +66,12 @@ export async function selectChain(whole: Catalog, target: Target, chain: number 
     throw unreachable(target, choice.why, await findNearest(restorable, target), namesChains);
   }
   const { entry } = choice;
+  const [doubt] = findDoubts(catalog, entry, target);
+  if (doubt !== undefined) {
+    const why = describeDoubt(doubt, entry);
+    if (target.type === 'latest') throw unreachable(target, why, await findNearest([entry], target), namesChains);
+    throw new BackupError('backupUnusable', `cannot restore ${describeTarget(target)}: ${why}`);
+  }
   const unknown = 'so nothing shows whose backup this chain is. Its other objects are verified as usual';
   const warnings = entry.lostStart === null ? choice.warnings : [`${entry.lostStart.message}, ${unknown}`];
   return { target, entry, chains, namesChains, warnings };
@@ -69,13 +86,19 @@ export async function withState<T>(
   onProgress: OnReadProgress,
   use: (state: ReadState) => Promise<T>,
 ): Promise<T> {
-  const { entry, target } = selection;
+  const { target } = selection;
+  let { entry } = selection;
   const damaged: DamagedBackup[] = [];
-  for (const base of backupsBefore(entry, target)) {
+  for (;;) {
+    const [base, ...older] = backupsBefore(entry, target).filter((backup) => !isAmong(damaged, backup));
+    if (base === undefined) throw await explain(selection, damaged, [], {});
     await using versions = new LatestVersions();
     const error = await orDamage(loadBackup(entry, base, versions, onProgress));
     if (isDamage(error)) {
-      damaged.push({ backup: base, problem: error.message });
+      damaged.push({ backup: base, error });
+      // Parts that were archived together should not take their 90 s one after another.
+      if (damaged.filter((one) => isUnreadable(one.error)).length === 2) await probeBackups(entry.chain, older);
+      entry = await retryManifests(entry, (backup) => isAtOrBefore(backup, target) && !isAmong(damaged, backup));
       continue;
     }
     const segments = entry.lastSegment + 1 - base.firstSegment;
@@ -92,7 +115,19 @@ export async function withState<T>(
     const warnings = await describeDetours(entry, base, lastSegment, damaged);
     return await use({ source, moment: replayed.moment, completeAtMs: replayed.completeAtMs, warnings });
   }
-  throw await explain(selection, damaged, [], {});
+}
+
+function isAmong(damaged: readonly DamagedBackup[], { backup }: Manifest): boolean {
+  return damaged.some((one) => one.backup.backup === backup);
+}
+
+/** A manifest that was optional, and was given up early, may be needed in place of a damaged full backup. */
+async function retryManifests(entry: ChainEntry, isUsable: (backup: Manifest) => boolean): Promise<ChainEntry> {
+  const { chain, backups, damagedBackups } = entry;
+  if (!damagedBackups.some(({ error }) => isUnreadable(error))) return entry;
+  const names = [...backups.map(({ backup }) => backup), ...damagedBackups.map(({ name }) => name)];
+  const manifests = await readManifests(chain.folder, names, isUsable);
+  return { ...entry, ...ownManifests(chain.folder, chain.start.chainId, manifests) };
 }
 
 async function loadBackup(
@@ -125,11 +160,22 @@ async function describeDetours(
     ...manifests.map(
       ({ error }) => `${error.message}. ${instead}. Check the users and roles, which come from that one`,
     ),
-    ...damaged.map(({ backup, problem }) => {
+    ...damaged.map(({ backup, error }) => {
       const users = backup.authVersion === base.authVersion ? '' : '. Later changes to users and roles are lost';
-      return `${problem}. ${instead}${users}`;
+      return `${error.message}. ${instead}${users}`;
     }),
+    ...describeUnneeded(entry, base),
   ];
+}
+
+/** Explains the wait for older manifests. One warning covers all of them. */
+function describeUnneeded({ damagedBackups }: ChainEntry, base: Manifest): string[] {
+  const [first, ...others] = damagedBackups.filter(
+    ({ name, error }) => isUnreadable(error) && firstSegmentOf(name) < base.firstSegment,
+  );
+  if (first === undefined) return [];
+  const more = others.length === 0 ? '' : `, like ${counted(others.length, 'other manifest')}`;
+  return [`${first.error.message}${more}. Only earlier moments are affected`];
 }
 
 /** Returns the later full backups that have parts, but no manifest. Nothing shows whether they ever had one. */
@@ -154,11 +200,11 @@ async function explain(
     const found = `chain ${entry.number} of ${entry.chain.folder.destination.name} was pruned during the restore`;
     return new BackupError('backupUnusable', `${found}: run the command again`);
   }
-  const intact = { ...entry, backups: entry.backups.filter((one) => !damaged.some(({ backup }) => backup === one)) };
+  const intact = { ...entry, backups: entry.backups.filter((backup) => !isAmong(damaged, backup)) };
   const nearest = await findNearest(chains.with(chains.indexOf(entry), intact), target, {
     chain: entry.number,
     ...known,
   });
-  const why = [...damaged.slice(0, 1).map(({ problem }) => problem), ...reasons].join(', and ');
+  const why = [...damaged.slice(0, 1).map(({ error }) => error.message), ...reasons].join(', and ');
   return unreachable(target, why, nearest, namesChains);
 }

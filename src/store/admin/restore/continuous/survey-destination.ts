@@ -2,14 +2,17 @@
 import type { Destination } from '../../../backup/destinations/destination.ts';
 import { isDamage, orDamage } from '../../../backup/format.ts';
 import { type Catalog, type ChainEntry, readCatalog, wasPruned } from './catalog.ts';
-import { onlyChain } from './choose-chain.ts';
+import { backupsBefore, newestChain, onlyChain } from './choose-chain.ts';
 import { type ChainSurvey, surveyChain } from './survey.ts';
 
 /** How much to read. Other objects are only listed, which shows whether any is missing. */
 export type Scope =
   | { readonly type: 'everything' }
   | { readonly type: 'recent' }
-  | { readonly type: 'since'; readonly timeMs: number };
+  /** The segments since a time. */
+  | { readonly type: 'since'; readonly timeMs: number }
+  /** The segments and the full backups since a time, and all that a restore of the latest moment reads. */
+  | { readonly type: 'checkSince'; readonly timeMs: number };
 
 export interface DestinationSurvey {
   readonly catalog: Catalog;
@@ -40,11 +43,14 @@ export async function surveyDestination(destination: Destination, options: Optio
 
 async function surveyChains(catalog: Catalog, { scope, onObject }: Options): Promise<ChainSurvey[]> {
   const chains: ChainSurvey[] = [];
+  const readsParts = scope.type === 'everything' || scope.type === 'checkSince';
   let segmentsLeft = scope.type === 'recent' ? RECENT_SEGMENTS : Number.POSITIVE_INFINITY;
   for (const entry of catalog.chains.toReversed()) {
-    const readsFromSegment =
-      scope.type === 'since' ? await findSegment(entry, scope.timeMs) : entry.lastSegment + 1 - segmentsLeft;
-    chains.unshift(await surveyChain(entry, { readsFromSegment, readsParts: scope.type === 'everything', onObject }));
+    let readsFromSegment =
+      'timeMs' in scope ? await findSegment(entry, scope.timeMs) : entry.lastSegment + 1 - segmentsLeft;
+    if (scope.type === 'checkSince' && entry === newestChain(catalog))
+      readsFromSegment = Math.min(readsFromSegment, entry.backups.at(-1)?.firstSegment ?? 0);
+    chains.unshift(await surveyChain(entry, { readsFromSegment, readsParts, onObject }));
     segmentsLeft = Math.max(0, segmentsLeft - countSegments(entry));
   }
   return chains;
@@ -65,12 +71,17 @@ function countSegments({ backups: [oldest], lastSegment }: ChainEntry): number {
   return oldest === undefined ? 0 : lastSegment + 1 - oldest.firstSegment;
 }
 
-/** Returns the first segment that was written from `timeMs` on, by binary search. Damage makes it an earlier one. */
-async function findSegment({ chain, backups: [oldest], lastSegment }: ChainEntry, timeMs: number): Promise<number> {
-  let [low, high] = [oldest?.firstSegment ?? lastSegment + 1, lastSegment + 1];
+/**
+ * Returns the first segment that was written from `timeMs` on, by binary search. Damage makes it an earlier one, but
+ * none before the last full backup up to that time.
+ */
+async function findSegment(entry: ChainEntry, timeMs: number): Promise<number> {
+  const { chain, backups, lastSegment } = entry;
+  const base = backupsBefore(entry, { type: 'time', timeMs })[0] ?? backups[0];
+  let [low, high] = [base?.firstSegment ?? lastSegment + 1, lastSegment + 1];
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    const segment = await orDamage(chain.readSegment(middle));
+    const segment = await orDamage(chain.readSegment(middle, { isOptional: () => true }));
     if (isDamage(segment) || segment.writtenAtMs >= timeMs) high = middle;
     else low = middle + 1;
   }

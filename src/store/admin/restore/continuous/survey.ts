@@ -1,12 +1,14 @@
 /** Finds out what a chain can restore, where its gaps are, and how much changed in each minute. */
 import { KeyValue } from '../../../api/kv_pb.ts';
+import type { ReadOptions } from '../../../backup/destinations/destination.ts';
 import { type Commit, isDamage, type Manifest, orDamage, type Segment } from '../../../backup/format.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import { type ChainEntry, momentOfBackup } from './catalog.ts';
-import { readParts, requireParts } from './full-backup.ts';
+import { probeBackups, readParts, requireParts } from './full-backup.ts';
 import type { Moment } from './moment.ts';
 import { readAhead } from './read-ahead.ts';
 import { sizeOfSegment, Timeline } from './timeline.ts';
+import { isUnreadable, UnreadableError } from './unreadable.ts';
 
 /** The times between two moments cannot be restored. In a gap of `lag`, the revisions can. */
 export interface Gap {
@@ -33,16 +35,25 @@ export interface ChainSurvey {
   readonly range: { readonly from: Moment; readonly to: Moment } | null;
   readonly gaps: readonly Gap[];
   readonly minutes: readonly Minute[];
-  /** Describes each missing or damaged object. */
-  readonly problems: readonly string[];
+  /** One for each missing, damaged or unreadable object. */
+  readonly problems: readonly BackupError[];
   /** Whether every segment was read. Otherwise the earlier minutes, gaps of `lag` and damaged segments are unknown. */
   readonly isWhole: boolean;
+  readonly coverage: Coverage;
+}
+
+/** How many full backups and segments were read and verified, and how many were only seen in a listing. */
+export interface Coverage {
+  readonly fullBackupsRead: number;
+  readonly fullBackupsListed: number;
+  readonly segmentsRead: number;
+  readonly segmentsListed: number;
 }
 
 export interface SurveyOptions {
   /** Earlier segments are only listed. */
   readonly readsFromSegment: number;
-  /** Otherwise the parts of full backups are only listed. */
+  /** Whether the parts of the full backups from that segment on are read. Other parts are only listed. */
   readonly readsParts: boolean;
   onObject(): void;
 }
@@ -55,28 +66,24 @@ interface Step {
 }
 
 const MINUTE_MS = 60_000;
+/** After this many unreadable segments in a row, a survey continues at the next full backup. A month has millions. */
+const UNREADABLE_IN_ROW_MAX = 100;
 
 export async function surveyChain(entry: ChainEntry, options: SurveyOptions): Promise<ChainSurvey> {
-  const problems = entry.damagedBackups.map(({ error }) => error.message);
-  if (entry.lostStart !== null) problems.unshift(entry.lostStart.message);
-  const backups: Manifest[] = [];
-  for (const backup of entry.backups) {
-    const error = await orDamage(verifyBackup(entry, backup, options));
-    if (isDamage(error)) problems.push(error.message);
-    else backups.push(backup);
-  }
+  const verified = await verifyBackups(entry, options);
+  const { backups } = verified;
+  const problems = [entry.lostStart ?? [], entry.damagedBackups.map(({ error }) => error), verified.problems].flat();
+  const fullBackupsRead = entry.backups.filter((backup) => readsPartsOf(backup, options)).length;
+  const fullBackups = { fullBackupsRead, fullBackupsListed: entry.backups.length - fullBackupsRead };
   const [oldest] = backups;
-  if (oldest === undefined) return { entry, backups, range: null, gaps: [], minutes: [], problems, isWhole: true };
-  const scan = new Scan(entry, backups, oldest);
-  const steps = await planSteps(entry, oldest.firstSegment, options.readsFromSegment);
-  const read = async (step: Step) => ({ step, found: await readStep(entry, step) });
-  for await (const { step, found } of readAhead(steps, read, ({ found }) =>
-    isDamage(found) ? 0 : sizeOfSegment(found),
-  )) {
-    options.onObject();
-    if (isDamage(found)) scan.addDamage(found, step.last);
-    else scan.addSegment(found);
+  if (oldest === undefined) {
+    const coverage = { ...fullBackups, segmentsRead: 0, segmentsListed: 0 };
+    return { entry, backups, range: null, gaps: [], minutes: [], problems, isWhole: true, coverage };
   }
+  const scan = new Scan(entry, backups, oldest);
+  const existing = await entry.chain.folder.listSegmentsBetween(oldest.firstSegment, entry.lastSegment);
+  const steps = planSteps(existing, oldest.firstSegment, entry.lastSegment, options.readsFromSegment);
+  const segmentsRead = await scanSteps(entry, steps, scan, options);
   const range = { from: momentOfBackup(entry, oldest), to: scan.finish() };
   return {
     entry,
@@ -86,17 +93,63 @@ export async function surveyChain(entry: ChainEntry, options: SurveyOptions): Pr
     minutes: [...scan.minutes.values()],
     problems: [...problems, ...scan.problems],
     isWhole: options.readsFromSegment <= oldest.firstSegment,
+    coverage: { ...fullBackups, segmentsRead, segmentsListed: existing.length - segmentsRead },
   };
 }
 
+/** Returns the full backups in which no damage was found, and the damage of the others. */
+export async function verifyBackups(
+  entry: ChainEntry,
+  options: SurveyOptions,
+): Promise<Pick<ChainSurvey, 'backups' | 'problems'>> {
+  const backups: Manifest[] = [];
+  const problems: BackupError[] = [];
+  for (const [index, backup] of entry.backups.entries()) {
+    const error = await orDamage(verifyBackup(entry, backup, options));
+    if (isUnreadable(error) && !problems.some(isUnreadable)) {
+      const unread = entry.backups.slice(index + 1).filter((later) => readsPartsOf(later, options));
+      await probeBackups(entry.chain, unread);
+    }
+    if (isDamage(error)) problems.push(error);
+    else backups.push(backup);
+  }
+  return { backups, problems };
+}
+
 async function verifyBackup({ chain }: ChainEntry, backup: Manifest, options: SurveyOptions): Promise<void> {
-  if (!options.readsParts) return await requireParts(chain, backup);
+  if (!readsPartsOf(backup, options)) return await requireParts(chain, backup);
   for await (const _ of readParts(chain, backup)) options.onObject();
 }
 
+function readsPartsOf({ firstSegment }: Manifest, { readsParts, readsFromSegment }: SurveyOptions): boolean {
+  return readsParts && firstSegment >= readsFromSegment;
+}
+
+/** Returns the number of segments that were requested. */
+async function scanSteps(entry: ChainEntry, steps: Step[], scan: Scan, options: SurveyOptions): Promise<number> {
+  let [requested, unreadableInRow, resumesAt] = [0, 0, 0];
+  let hasFailed = false;
+  const read = async (step: Step) => ({ step, found: await readStep(entry, step, { isOptional: () => hasFailed }) });
+  const wanted = steps.values().filter(({ last }) => last >= resumesAt);
+  for await (const { step, found } of readAhead(wanted, read, ({ found }) =>
+    isDamage(found) ? 0 : sizeOfSegment(found),
+  )) {
+    if (step.last < resumesAt) continue;
+    options.onObject();
+    if (step.exists) requested += 1;
+    if (isDamage(found)) scan.addDamage(found, step.last);
+    else scan.addSegment(found);
+    hasFailed ||= isUnreadable(found);
+    unreadableInRow = isUnreadable(found) ? unreadableInRow + 1 : 0;
+    if (unreadableInRow < UNREADABLE_IN_ROW_MAX) continue;
+    unreadableInRow = 0;
+    resumesAt = scan.skipToNextBackup(step.last + 1);
+  }
+  return requested;
+}
+
 /** Returns the missing segments, and those to read. The segment before a missing one says where the gap starts. */
-async function planSteps({ chain, lastSegment }: ChainEntry, first: number, readsFrom: number): Promise<Step[]> {
-  const existing = await chain.folder.listSegmentsBetween(first, lastSegment);
+function planSteps(existing: readonly number[], first: number, lastSegment: number, readsFrom: number): Step[] {
   const steps: Step[] = [];
   let expected = first;
   for (const [index, number] of existing.entries()) {
@@ -109,8 +162,9 @@ async function planSteps({ chain, lastSegment }: ChainEntry, first: number, read
   return steps;
 }
 
-async function readStep({ chain }: ChainEntry, { first, last, exists }: Step): Promise<Segment | BackupError> {
-  if (exists) return await orDamage(chain.readSegment(first));
+async function readStep({ chain }: ChainEntry, step: Step, options: ReadOptions): Promise<Segment | BackupError> {
+  const { first, last, exists } = step;
+  if (exists) return await orDamage(chain.readSegment(first, options));
   const error = chain.folder.missing(chain.folder.segmentPath(first));
   return first === last ? error : new BackupError(error.code, `${error.message}, and so is each segment up to ${last}`);
 }
@@ -119,7 +173,7 @@ async function readStep({ chain }: ChainEntry, { first, last, exists }: Step): P
 class Scan {
   readonly gaps: Gap[] = [];
   readonly minutes = new Map<number, Minute>();
-  readonly problems: string[] = [];
+  readonly problems: BackupError[] = [];
   readonly #entry: ChainEntry;
   readonly #backups: readonly Manifest[];
   #timeline: Timeline;
@@ -158,14 +212,24 @@ class Scan {
     }
   }
 
-  addDamage({ message }: BackupError, lastDamaged: number): void {
-    this.problems.push(message);
+  addDamage(error: BackupError, lastDamaged: number): void {
+    this.problems.push(error);
     const gap = this.#damage?.gap ?? this.#openGap('damage', this.#timeline.moment);
     const until = this.#backups.find(({ firstSegment }) => firstSegment > lastDamaged);
     gap.to = until === undefined ? null : momentOfBackup(this.#entry, until);
     if (this.#lag !== null) this.#lag.gap.to = gap.to;
     this.#damage = { gap, until };
     this.#lag = null;
+  }
+
+  /** Call it after damage. Reports the rest of the gap as not read, and returns the number of the segment after it. */
+  skipToNextBackup(from: number): number {
+    const { chain, lastSegment } = this.#entry;
+    const next = this.#damage?.until?.firstSegment ?? lastSegment + 1;
+    const skipped = `${chain.folder.describe(chain.folder.segmentPath(from))} and each segment up to ${next - 1}`;
+    if (from < next)
+      this.problems.push(new UnreadableError(`${skipped} were not read, because those before them are unreadable`));
+    return next;
   }
 
   /** Returns the last moment that can be restored. */

@@ -1,0 +1,107 @@
+// Needs its own process: a test speeds up `performance.now`.
+import assert from 'node:assert/strict';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { DAY_MS } from '../../../kernel/duration.ts';
+import { ChainWriter, START_MS } from '../../../store/admin/restore/continuous/chain.fixture.ts';
+import { DirectoryDestination } from '../../../store/backup/destinations/directory.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
+
+async function newChain(t) {
+  const path = join(temporaryDirectory(t), 'backup');
+  const writer = await ChainWriter.start(new DirectoryDestination({ path, name: path }));
+  const restore = (...words) => runRecorded(['restore', path, ...words]);
+  return { path, writer, folder: writer.chain.folder, restore };
+}
+
+/** Each day has a full backup with its segment, and then four more segments. */
+async function threeDays(t) {
+  const chain = await newChain(t);
+  const backups = [];
+  for (let day = 0; day < 3; day += 1) {
+    backups.push((await chain.writer.backUp()).backup);
+    for (let quarter = 0; quarter < 4; quarter += 1) {
+      chain.writer.nowMs += DAY_MS / 4 - 1_000;
+      await chain.writer.upload();
+    }
+  }
+  t.mock.method(Date, 'now', () => START_MS + 3 * DAY_MS);
+  return { ...chain, backups };
+}
+
+test('--check --since says what it has read and what not, and never calls the backup intact', async (t) => {
+  const { path, restore } = await threeDays(t);
+  const { code, stdout } = await restore('--check', '--since', '25h');
+  const summary = `
+Read: 1 full backup and 6 segments, for the time since 2026-03-03T13:00:00.000Z and for the latest moment, and every start and manifest
+Only listed, which finds missing objects but no damage: 2 full backups and 9 segments
+No problem found in what was checked of ${path}
+`;
+  assert.deepEqual([code, stdout.slice(-summary.length)], [0, summary]);
+  const json = (await restore('--check', '--since', '2026-03-03T14:00+01:00', '--json')).stdout;
+  assert.partialDeepStrictEqual(JSON.parse(json), {
+    since: '2026-03-03T13:00:00.000Z',
+    checked: { fullBackupsRead: 1, fullBackupsListed: 2, segmentsRead: 6, segmentsListed: 9 },
+    hasPassed: true,
+  });
+  assert.doesNotMatch(stdout.replace(path, '') + json.replace(path, ''), /intact/i);
+  const whole = JSON.parse((await restore('--check', '--json')).stdout);
+  assert.deepEqual(Object.keys(whole), ['destination', 'chains', 'problems', 'isIntact']);
+  assert.equal((await restore('--check', '--since', '25')).code, 2);
+});
+
+test('--check --since finds damage since the time, damage that the latest moment meets, and any loss', async (t) => {
+  const check = async (since, harm, pathOf) => {
+    const { path, folder, backups, restore } = await threeDays(t);
+    await harm(join(path, pathOf(folder, backups)));
+    return (await restore('--check', '--since', since)).code;
+  };
+  const corrupt = (file) => writeFile(file, 'x');
+  const part = (day) => (folder, backups) => folder.partPath(backups[day], 1);
+  const segment = (number) => (folder) => folder.segmentPath(number);
+  for (const object of [part(2), segment(11)]) assert.equal(await check('1s', corrupt, object), 1);
+  for (const object of [part(1), segment(7)]) {
+    assert.equal(await check('49h', corrupt, object), 1);
+    assert.equal(await check('1s', corrupt, object), 0);
+    assert.equal(await check('1s', rm, object), 1);
+  }
+});
+
+test('only --check --since fails once the newest full backup is three days older than the latest moment', async (t) => {
+  const { writer, restore } = await newChain(t);
+  const CAUSES = /large uploads are refused, as behind nginx.* without close\(\)/;
+  await writer.follow({ a: '' });
+  assert.match((await restore('--check', '--since', '25h')).stderr, CAUSES);
+  await writer.backUp();
+  writer.nowMs += 3 * DAY_MS - 1;
+  await writer.upload();
+  t.mock.method(Date, 'now', () => writer.nowMs + 30 * DAY_MS);
+  assert.equal((await restore('--check', '--since', '25h')).code, 0);
+
+  writer.nowMs += 1;
+  await writer.upload();
+  const { code, stdout, stderr } = await restore('--check', '--since', '25h', '--json');
+  assert.deepEqual([code, JSON.parse(stdout).hasPassed], [1, false]);
+  assert.match(stderr, /is 3 days older than the latest moment/);
+  assert.match(stderr, CAUSES);
+  for (const flags of [['--check'], ['--max-age', '31d']]) assert.equal((await restore(...flags)).code, 0);
+});
+
+test('a file that cannot be read is a problem with its error, and nothing advises to move or delete it', async (t) => {
+  const { path, folder, backups, restore } = await threeDays(t);
+  const realNow = performance.now.bind(performance);
+  t.mock.method(performance, 'now', () => 1_000 * realNow());
+  for (const object of [folder.manifestPath(backups[0]), folder.startPath]) {
+    // Unlike a file without permissions, a folder in its place fails for root too.
+    await rm(join(path, object));
+    await mkdir(join(path, object));
+    const listed = await restore('--list');
+    assert.match(listed.stdout, new RegExp(`Problem: cannot read ${object} .*Other objects can be read`));
+    const checked = await restore('--check');
+    assert.match(checked.stderr, /Leave an unreadable object where it is/);
+    assert.doesNotMatch(checked.stderr, /move|delete/);
+    assert.deepEqual([listed.code, checked.code], [0, 1]);
+  }
+});
