@@ -1,10 +1,12 @@
 /** Takes a chain's full backups when they are due. Segments are written meanwhile. */
+import { assert } from '../../../kernel/assert.ts';
 import { encodeObject, isDamage, type Manifest, manifestV1, orDamage } from '../format.ts';
 import { type Chain, listChains } from '../layout.ts';
 import { openNewestFirst, type Tail } from './attach.ts';
 import type { ChainUploader } from './chain-uploader.ts';
 import type { Failures, UploaderContext } from './context.ts';
 import { uploadNew, uploadParts } from './full-backup.ts';
+import { LISTING_INTERVAL_MS, untilHole } from './holes.ts';
 import { backoffMs } from './timing.ts';
 
 /** Bounds the number of segments that a restore reads. */
@@ -32,6 +34,10 @@ export class FullBackups {
   readonly #uploader: ChainUploader;
   readonly #options: FullBackupOptions;
   #isBusy = false;
+  /** The last full backup that made up for a loss, and how long after it no hole starts a check. Or null. */
+  #repair: { readonly atMs: number; readonly pauseMs: number } | null = null;
+  /** Whether a check has found a loss since the last full backup. */
+  #hasLoss = false;
 
   constructor(context: UploaderContext, uploader: ChainUploader, options: FullBackupOptions) {
     this.#context = context;
@@ -54,9 +60,11 @@ export class FullBackups {
     const uploader = this.#uploader;
     for (;;) {
       await changed.until(() => uploader.writer !== null, signal);
+      const { tail } = uploader;
+      assert(tail !== null, 'a writer has started, but the end of its chain is unknown');
       this.#isBusy = true;
       try {
-        if (uploader.tail !== null) await this.#check(uploader.tail, signal);
+        await this.#check(tail, signal);
         this.#options.attempts.clear();
       } catch (error) {
         signal.throwIfAborted();
@@ -66,8 +74,34 @@ export class FullBackups {
       changed.notify();
       const { count } = this.#options.attempts;
       if (count > 0) await changed.pause(backoffMs(count, RETRY_MS_MAX), signal);
-      else await changed.until(() => this.#isDue(), signal, CHECK_INTERVAL_MS);
+      else await this.#untilNextCheck(tail, signal);
     }
+  }
+
+  /** A hole only starts the check early. Its listing runs beside the wait, so that a slow one delays no full backup. */
+  async #untilNextCheck(checked: Tail, stop: AbortSignal): Promise<void> {
+    if (this.newest === null) return;
+    const { changed, clock } = this.#context;
+    const pauseLeftMs = this.#repair === null ? 0 : this.#repair.atMs + this.#repair.pauseMs - clock.elapsedMs();
+    const search = {
+      listed: checked,
+      currentTail: () => this.#uploader.tail,
+      firstSegment: this.newest.firstSegment,
+      delayMs: Math.max(LISTING_INTERVAL_MS, pauseLeftMs),
+    };
+    const ended = new AbortController();
+    const signal = AbortSignal.any([stop, ended.signal]);
+    const due = changed.until(() => this.#isDue(), signal, CHECK_INTERVAL_MS);
+    await Promise.race([due, untilHole(this.#context, search, signal)]).finally(() => ended.abort());
+  }
+
+  /** Each repair uploads the whole store, so the pause doubles, until an hour after it has passed without a loss. */
+  #onRepaired(): void {
+    const atMs = this.#context.clock.elapsedMs();
+    const last = this.#repair;
+    const isRepeated = last !== null && atMs < last.atMs + last.pauseMs + CHECK_INTERVAL_MS;
+    this.#repair = { atMs, pauseMs: isRepeated ? Math.min(2 * last.pauseMs, CHECK_INTERVAL_MS) : LISTING_INTERVAL_MS };
+    this.#hasLoss = false;
   }
 
   async #check(tail: Tail, signal: AbortSignal): Promise<void> {
@@ -77,6 +111,7 @@ export class FullBackups {
     } catch (error) {
       if (!isDamage(error)) throw error;
       this.newest = null;
+      this.#hasLoss = true;
       this.#options.onDamage(error.message);
     }
     this.#context.changed.notify();
@@ -103,6 +138,7 @@ export class FullBackups {
     const object = await encodeObject(manifestV1, manifest);
     await uploadNew(this.#context, chain.folder.manifestPath(manifest.backup), object, this.#options.uploads, signal);
     this.newest = manifest;
+    if (this.#hasLoss) this.#onRepaired();
     this.#options.onTaken(manifest);
   }
 }

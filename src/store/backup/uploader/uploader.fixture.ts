@@ -37,9 +37,10 @@ export class TestClock implements UploaderClock {
     this.#nowMs += ms;
   }
 
-  /** Waits for a timer with this delay. One that started after `advance` would not be due. */
-  async untilTimerOf(delayMs: number): Promise<void> {
-    await eventually(() => this.#pendingDelaysMs.values().some((ms) => ms === delayMs), `a timer of ${delayMs} ms`);
+  /** Waits for timers with this delay. One that started after `advance` would not be due. */
+  async untilTimerOf(delayMs: number, count = 1): Promise<void> {
+    const pending = (): number => [...this.#pendingDelaysMs.values()].filter((ms) => ms === delayMs).length;
+    await eventually(() => pending() >= count, `${count} timers of ${delayMs} ms`);
   }
 
   after(delayMs: number, call: () => void): () => void {

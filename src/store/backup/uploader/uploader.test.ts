@@ -221,7 +221,7 @@ test('an idle uploader records its position once a minute, and has no lag', asyn
   await using uploader = follow();
   await uploader.reaches(2);
   const before = await (await chain()).folder.lastSegment();
-  await clock.untilTimerOf(60_000);
+  await clock.untilTimerOf(60_000, 2); // of the idle writer, and of the search for holes
   for (const stepMs of [59_000, 1_000]) {
     assert.equal(await (await chain()).folder.lastSegment(), before);
     clock.advance(stepMs);
@@ -364,7 +364,7 @@ test('an uploader starts again if its destination is emptied or its last segment
   await uploader.reaches(await write(member, 'a'));
   destination.objects.clear();
   await uploader.reaches(await write(member, 'b'));
-  await clock.untilTimerOf(60_000);
+  await clock.untilTimerOf(60_000, 2); // of the idle writer, and of the search for holes
   clock.advance(60_000);
   await uploader.warns(/has a gap/);
   await uploader.close();
@@ -377,7 +377,7 @@ test('an uploader starts again if its destination is emptied or its last segment
   await assertChainEquals(await chain(1), member);
 });
 
-test('a segment that goes missing is noticed within an hour, and a full backup replaces it', async (t) => {
+test('a segment that goes missing is noticed by the hourly check, and a full backup replaces it', async (t) => {
   const { member, destination, clock, follow, chain } = await setUp(t);
   await using uploader = follow();
   await uploader.reaches(1);
