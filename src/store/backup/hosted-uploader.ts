@@ -3,7 +3,7 @@ import type { HintFile } from '../../runtimes/host/directory/hint-file.ts';
 import type { RunningMember } from '../server/index.ts';
 import { BackgroundDestination } from './destinations/background.ts';
 import type { DestinationSettings } from './destinations/settings.ts';
-import { type LocalRecord, localRecordIn } from './local-record.ts';
+import { differingChainsOf, type LocalRecord, localRecordIn } from './local-record.ts';
 import { SharedProgress } from './shared-progress.ts';
 import type { BacklogState } from './uploader/backlog.ts';
 import { followMember } from './uploader/member-store.ts';
@@ -58,7 +58,7 @@ export class HostedUploader {
   constructor(member: RunningMember, { progress, destinationId, ...options }: HostedOptions) {
     const { guard } = member.node;
     this.#member = member;
-    this.#options = { ...options, store: followMember(member) };
+    this.#options = { ...options, store: followMember(member), differing: differingChainsOf(member.node) };
     this.#progress = new SharedProgress(progress);
     this.#recordFile = guard ? localRecordIn(guard) : null;
     this.#destinationId = destinationId;

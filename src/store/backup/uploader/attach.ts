@@ -9,10 +9,12 @@
  * One case of different changes is no refusal. If a running uploader's own upload is still in its store's history, a copy
  * has continued the chain from there. Nothing shows which of the two is the original, so the uploader starts a fork.
  */
+import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { BackupError } from '../../server/maintenance/backup-file.ts';
 import type { Destination } from '../destinations/destination.ts';
 import { type ChainStart, isDamage, orDamage, type Position } from '../format.ts';
 import { type Chain, ChainFolder, listChains } from '../layout.ts';
+import type { DifferingChains } from './differing-chains.ts';
 import { compareHistory, type HistorySource, readFingerprints } from './fingerprint.ts';
 
 /** The end of a chain. */
@@ -41,8 +43,8 @@ export interface Search extends HistorySource {
   readonly storeId: string;
   /** The end of the chain as this uploader last knew it, or null if it has just started. */
   readonly own: Tail | null;
-  /** The ids of the chains that were found to differ. The search adds to them, so that a compaction ends no refusal. */
-  readonly differing: Set<string>;
+  /** The search keeps them up to date. */
+  readonly differing: DifferingChains;
   /** Receives the store's newest chain, if that cannot be continued, before the next chain is created. */
   readonly onGap?: (chain: Chain) => void;
 }
@@ -66,7 +68,7 @@ export async function attach(search: Search): Promise<Attachment> {
 
 /**
  * Whether every uploader of this store would be accepted at the destination. Writes nothing.
- * That is not certain after a gap: a running uploader may have seen the chain differ before the history was compacted.
+ * That is not certain after a gap: an uploader may have seen the chain differ before the history was compacted.
  */
 export async function canFollow(search: Search): Promise<boolean> {
   try {
@@ -117,6 +119,8 @@ async function choosePlan(search: Search, folders: readonly ChainFolder[]): Prom
   throw refusal(
     search,
     "it has changes that this store lacks, so this store is a copy or an older state of the backup's",
+    "The backup may hold the only copy of those changes, so first restore it into another directory with 'coterie restore', " +
+      'and compare. If this store is a copy, give it another destination',
   );
 }
 
@@ -139,13 +143,11 @@ async function compare(search: Search, chain: Chain): Promise<Plan | 'unknown' |
   if (isDamage(last)) return 'unknown';
   if (last === null) return (await chain.folder.listManifests()).length === 0 ? { type: 'fill', chain } : 'unknown';
   const { chainId } = chain.start;
-  const verdict = await compareHistory(search, last.position);
-  if (verdict === 'unknown') return search.differing.has(chainId) ? 'different' : 'unknown';
-  if (verdict === 'different') {
-    search.differing.add(chainId);
-    return verdict;
-  }
-  search.differing.delete(chainId);
+  const found = await compareHistory(search, last.position);
+  const differs = found === 'unknown' ? search.differing.has(chainId) : found === 'different';
+  await untilAborted(search.differing.set(chainId, differs), search.signal);
+  if (differs) return 'different';
+  if (found === 'unknown') return found;
   return { type: 'continue', tail: { chain, segment: last.number, position: last.position } };
 }
 
@@ -159,9 +161,9 @@ export async function readStartPosition(source: HistorySource, revisions = 1): P
   return revisions > 1 ? readStartPosition(source) : { revision, completeAtMs, fingerprints: [] };
 }
 
-function refusal({ destination }: Search, why: string): BackupError {
+function refusal({ destination }: Search, why: string, advice = 'Give this store another destination'): BackupError {
   const remedy =
-    "Give this store another destination. If it is meant to replace the other store, run 'coterie backup' " +
+    `${advice}. If it is meant to replace the other store, run 'coterie backup' ` +
     'for this store and this destination with --take-over';
   return new BackupError('destinationTaken', `this store cannot back up to ${destination.name}: ${why}. ${remedy}`);
 }

@@ -4,6 +4,7 @@ import { storeIdOf } from '../ownership.ts';
 import { attach, isRefusal, type Tail } from './attach.ts';
 import type { Probe } from './change-buffer.ts';
 import { RETRY_MS_MAX, type UploaderContext } from './context.ts';
+import type { DifferingChains } from './differing-chains.ts';
 import { SegmentWriter, type WriterOptions } from './segment-writer.ts';
 import type { StoreHead } from './source-store.ts';
 import { backoffMs } from './timing.ts';
@@ -12,6 +13,7 @@ import { backoffMs } from './timing.ts';
 const REFUSAL_RETRY_MS = 10_000;
 
 export interface ChainUploaderOptions extends Pick<WriterOptions, 'intervalMs' | 'isAwaited' | 'failures'> {
+  readonly differing: DifferingChains;
   readonly onNewChain: (chain: Chain, previous: Tail | null) => void;
 }
 
@@ -31,7 +33,6 @@ export class ChainUploader {
   readonly #context: UploaderContext;
   readonly #options: ChainUploaderOptions;
   readonly #started = Promise.withResolvers<void>();
-  readonly #differing = new Set<string>();
   /** The id of the latest `ownChain`, and the number of failures before it was found. */
   #found: { readonly chainId: string; readonly failures: number } | null = null;
   /** Writers in a row that have ended without an upload. */
@@ -97,12 +98,12 @@ export class ChainUploader {
 
   async #follow(signal: AbortSignal): Promise<void> {
     const { changed } = this.#context;
-    const { intervalMs, isAwaited, failures, onNewChain } = this.#options;
+    const { intervalMs, isAwaited, failures, differing, onNewChain } = this.#options;
     // First of all, because it may show that nothing has changed since the last uploader stopped.
     const probe = await this.probe(signal);
     const storeId = storeIdOf(probe.clusterId);
     const onGap = (chain: Chain): void => this.#setOwnChain(chain);
-    const search = { ...this.#context, storeId, own: this.tail, differing: this.#differing, onGap, signal };
+    const search = { ...this.#context, storeId, own: this.tail, differing, onGap, signal };
     this.ownChain = null;
     const attachment = await attach(search);
     if (attachment.isNew) onNewChain(attachment.chain, this.tail);
