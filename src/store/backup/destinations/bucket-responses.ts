@@ -7,6 +7,8 @@ const CHECK_REGION = 'Check the region';
 const CHECK_KEYS = 'Check the access key, its secret and the session token';
 const RENEW =
   'The temporary credentials have expired. Only those from the option backup.credentials or from --aws-credentials are renewed';
+/** R2's bucket lock refuses to overwrite or delete an object, before it looks at a condition. */
+const LOCKED = 'ObjectLockedByBucketPolicy';
 const ADVICE: ReadonlyMap<string, string> = new Map([
   ['NoSuchBucket', 'Create the bucket, or check its name and the endpoint'],
   ['AccessDenied', 'Check that the access key may list the bucket, and get, put and delete its objects'],
@@ -16,6 +18,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ['InvalidSecurity', CHECK_KEYS],
   ['ExpiredToken', RENEW],
   ['TokenRefreshRequired', RENEW],
+  [LOCKED, "Check the bucket's lock rules, which must end before the backup's retention does"],
   ['RequestTimeTooSkewed', "Set this machine's clock"],
   ['PermanentRedirect', CHECK_REGION],
   ['TemporaryRedirect', CHECK_REGION],
@@ -45,17 +48,22 @@ export function parseListing({ status, body }: HttpResponse, prefix: string): Li
   return nextToken ? { names, nextToken } : null;
 }
 
-/** Returns S3's error code, such as `NoSuchKey`, or null if the response has none. */
+/** Returns S3's error code, such as `NoSuchKey` or `KMS.DisabledException`, or null if the response has none. */
 export function errorCodeOf({ status, body }: HttpResponse): string | null {
   const [code = ''] = status < 300 ? [] : textsOf(body.toString(), 'Code');
-  return /^[A-Za-z][A-Za-z\d]{2,60}$/.test(code) ? code : null;
+  return /^[A-Za-z][A-Za-z\d.]{2,60}$/.test(code) ? code : null;
 }
 
 /** S3 responds with 409 while another request changes the same key, and with 400 if a body has arrived too slowly. */
 export function isTransient(response: HttpResponse): boolean {
   const { status } = response;
   if (status >= 500) return !isNotImplemented(response);
-  return status === 408 || status === 409 || status === 429 || errorCodeOf(response) === 'RequestTimeout';
+  if (status === 409) return !isLocked(response);
+  return status === 408 || status === 429 || errorCodeOf(response) === 'RequestTimeout';
+}
+
+export function isLocked(response: HttpResponse): boolean {
+  return errorCodeOf(response) === LOCKED;
 }
 
 export function isNotImplemented(response: HttpResponse): boolean {

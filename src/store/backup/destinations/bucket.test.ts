@@ -48,6 +48,33 @@ test('conditional writes are checked once, and a conflict is retried until it is
   assert.deepEqual(statuses, []);
 });
 
+test('a bucket lock that refuses a second write counts as a refused condition, and is not retried', async (t) => {
+  const objects = new Map();
+  const requests: string[] = [];
+  const bucket = await bucketOf(t, async (request, response) => {
+    const { method, url = '' } = request;
+    const body = await buffer(request);
+    const refuse = (status, code) => void response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`);
+    requests.push(method);
+    if (method === 'GET') return objects.has(url) ? void response.end(objects.get(url)) : refuse(404, 'NoSuchKey');
+    if (objects.has(url) || url.endsWith('absent')) return refuse(409, 'ObjectLockedByBucketPolicy');
+    objects.set(url, body);
+    response.end();
+  });
+  assert.equal(await bucket.create('one', BODY, signal), true);
+  assert.equal(await bucket.create('one', BODY, signal), true);
+  assert.equal(await bucket.create('one', Buffer.of(2), signal), false);
+  await assert.rejects(bucket.create('absent', BODY, signal), /409 ObjectLockedByBucketPolicy/);
+  await assert.rejects(bucket.remove('one', signal), /409 ObjectLockedByBucketPolicy. Check the bucket's lock rules/);
+  assert.equal(requests.filter((method) => method !== 'GET').length, 7);
+});
+
+test('an error code may have dots', async (t) => {
+  const body = '<Error><Code>KMS.DisabledException</Code></Error>';
+  const bucket = await bucketOf(t, (_, response) => response.writeHead(400).end(body));
+  await assert.rejects(bucket.read('one', signal), /400 KMS\.DisabledException\. Check the bucket's settings/);
+});
+
 test('a PUT whose response was lost succeeds, although its retry is refused', async (t) => {
   const objects = new Map();
   const bucket = await bucketOf(t, async (request, response) => {

@@ -3,7 +3,7 @@
  * DeleteObject. It contacts no host but the bucket's.
  *
  * Requests cost money. An uploader makes one PUT for each interval with changes, which is up to 2.6 million in 30 days
- * with the default interval, or one for about every 4 MiB of changes. Each minute it makes a LIST and a GET, and a PUT
+ * with the default interval, or one for about every 4 MiB of changes. Each minute it makes two LISTs and a GET, and a PUT
  * if nothing has changed. A full backup takes two PUTs, and one for about every 4 MiB. Pruning takes one DELETE for
  * each object, and a check of the whole backup one GET.
  */
@@ -11,7 +11,7 @@ import { getFips, hash } from 'node:crypto';
 import { UPLOAD_EXAMPLE } from '../../api/backup-target.ts';
 import { BackupError } from '../../server/maintenance/backup-error.ts';
 import { BucketClient, type Timeouts } from './bucket-client.ts';
-import { describeRefusal, errorCodeOf, isNotImplemented, parseListing } from './bucket-responses.ts';
+import { describeRefusal, errorCodeOf, isLocked, isNotImplemented, parseListing } from './bucket-responses.ts';
 import type { Destination } from './destination.ts';
 import type { HttpResponse } from './http.ts';
 import type { BucketSettings } from './settings.ts';
@@ -101,6 +101,7 @@ export class BucketDestination implements Destination {
       signal,
     );
     if (response.status === 200 || response.status === 412) return response.status === 200;
+    if (isLocked(response) && (await this.read(path, signal)) !== null) return false;
     throw isNotImplemented(response) ? this.#error(action, NO_CONDITIONAL_WRITES) : this.#refusal(action, response);
   }
 
