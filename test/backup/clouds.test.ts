@@ -1,10 +1,10 @@
 /** Roles, proxies and short outages, as a program and the command line meet them. Every server is a mock on loopback. */
 import assert from 'node:assert/strict';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { open } from '../../src/exports/coterie.ts';
-import { MAIN } from '../support/paths.ts';
+import { MAIN, ROOT } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';
 import { BucketGateway, withoutAws } from '../support/servers/bucket-gateway.ts';
 import { Subprocess } from '../support/subprocess.ts';
@@ -126,6 +126,32 @@ test('one 503 for each request fails neither a start nor a restore', async (t) =
   const env = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
   const restore = node([MAIN, 'restore', TO, '--data', join(root, 'restored'), '--take-over'], env);
   assert.equal(await restore.ended, 0, restore.complaints);
+});
+
+test("the manual's function for AWS's SDK replaces credentials that the server has refused", async (t) => {
+  const { root, data, gateway, program, bucket } = await setUp(t);
+  const manual = readFileSync(join(ROOT, 'docs/reference/backups.md'), 'utf8');
+  const [, example] = /credentials: (.*defaultProvider.*),$/m.exec(manual);
+  const file = join(root, 'credentials');
+  const rotate = () => {
+    gateway.revoke();
+    const { accessKeyId, secretAccessKey, sessionToken } = gateway.issue();
+    const keys = `aws_access_key_id=${accessKeyId}\naws_secret_access_key=${secretAccessKey}`;
+    writeFileSync(file, `[default]\n${keys}\naws_session_token=${sessionToken}\n`);
+  };
+  rotate();
+  const source = `
+    const { defaultProvider } = await import(${JSON.stringify(import.meta.resolve('@aws-sdk/credential-provider-node'))});
+    const provide = ${example};
+    const credentials = (...given) => (given.length === 0 ? provide() : process.exit(9));
+    await open(${JSON.stringify(data)}, { shared: true, backup: { ...${JSON.stringify(bucket)}, credentials } });
+    console.log('ready');
+    setInterval(() => {}, 1000);`;
+  await program(source, { AWS_SHARED_CREDENTIALS_FILE: file }).line(/ready/);
+  await using client = await open(data, { shared: true });
+  await backUpWrite(client);
+  rotate();
+  await backUpWrite(client);
 });
 
 test("the commands use AWS's SDK only with --aws-credentials", async (t) => {

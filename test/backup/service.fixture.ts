@@ -14,7 +14,7 @@ const PAUSE_MS = 100;
 const settings: ServiceSettings = JSON.parse(process.argv[2] ?? '');
 if ('options' in settings && settings.hasRole) {
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
-  Object.assign(settings.options.backup ?? {}, { credentials: defaultProvider() });
+  Object.assign(settings.options.backup ?? {}, { credentials: () => defaultProvider({ ignoreCache: true })() });
 }
 const store = 'endpoints' in settings ? connect(settings.endpoints) : await open(settings.directory, settings.options);
 const shop = coterieShop(store);

@@ -28,8 +28,9 @@ export interface ContinuousBackupOptions {
   /** For temporary credentials. Default: `AWS_SESSION_TOKEN`. */
   readonly sessionToken?: string | undefined;
   /**
-   * Gives credentials that are renewed, in place of fixed keys. The providers of AWS's SDK fit, such as
-   * `defaultProvider()`. It is called again shortly before `expiration`, and when the server refuses the credentials.
+   * Gives credentials that are renewed, in place of fixed keys. It is called again shortly before `expiration`, and
+   * when the server refuses the credentials, so it must not cache them. With AWS's SDK, write
+   * `() => defaultProvider({ ignoreCache: true })()`.
    * If it fails or takes over ten seconds, the destination counts as down once the old credentials have expired.
    */
   readonly credentials?:
