@@ -37,7 +37,7 @@ function follow(to, { address }, ...flags) {
 
 test('a new store and the commands create no mistyped folder, and print no credentials', async () => {
   const [port] = await freePorts(1);
-  for (const to of [QUOTED, '~/b', 'b2:bucket']) {
+  for (const to of [QUOTED, '~/b', 'b2:bucket', 'backup\r']) {
     for (const options of [{}, { shared: true }, { name: 'a', cluster: { a: `127.0.0.1:${port}` } }]) {
       const refusal = { code: 'invalidArgument', message: /^backup\.to (?!.*hunter2).* names a local folder/ };
       await assert.rejects(open('./data', { ...options, backup: { to } }), refusal);
@@ -80,6 +80,22 @@ test('a store with data backs up to a mistyped folder, warns at each start, and 
   assert.equal((await runRecorded(['restore', QUOTED, '--data', './restored', '--take-over'])).code, 0);
   await using restored = await open('./restored');
   assert.notEqual(await restored.get('second'), null);
+});
+
+test('backup() warns of a mistyped folder, and still saves there', { skip }, async () => {
+  await using store = await open(':memory:');
+  for (const path of ['./~/a', 'b']) await store.backup(path, { keep: 2 });
+  await store.backup('shop:latest');
+  await setImmediate();
+  assert.deepEqual(messagesOf('backupMistyped'), []);
+  for (const path of ['~/b', '~/b', 'b\r']) await store.backup(path, { keep: 2 });
+  await store.backup('$DIR/');
+  await setImmediate();
+  assert.deepEqual(
+    messagesOf('backupMistyped').map((message) => message.split(/,| or /)[0]),
+    ['starts with ~', 'has a carriage return', 'starts with a variable'].map((why) => `the path of backup() ${why}`),
+  );
+  assert.deepEqual([readdirSync('~/b').length, readdirSync('b\r').length], [2, 1]);
 });
 
 test('the commands of a refusal keep the quotes of a path apart from their own', { skip }, async () => {

@@ -22,6 +22,7 @@ import {
   runInsideGates,
 } from './exit-gate.ts';
 import { type ThreadScript, threadFile } from './installation.ts';
+import { nodeFlags } from './node-flags.ts';
 
 /** The `workerData` of each of our threads. */
 export interface ThreadData<Data> {
@@ -120,7 +121,7 @@ const NETWORK_FLAGS = { '--use-env-proxy': 'NODE_USE_ENV_PROXY', '--use-system-c
 
 function threadEnvironment(): NodeJS.ProcessEnv {
   const { NODE_OPTIONS = '', ...others } = process.env;
-  const flags = [...process.execArgv, ...NODE_OPTIONS.split(' ')];
+  const flags = nodeFlags();
   for (const [flag, variable] of Object.entries(NETWORK_FLAGS)) if (flags.includes(flag)) others[variable] = '1';
   // Keep NODE_OPTIONS under Yarn Plug'n'Play, because the thread needs the loader that it preloads to resolve any
   // package.

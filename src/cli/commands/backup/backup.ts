@@ -5,7 +5,8 @@ import { asGiven, type GivenPath, givenPath } from '../../../runtimes/host/given
 import { downloadBackup } from '../../../store/admin/maintenance.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/api/backup-target.ts';
-import { describeMistake, refuseToCreate } from '../../../store/backup/destinations/mistyped.ts';
+import { describeMistake } from '../../../store/backup/destinations/mistyped.ts';
+import { refuseToCreate } from '../../../store/backup/destinations/placement.ts';
 import { writeBackup } from '../../../store/client/kv/backups/write-backup.ts';
 import { localClock } from '../../../store/client/kv/clock.ts';
 import { DirectoryError, InUseError } from '../../../store/client/kv/errors.ts';

@@ -7,6 +7,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { isError } from '../../../runtimes/host/disk.ts';
 import { realNow } from '../../../runtimes/host/time.ts';
+import { BucketContact } from './bucket-contact.ts';
 import { describeFailure, isTransient, mayRefuseCredentials } from './bucket-responses.ts';
 import type { Credentials, CredentialsResult } from './credentials.ts';
 import { CredentialsCache } from './credentials-cache.ts';
@@ -33,14 +34,16 @@ export class BucketClient {
   readonly #settings: BucketSettings;
   readonly #credentials: Credentials | CredentialsCache;
   readonly #timeouts: Timeouts;
+  readonly #contact: BucketContact | null;
   /** How long the last response took, beyond the time for its bytes. A server that is always slow gets more time. */
   #latencyMs = 0;
 
   constructor(settings: BucketSettings, timeouts: Timeouts = TIMEOUTS) {
-    const { credentials } = settings;
+    const { credentials, contact } = settings;
     this.#settings = settings;
     this.#credentials = 'accessKeyId' in credentials ? credentials : new CredentialsCache(credentials);
     this.#timeouts = timeouts;
+    this.#contact = contact === undefined ? null : new BucketContact(contact);
   }
 
   /** Returns the outcome of the last attempt. Rejects only with the reason of an abort. */
@@ -65,6 +68,7 @@ export class BucketClient {
         if (delayMs === undefined || (isTimeout && responseMs === undefined))
           return { failure: describeFailure(error) };
         if (isTimeout) timeouts += 1;
+        else this.#contact?.onFailure(describeFailure(error));
       }
       await setTimeout(delayMs, undefined, { signal }).catch(() => signal.throwIfAborted());
     }
@@ -77,7 +81,8 @@ export class BucketClient {
       silenceMs: this.#timeouts.silenceMs,
     };
     const startMs = realNow();
-    const response = await exchange(request, limits, signal);
+    this.#contact?.onRequest();
+    const response = await exchange(request, limits, signal, () => this.#contact?.onResponse());
     this.#latencyMs = realNow() - startMs - transferMs(request.body) - transferMs(response.body);
     return response;
   }

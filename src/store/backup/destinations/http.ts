@@ -34,8 +34,16 @@ export function transferMs(body: Uint8Array | undefined): number {
   return Math.ceil((body?.length ?? 0) / SLOW_LINK_BYTES_PER_MS);
 }
 
-/** The connection is kept for the next request, and then keeps no process alive. */
-export function exchange(request: HttpRequest, limits: Limits, signal: AbortSignal): Promise<HttpResponse> {
+/**
+ * The connection is kept for the next request, and then keeps no process alive.
+ * @param onResponse  is called when the response begins
+ */
+export function exchange(
+  request: HttpRequest,
+  limits: Limits,
+  signal: AbortSignal,
+  onResponse: () => void,
+): Promise<HttpResponse> {
   const { method, url, headers, body } = request;
   const { responseMs, silenceMs } = limits;
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
@@ -53,6 +61,7 @@ export function exchange(request: HttpRequest, limits: Limits, signal: AbortSign
   outgoing.on('error', reject);
   outgoing.on('response', (incoming) => {
     clearTimeout(responseTimer);
+    onResponse();
     const head = { status: incoming.statusCode ?? 0, headers: incoming.headers };
     // `buffer` of node:stream/consumers goes through a Blob, which costs a restore's many small requests more.
     const chunks: Buffer[] = [];

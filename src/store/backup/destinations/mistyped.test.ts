@@ -17,6 +17,7 @@ test('a name that was not meant as a local folder is a mistake, unless it starts
     ...['$HOME/b', '$' + '{HOME}/b', '%TEMP%\\b', '{{ .Values.to }}', '<bucket>', 'undefined/b', 'undefined'],
     ...['s3:host/bucket', 'S3:bucket', 'gs:bucket', 'b2:bucket', 's3:\\\\bucket', 's3//bucket', 'arn:aws:s3:::bucket'],
     ...['user@host:path', 'nas:backups', '10.0.0.11:9000/bucket', '[::1]:9000', ':s3:bucket', 'TO=s3://bucket'],
+    ...['backup\r', 'backups/shop\r', '.b\r', 'backups\r/shop', 'backup\r\n', 'backup\n'],
   ]) {
     assert.match(describeMistake(path) ?? path, /names a local folder/);
     assert.equal(describeMistake(`./${path}`), null);
@@ -33,6 +34,7 @@ test('ordinary paths, Windows drives and times of day are no mistakes', () => {
       '/mnt/~/s3:b',
       'a/b:c',
       'b~',
+      '/mnt/backup\r',
       'ann@home',
       "ann's",
       'nullable',

@@ -2,8 +2,6 @@
  * Recognizes a relative path that was meant as something else, such as a bucket. A backup to it would seem to work, but
  * lie in the working directory, which is often lost with the store. No message quotes it, because it may hold a secret.
  */
-import { stat } from 'node:fs/promises';
-import { isMissing } from '../../../runtimes/host/disk.ts';
 
 /** No pattern matches a path that starts with `./`, `../`, `/` or a Windows drive. */
 const MISTAKES: readonly (readonly [pattern: RegExp, why: string])[] = [
@@ -12,6 +10,7 @@ const MISTAKES: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/^~/, 'starts with ~, which no shell has expanded'],
   [/^[$%{<]/, 'starts with a variable or a placeholder that was not replaced'],
   [/^(undefined|null)([/\\]|$)/, 'starts with the value of a variable that is not set'],
+  [/^(?!\.{0,2}[/\\]|[a-z]:).*[\r\n]/is, 'has a carriage return or a line feed, as from the end of a line in a file'],
   // A colon in a time of day, as from `date -Iseconds`, is no mistake.
   [/^(?![a-z]:)[^/\\:]*(?!(?<=\d\d):\d\d(?!\d)):|^(s3|gs|https?);?\/\//i, 'looks like a remote address'],
 ];
@@ -28,18 +27,4 @@ export function describeMistake(path: string): string | null {
 /** Returns a mistyped path without what may be credentials, as in `s3:KEY:SECRET@host` or `:s3,secret=…:bucket`. */
 export function withoutCredentials(path: string): string {
   return /[?=]/.test(path) ? '…' : path.replace(/^.*@/s, '…@');
-}
-
-/**
- * Refuses a mistyped path, unless it exists: an earlier release may have backed up there.
- * @param subject  names the flag or option
- * @param mistake  a result of `describeMistake`
- */
-export async function refuseToCreate(
-  path: string,
-  subject: string,
-  mistake: string,
-  ErrorClass: new (message: string) => Error,
-): Promise<void> {
-  if (await stat(path).then(() => false, isMissing)) throw new ErrorClass(`${subject} ${mistake}`);
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resolveDestination } from './settings.ts';
+import { isAtAws, resolveDestination } from './settings.ts';
 
 const KEYS = { AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'hunter2\n' };
 const names = {
@@ -17,6 +17,11 @@ test('a bucket is at AWS, unless an option or a variable names a server', () => 
   const urlOf = (options, env = {}) => resolve({ to: 's3://shop', ...options }, { ...KEYS, ...env }).url;
   assert.equal(urlOf({}), 'https://shop.s3.us-east-1.amazonaws.com');
   assert.equal(urlOf({ to: 's3://a.b' }, { AWS_DEFAULT_REGION: 'eu-1' }), 'https://s3.eu-1.amazonaws.com/a.b');
+  assert.equal(urlOf({ region: 'cn-north-1' }), 'https://shop.s3.cn-north-1.amazonaws.com.cn');
+  assert.equal(urlOf({ region: 'eusc-de-east-1' }), 'https://shop.s3.eusc-de-east-1.amazonaws.eu');
+  assert.equal(urlOf({ region: 'us-isob-east-1' }), 'https://shop.s3.us-isob-east-1.sc2s.sgov.gov');
+  assert(isAtAws(resolve({ to: 's3://shop', region: 'eusc-de-east-1' })));
+  assert(!isAtAws(resolve({ to: 's3://shop', endpoint: 'http://option' })));
   const general = { AWS_ENDPOINT_URL: 'http://general:9000/' };
   const both = { ...general, AWS_ENDPOINT_URL_S3: 'https://special/path' };
   assert.equal(urlOf({}, general), 'http://general:9000/shop');

@@ -24,6 +24,8 @@ export interface BucketSettings {
   readonly dialect: 's3' | 'google';
   readonly region: string;
   readonly credentials: Credentials | CredentialsSource;
+  /** The memory of a `BucketContact`, if an exit may wait for this bucket. */
+  readonly contact?: SharedArrayBuffer;
 }
 
 /** Who has given the options. */
@@ -52,6 +54,15 @@ const DEFAULT_REGION = 'us-east-1';
 const BUCKET_URL = /^s3:\/\/([a-z0-9][\w.-]{1,253}[a-z0-9])(?:\/(.*))?$/is;
 /** A bucket with any other name cannot be part of a host name that AWS's certificates cover. */
 const HOST_LABEL = /^[a-z0-9-]{3,63}$/;
+/** The domains of AWS's other partitions, by the start of their regions' names. */
+const AWS_DOMAINS: Readonly<Record<string, string>> = {
+  'cn-': 'amazonaws.com.cn',
+  'eusc-': 'amazonaws.eu',
+  'eu-isoe-': 'cloud.adc-e.uk',
+  'us-iso-': 'c2s.ic.gov',
+  'us-isob-': 'sc2s.sgov.gov',
+  'us-isof-': 'csp.hci.ic.gov',
+};
 
 /** No error quotes a URL or a credential, because a mistaken one may hold a secret. */
 export function resolveDestination(options: DestinationOptions, source: OptionSource): DestinationSettings {
@@ -105,8 +116,17 @@ function parseBucketUrl(url: string, source: OptionSource): { bucket: string; fo
   return { bucket, folders };
 }
 
+/** Whether the bucket is found without an endpoint. */
+export function isAtAws({ url, region }: BucketSettings): boolean {
+  return url.includes(`.${awsDomainOf(region)}`);
+}
+
+function awsDomainOf(region: string): string {
+  return Object.entries(AWS_DOMAINS).find(([start]) => region.startsWith(start))?.[1] ?? 'amazonaws.com';
+}
+
 function urlAtAws(bucket: string, region: string): string {
-  const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  const host = `s3.${region}.${awsDomainOf(region)}`;
   return HOST_LABEL.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
 }
 

@@ -4,10 +4,15 @@ import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
 import { argumentWords, flagWords, quotedCommand, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../api/backup-target.ts';
-import { refuseToCreate } from '../../backup/destinations/mistyped.ts';
+import { contactMemoryFor } from '../../backup/destinations/bucket-contact.ts';
 import { openDestination } from '../../backup/destinations/open.ts';
-import { checkPlacement } from '../../backup/destinations/placement.ts';
-import { type DestinationSettings, type OptionSource, resolveDestination } from '../../backup/destinations/settings.ts';
+import { checkPlacement, refuseToCreate } from '../../backup/destinations/placement.ts';
+import {
+  type DestinationSettings,
+  isAtAws,
+  type OptionSource,
+  resolveDestination,
+} from '../../backup/destinations/settings.ts';
 import type { BackupSettings } from '../../backup/hosted-uploader.ts';
 import { destinationIdOf } from '../../backup/local-record.ts';
 import { isInUse } from '../../backup/ownership.ts';
@@ -65,7 +70,7 @@ export async function toBackupSettings(given: GivenBackup, directory: DataPath):
     progress: createProgressMemory(),
     intervalMs: toIntervalMs(options.intervalMs),
     keepMs: toKeepMs(options.keep),
-    destination: resolveDestination(options, { ...environment, names, ErrorClass: InvalidArgumentError }),
+    destination: withContact(resolveDestination(options, { ...environment, names, ErrorClass: InvalidArgumentError })),
   };
   const { destination } = settings;
   const mistake = destination.kind === 'directory' ? destination.mistake : undefined;
@@ -73,6 +78,10 @@ export async function toBackupSettings(given: GivenBackup, directory: DataPath):
   const warning = await checkPlacement(destination, directory, InvalidArgumentError);
   if (warning !== null && mistake === undefined) warnOnce('backupOnSameDisk', warning, warning);
   return { ...settings, destinationId: destinationIdOf(destination) };
+}
+
+function withContact(destination: DestinationSettings): DestinationSettings {
+  return destination.kind === 'bucket' ? { ...destination, contact: contactMemoryFor(destination.url) } : destination;
 }
 
 function toIntervalMs(given: number | undefined): number | undefined {
@@ -133,7 +142,7 @@ async function holdsStore(directory: DataPath): Promise<boolean> {
 }
 
 function remedies(destination: DestinationSettings, { directory, name, isInstance }: NewStore): string {
-  const hasEndpoint = destination.kind === 'bucket' && !destination.url.includes('.amazonaws.com');
+  const hasEndpoint = destination.kind === 'bucket' && !isAtAws(destination);
   const endpoint = hasEndpoint ? '. These commands need --s3-endpoint, unless AWS_ENDPOINT_URL is set' : '';
   const isRenewed = destination.kind === 'bucket' && !('accessKeyId' in destination.credentials);
   const common = ['--take-over', ...(isRenewed ? ['--aws-credentials'] : [])];

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execute } from '../../../../test/support/command.ts';
@@ -13,6 +14,8 @@ import { open } from '../../../exports/coterie.ts';
 
 const newPath = pathsIn(temporaryDirectory());
 const HOUR_MS = 3_600_000;
+const BUCKET = { to: 's3://shop', accessKeyId: 'id', secretAccessKey: 'secret' };
+const BUCKET_KEYS = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
 const WARNING = /\[backupFailing\] Coterie: this process is exiting, and the backup in \S+ lacks the last changes/;
 
 /** Lets the ten seconds pass sixty times as slowly, so that the upload also ends in time on a busy machine. */
@@ -58,11 +61,13 @@ async function existingStore(): Promise<string> {
   return directory;
 }
 
-for (const [kind, optionsOf] of Object.entries({
+const KINDS = {
   plain: async () => ({}),
   shared: async () => ({ shared: true }),
   cluster: async () => ({ name: 'a', cluster: { a: `127.0.0.1:${(await freePorts(1))[0]}` } }),
-})) {
+};
+
+for (const [kind, optionsOf] of Object.entries(KINDS)) {
   test(`the writes of short runs of a ${kind} store are backed up, whatever the interval`, async () => {
     const [directory, to] = [newPath(), newPath()];
     const options = { ...(await optionsOf()), backup: { to, intervalMs: HOUR_MS } };
@@ -143,7 +148,7 @@ test("a client that writes and closes during the owner's last upload is backed u
     if (request.method === 'PUT') await beforePut();
     return request.method === 'PUT' && isOwnerGone() ? { status: 500 } : bucket(request);
   });
-  const backup = { to: 's3://shop', endpoint: gateway.endpoint, accessKeyId: 'id', secretAccessKey: 'secret' };
+  const backup = { ...BUCKET, endpoint: gateway.endpoint };
   const [directory, options] = [newPath(), { shared: true, backup: { ...backup, intervalMs: HOUR_MS } }];
   const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready');
     process.stdin.resume().on('end', () => store.put('a', ''));`;
@@ -158,7 +163,7 @@ test("a client that writes and closes during the owner's last upload is backed u
   };
   owner.child.stdin.end();
   assert.equal(await owner.ended, 0);
-  const env = { AWS_ENDPOINT_URL_S3: gateway.endpoint, AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
+  const env = { AWS_ENDPOINT_URL_S3: gateway.endpoint, ...BUCKET_KEYS };
   assert.equal(await restoredKeys(backup.to, env), 'a,b');
 });
 
@@ -195,7 +200,7 @@ test('a destination that hangs keeps the process alive only until ten seconds af
   const server = createServer((socket) => socket.on('error', () => {}).unref());
   t.after(() => server.close());
   const endpoint = `http://127.0.0.1:${await listen(server, 0)}`;
-  const backup = { to: 's3://shop', endpoint, accessKeyId: 'id', secretAccessKey: 'secret' };
+  const backup = { ...BUCKET, endpoint };
   // Node emits `beforeExit` again after each wait.
   const counting = `let rounds = 0;
     process.on('beforeExit', () => rounds++).on('exit', () => console.log(rounds));
@@ -206,6 +211,68 @@ test('a destination that hangs keeps the process alive only until ten seconds af
   );
   assert.deepEqual([waited.code, late.code, late.stdout], [0, 0, '1\n']);
   for (const { stderr } of [waited, late]) assert.match(stderr, WARNING);
+});
+
+for (const [kind, optionsOf] of Object.entries(KINDS)) {
+  test(`a bucket that has never answered ends the wait of a ${kind} store, and the warning says so`, async () => {
+    await using gateway = await BucketGateway.start(() => new Promise(() => {}));
+    const [directory, options] = [newPath(), await optionsOf()];
+    await (await open(directory, options)).close();
+    const backup = { ...BUCKET, endpoint: gateway.endpoint };
+    const { code, stderr } = await run(directory, { ...options, backup }, `${WITHOUT_LIMIT} await store.put('a', '');`);
+    assert.equal(code, 0);
+    assert.match(stderr, /lacks the last changes: the bucket does not answer/);
+    assert.doesNotMatch(stderr, /the continuous backup is failing/, 'the wait has ended before the uploads gave up');
+  });
+}
+
+test('an exit that has given up on a bucket says why its connections fail', async () => {
+  const backup = { ...BUCKET, endpoint: `http://127.0.0.1:${await freePorts(1)}` };
+  const { stderr } = await run(await existingStore(), { backup }, `${WITHOUT_LIMIT} await store.put('a', '');`);
+  assert.match(stderr, /last changes: the bucket does not answer: the connection failed \(ECONNREFUSED\)/);
+});
+
+for (const [when, directoryOf, isSlow] of [
+  ['before the store was created', newPath, (_, directory) => existsSync(join(directory, 'identity.json'))],
+  ['the uploader', existingStore, (method) => method === 'PUT'],
+]) {
+  test(`an exit waits for a slow bucket that has answered ${when}`, async () => {
+    const [bucket, directory] = [memoryBucket(), await directoryOf()];
+    const slowed = Promise.withResolvers<void>();
+    const recovered = slowed.promise.then(() => sleep(5_000));
+    await using gateway = await BucketGateway.start(async (request) => {
+      if (!isSlow(request.method, directory)) return bucket(request);
+      slowed.resolve();
+      return recovered.then(() => bucket(request));
+    });
+    const backup = { ...BUCKET, endpoint: gateway.endpoint };
+    const script = `${WITHOUT_LIMIT} await store.put('a', ''); process.stdin.resume();`;
+    await using owner = startOwner(directory, { backup }, script);
+    await slowed.promise;
+    owner.child.stdin.end();
+    assert.equal(await owner.ended, 0);
+    assert.doesNotMatch(owner.complaints, /backupFailing/);
+    assert.equal(await restoredKeys(backup.to, { AWS_ENDPOINT_URL_S3: gateway.endpoint, ...BUCKET_KEYS }), 'a');
+  });
+}
+
+test("Node's flags silence the warning at an exit, as they do any other", async () => {
+  const script = `process.emitWarning('other', { type: 'Coterie', code: 'backupFailing' });
+    await backedUp(); await store.put('a', ''); process.exit();`;
+  for (const [flags, env, isPrinted] of [
+    [['--disable-warning=backupFailing'], {}, false],
+    [['--disable_warning', 'Coterie'], {}, false],
+    [[], { NODE_OPTIONS: '--disable-warning=other  --disable-warning "backupFailing"' }, false],
+    [['--no-warnings'], {}, false],
+    [[], { NODE_NO_WARNINGS: '1' }, false],
+    [['--warnings'], { NODE_OPTIONS: '--no-warnings' }, true],
+    [['--disable-warning=backupLagging', '--title', 'Coterie'], { NODE_NO_WARNINGS: '0' }, true],
+  ]) {
+    const words = argumentsOf(newPath(), { backup: { to: newPath(), intervalMs: HOUR_MS } }, script);
+    const { code, stderr } = await execute(process.execPath, [...flags, ...words], { env });
+    const printed = [/Coterie: other/.test(stderr), WARNING.test(stderr)];
+    assert.deepEqual([code, ...printed], [0, isPrinted, isPrinted], JSON.stringify([flags, env]));
+  }
 });
 
 test('a client of a shared directory stays until its write is uploaded, if need be as the next owner', async () => {

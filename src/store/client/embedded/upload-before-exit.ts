@@ -7,7 +7,9 @@
  */
 import { writeSync } from 'node:fs';
 import { printable } from '../../../kernel/text/printable.ts';
+import { isWarningDisabled } from '../../../runtimes/host/node-flags.ts';
 import { keepProcess, realNow, unfakedSleep } from '../../../runtimes/host/time.ts';
+import { BucketContact } from '../../backup/destinations/bucket-contact.ts';
 import type { BackupSettings } from '../../backup/hosted-uploader.ts';
 import { type Progress, SharedProgress } from '../../backup/shared-progress.ts';
 import { isIdempotent } from '../../machine/validate.ts';
@@ -49,6 +51,8 @@ class LastWrites {
   readonly #backend: Backend;
   readonly #settings: BackupSettings;
   readonly #progress: SharedProgress;
+  /** Null for a directory. */
+  readonly #contact: BucketContact | null;
   /** The store's revision after this process's last write, or 0 if there was none. */
   #writtenRevision = 0;
   #writtenAtMs = 0;
@@ -62,6 +66,9 @@ class LastWrites {
     this.#backend = backend;
     this.#settings = settings;
     this.#progress = new SharedProgress(settings.progress);
+    const { destination } = settings;
+    this.#contact =
+      destination.kind === 'bucket' && destination.contact ? new BucketContact(destination.contact) : null;
   }
 
   readonly onResponse = (response: object): void => {
@@ -92,16 +99,24 @@ class LastWrites {
   warnIfLeftBehind(): void {
     const own = this.#progress.read();
     const lacksOwn = own === null ? this.#hasGivenUp : own.revision < this.#writtenRevision;
-    if (!lacksOwn && !this.#hasGivenUp) return;
+    if ((!lacksOwn && !this.#hasGivenUp) || isWarningDisabled('Coterie', 'backupFailing')) return;
     const lacks = lacksOwn ? 'lacks' : 'may lack'; // each start raises a sharded store's revision, without a change
     const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} ${lacks} the last changes`;
-    const why = own?.isFailing ? 'the backup is failing' : 'await close() before an exit';
+    const why = this.#describeCause(own);
     const rest = 'They are uploaded when the store next runs, if its history still has them';
     try {
       writeSync(STDERR, `(node:${process.pid}) [backupFailing] Coterie: ${printable(`${problem}: ${why}. ${rest}`)}\n`);
     } catch {
       // An error in an exit listener would change the exit code.
     }
+  }
+
+  #describeCause(own: Progress | null): string {
+    if (this.#contact?.isSilent) {
+      const { failure } = this.#contact;
+      return `the bucket does not answer${failure === null ? '' : `: ${failure}`}`;
+    }
+    return own?.isFailing ? 'the backup is failing' : 'await close() before an exit';
   }
 
   #allowedWaitMs(nowMs: number): number {
@@ -126,7 +141,7 @@ class LastWrites {
   /** Changes made during the wait count too, because a client of a shared directory may close right after its write. */
   #ownUpload({ revision }: StoreStatus, own: Progress): Upload {
     if (own.revision >= revision) return 'done';
-    return own.isFailing ? 'failing' : 'pending';
+    return own.isFailing || this.#contact?.isSilent ? 'failing' : 'pending';
   }
 
   /**

@@ -1,11 +1,12 @@
-import { asGiven, givenPath } from '../../../../runtimes/host/given-path.ts';
+import { asGiven, type GivenPath, givenPath } from '../../../../runtimes/host/given-path.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../../../api/backup-target.ts';
+import { describeMistake } from '../../../backup/destinations/mistyped.ts';
 import type { Backend, BackupOptions, SavedBackup } from '../../backends/backend.ts';
 import { describe } from '../bytes.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { positive } from '../operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../options/unknown-options.ts';
-import { warn } from '../warnings.ts';
+import { warn, warnOnce } from '../warnings.ts';
 import type { Sink } from './sinks.ts';
 import { writeBackup } from './write-backup.ts';
 
@@ -36,6 +37,7 @@ export class Backups {
     const saved = this.#lastSaved.then(async () => {
       signal.throwIfAborted();
       if (this.#backend.backup === undefined) throw new InvalidArgumentError(NOT_EMBEDDED);
+      if (keep !== undefined || /[/\\]$/.test(target.name)) warnOfMistypedFolder(target);
       const { warnings, ...backup } = await this.#backend.backup(target, { keep, signal });
       for (const warning of warnings) warn('backupsProtected', warning);
       return { ...backup, file: asGiven(backup.file, target) };
@@ -65,6 +67,12 @@ export class Backups {
   #signalFor({ signal }: BackupOptions): AbortSignal {
     return AbortSignal.any([this.#closing.signal, ...(signal ? [signal] : [])]);
   }
+}
+
+/** The backup still goes there, because a program may rely on that folder. */
+function warnOfMistypedFolder({ name, path }: GivenPath): void {
+  const mistake = describeMistake(name);
+  if (mistake !== null) warnOnce('backupMistyped', path, `the path of backup() ${mistake}`);
 }
 
 function checkPath(path: string | URL): asserts path is string {
