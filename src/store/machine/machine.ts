@@ -432,7 +432,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   }
 
   trim(): void {
-    this.versions.index.trim();
+    this.versions.trim();
   }
 
   reload(): boolean {

@@ -3,8 +3,8 @@
  * Each read returns a bounded part: whole revisions, or a piece of one that is too large.
  * As in etcd, a watch is in one of two states:
  * - Synced: it has caught up with the store. Each finished revision appends its matching changes to the watch's buffer.
- * - Unsynced: it reads history from the storage, where rows are sorted by revision. It becomes synced at the end of the
- *   history.
+ * - Unsynced: it reads history from the storage, where rows are sorted by revision. `Versions.rowsIn` skips those of
+ *   other keys. It becomes synced at the end of the history.
  * A watch becomes unsynced if it starts in the past, overflows its buffer, or the store loads a snapshot. So a slow
  * client takes a bounded amount of memory and does not delay writes or other watches.
  *
@@ -15,8 +15,8 @@
 
 import { unpooled } from '../../../kernel/data/unpooled.ts';
 import { toByteString } from '../../api/byte-string.ts';
-import { KeyValue } from '../../api/kv_pb.ts';
-import { includes, type Span, spanOf } from '../../api/span.ts';
+import type { KeyValue } from '../../api/kv_pb.ts';
+import { type Span, spanOf } from '../../api/span.ts';
 import { type Event, type WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { StoreLimits } from '../limits.ts';
 import type { Compaction } from '../mvcc/compaction.ts';
@@ -187,6 +187,8 @@ class HistoryScan {
   private steps = 0;
   /** The row key at which the next step starts. */
   private from: string;
+  /** Revision of the last row that was read, or 0. */
+  private lastRevision = 0;
   private readonly watch: Watch;
   private readonly versions: Versions;
   private readonly compaction: Compaction;
@@ -205,16 +207,19 @@ class HistoryScan {
     let rowsRead = 0;
     let bytesRead = 0;
     this.steps += 1;
-    for (const [at, row] of versions.storage.entries(this.from, rowKey(versions.revision + 1, 0))) {
+    // The rest of a partly delivered revision shares its part with no other revision.
+    const through = watch.nextSub > 0 ? watch.nextRevision : versions.revision;
+    for (const [at, row, kv] of versions.rowsIn(watch.span, this.from, rowKey(through + 1, 0))) {
       const { revision, sub } = rowPosition(at);
-      if (this.endsBeforeRow(revision, sub)) return advance(watch, revision - 1, found);
+      if (this.endsBefore(revision)) return advance(watch, revision - 1, found);
       if (rowsRead === readRowsPerStep || bytesRead > readBytesPerStep) return 'paused';
       this.from = rowAfter(at);
+      this.lastRevision = revision;
       rowsRead += 1;
       bytesRead += row.length;
-      const kv = KeyValue.decode(row);
+      if (kv === null) continue;
       const change: Change = { type: kv.version === 0 ? 'delete' : 'put', kv };
-      if (!includes(watch.span, toByteString(kv.key)) || !isWanted(watch, change)) continue;
+      if (!isWanted(watch, change)) continue;
       const part = this.endIfTooLarge(revision, sub);
       if (part !== null) return part;
       const event = toEvent(change, watch, versions, compaction);
@@ -222,16 +227,14 @@ class HistoryScan {
       this.bytes += eventBytes(event);
       bytesRead += event.previous?.value.length ?? 0;
     }
-    return 'endOfHistory';
+    return through < versions.revision ? advance(watch, through, found) : 'endOfHistory';
   }
 
-  /** Whether this row starts a revision that belongs in the next part. */
-  private endsBeforeRow(revision: number, sub: number): boolean {
-    const { watch, bytes, found, steps } = this;
-    // The rest of a partly delivered revision shares its part with no other revision.
-    if (watch.nextSub > 0) return revision > watch.nextRevision;
+  /** Whether the next row, which has this revision, belongs in the next part. */
+  private endsBefore(revision: number): boolean {
+    const { bytes, found, steps } = this;
     const { watchBytesMax, watchEventsMax } = this.versions.limits;
-    return sub === 0 && (bytes > watchBytesMax || found.length > watchEventsMax || steps > STEPS_PER_RESPONSE_MAX);
+    return revision > this.lastRevision && (bytes > watchBytesMax || found.length > watchEventsMax || steps > STEPS_PER_RESPONSE_MAX);
   }
 
   /**

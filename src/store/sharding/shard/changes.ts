@@ -10,8 +10,10 @@ import { EARLY, refusalOfQuery } from '../../../replication/role.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { overlap, type Span } from '../../api/span.ts';
+import type { ScannedRow } from '../../machine/mvcc/history-index.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import { readIndexInOperation } from '../../machine/mvcc/row-value.ts';
+import type { Versions } from '../../machine/mvcc/versions.ts';
 import { readPrevious } from '../../machine/watch/watches.ts';
 import type { ChangesPage, ChangesQuery, OrderedEvent, QueryReplies } from '../messages.ts';
 import { covers } from '../watch/cover.ts';
@@ -46,7 +48,7 @@ export function findPendingWrites(
 
 export function readChanges(machine: GroupMachine, query: ChangesQuery): ChangesPage {
   const { versions, compaction, state } = machine;
-  const { from, spans, revision, until } = query;
+  const { from, revision, until } = query;
   const { lowest, stuck } = findPendingWrites(machine, query);
   const end = rowKey(1 + (until ?? Math.min(Math.max(state.revision, revision), lowest - 1)), 0);
   const events: OrderedEvent[] = [];
@@ -55,19 +57,28 @@ export function readChanges(machine: GroupMachine, query: ChangesQuery): Changes
   if (end <= from || rowPosition(from).revision < compacted) return page;
   const { pageRowsMax, historyPageBytesMax } = machine.shardingLimits;
   let [rows, readBytes, foundBytes] = [0, 0, 0];
-  for (const [at, row] of versions.newestRows(from, end, (key) => covers(spans, key))) {
+  for (const [at, row, kv] of rowsFor(query, end, versions)) {
     if (rows === pageRowsMax || readBytes >= historyPageBytesMax || foundBytes >= query.bytesMax)
       return { ...page, to: at, isLast: false };
     rows += 1;
     readBytes += row.length;
-    const kv = KeyValue.decode(row);
-    if (!covers(spans, toByteString(kv.key))) continue;
+    if (kv === null) continue;
     const previous = query.previous ? readPrevious(kv, versions, compaction) : null;
     const indexInOperation = kv.version === 0 ? readIndexInOperation(row) : 0;
     events.push({ sub: rowPosition(at).sub, ...(indexInOperation > 0 && { indexInOperation }), kv, previous });
     foundBytes += row.length + (previous?.value.length ?? 0);
   }
   return { ...page, to: end };
+}
+
+/** A watch that catches up reads one span of the history. A feed follows the end of the history, for many spans. */
+function* rowsFor({ spans, from, until }: ChangesQuery, end: string, versions: Versions): Iterable<ScannedRow> {
+  const [span, other] = spans;
+  if (until !== null && span !== undefined && other === undefined) return yield* versions.rowsIn(span, from, end);
+  for (const [at, row] of versions.newestRows(from, end, (key) => covers(spans, key))) {
+    const kv = KeyValue.decode(row);
+    yield [at, row, covers(spans, toByteString(kv.key)) ? kv : null];
+  }
 }
 
 interface HeldPoll {
