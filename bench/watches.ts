@@ -35,9 +35,7 @@ async function resume(store: Store, prefixes: readonly string[], revision: numbe
   const writing = (async () => {
     for (; !isResumed; await store.clock.wait(OTHER_WRITER_PAUSE_MS)) await store.put('other/live', 'x');
   })();
-  await Promise.all(
-    prefixes.map((prefix) => store.watch({ prefix }, { revision })[Symbol.asyncIterator]().next()),
-  );
+  await Promise.all(prefixes.map((prefix) => store.watch({ prefix }, { revision })[Symbol.asyncIterator]().next()));
   isResumed = true;
   await writing;
 }

@@ -29,6 +29,7 @@ import {
   type Unfinished,
 } from './outcome.ts';
 import { txn } from './requests.ts';
+import { comparedRanges, exceedsCompareLimit } from './txn/compare-limit.ts';
 import { estimateExecutionMs } from './txn/execution-time.ts';
 import { evaluateReadOnly, isUnevaluated, unevaluatedOutcome } from './txn/read-only.ts';
 import { ResponseBuilder, rangeReader } from './txn/response.ts';
@@ -429,6 +430,13 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
 
   save(): boolean {
     return this.versions.save();
+  }
+
+  /** Refuses a write that must not be proposed; see `txn/compare-limit.ts`. */
+  checkCompareLimit(request: StoreRequest, principal: string): StoreRefusal | null {
+    if (!exceedsCompareLimit(comparedRanges(request), this.versions)) return null;
+    // The refusal must not reveal the size of a range that the caller may not read.
+    return this.auth.authorize(principal, request) ?? refuse('tooManyOperations');
   }
 
   trim(): void {

@@ -22,6 +22,7 @@ import { isRefused, MESSAGES } from '../../api/refusal.ts';
 import { describeRequestLimit } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { compact } from '../../machine/requests.ts';
+import { COMPARE_LIMIT } from '../../machine/txn/compare-limit.ts';
 import { findDuplicateKey } from '../../machine/txn/overlap.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
 import type { Backend, BackupOptions, ClientRequest, SavedBackup, StoreStatus } from '../backends/backend.ts';
@@ -87,7 +88,8 @@ import { toWatchSpec, type WatchSpec } from './watch-spec.ts';
 
 const OPERATIONS_LIMIT =
   'the limit is 128 in each list unless --max-txn-ops sets another, and transact() can commit more; ' +
-  'a sharded store allows 4096 in all';
+  'a sharded store allows 4096 in all; ' +
+  `and the range compares of a write may together cover ${COMPARE_LIMIT.keys} keys, or ${COMPARE_LIMIT.passes} times all keys if that is more`;
 
 /** Implements all of `Store` but the recipes on top of a `Backend`, which decides where requests are executed. */
 export class BackedKeyValueStore implements KeyValueStore, ReadSender {

@@ -31,6 +31,8 @@ const BLOCK_BYTES_MAX = 256 * 1024;
 /** Bounds the work of a reader that skips all blocks in one step. */
 const BLOCKS_MAX = 256;
 const ROW_OVERHEAD_BYTES = 48;
+/** Reading this many rows costs less than merging them into a block. */
+const FEW_ROWS = 32;
 
 /**
  * Lets watches that catch up share one scan of the history. Rows are stored in write order, so the first reader must
@@ -76,7 +78,9 @@ export class HistoryIndex {
     block.usedAt = this.uses;
     const { rows, keys, byKey } = block;
     const countBelow = (key: string): number => partitionPoint(byKey, (index) => (keys[index] as string) < key);
-    for (const index of Uint32Array.from(byKey.slice(countBelow(span.from), countBelow(span.to))).sort()) {
+    const [first, end] = [countBelow(span.from), countBelow(span.to)];
+    if (first >= end) return;
+    for (const index of new Uint32Array(byKey.slice(first, end)).sort()) {
       const at = rows.slice(index * ROW_KEY_BYTES, (index + 1) * ROW_KEY_BYTES);
       const row = from <= at && at < to ? storage.get(at) : undefined;
       if (row !== undefined) yield [at, row, KeyValue.decode(row)];
@@ -104,7 +108,7 @@ export class HistoryIndex {
       const last = rows.at(-1);
       const end = isComplete ? to : last === undefined ? from : rowAfter(last);
       // No block is needed for a reader that wants most rows, or that was only a few rows behind.
-      const isCheap = 2 * wanted > rows.length || (isComplete && isLast && rows.length < this.limits.readRowsPerStep);
+      const isCheap = 2 * wanted > rows.length || (isComplete && isLast && rows.length < FEW_ROWS);
       if (!isCheap && from < end) this.add(from, end, rows, keys);
     }
   }

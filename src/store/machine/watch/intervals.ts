@@ -45,7 +45,7 @@ export class Intervals<X> {
   visit(key: string, each: (member: X) => void): void {
     if (this.byKey.size > 0) this.byKey.get(key)?.forEach(each);
     if (this.maxEnds === null) {
-      this.maxEnds = [];
+      this.maxEnds = new Array<string>(this.inOrder.length);
       this.computeMaxEnds(0, this.inOrder.length, this.maxEnds);
     }
     this.visitBetween(0, this.inOrder.length, key, this.maxEnds, each);
@@ -65,12 +65,11 @@ export class Intervals<X> {
     const middle = (low + high) >>> 1;
     const node = this.inOrder[middle];
     if (low >= high || node === undefined) return '';
-    const ends = [
-      node.span.to,
-      this.computeMaxEnds(low, middle, maxEnds),
-      this.computeMaxEnds(middle + 1, high, maxEnds),
-    ].sort();
-    const highest = ends[2] ?? '';
+    const left = this.computeMaxEnds(low, middle, maxEnds);
+    const right = this.computeMaxEnds(middle + 1, high, maxEnds);
+    let highest = node.span.to;
+    if (left > highest) highest = left;
+    if (right > highest) highest = right;
     maxEnds[middle] = highest;
     return highest;
   }

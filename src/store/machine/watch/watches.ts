@@ -234,7 +234,10 @@ class HistoryScan {
   private endsBefore(revision: number): boolean {
     const { bytes, found, steps } = this;
     const { watchBytesMax, watchEventsMax } = this.versions.limits;
-    return revision > this.lastRevision && (bytes > watchBytesMax || found.length > watchEventsMax || steps > STEPS_PER_RESPONSE_MAX);
+    return (
+      revision > this.lastRevision &&
+      (bytes > watchBytesMax || found.length > watchEventsMax || steps > STEPS_PER_RESPONSE_MAX)
+    );
   }
 
   /**

@@ -60,7 +60,8 @@ export class PageHasher {
     const replica = this.replicaOf(group);
     if (replica === null) return null;
     // Nothing else would drop the index nodes that the check has loaded into an idle replica.
-    if (page.section === SECTIONS.at(-1) && replica.learner.chosen === replica.learner.lowWater) replica.machine.versions.index.trim();
+    if (page.section === SECTIONS.at(-1) && replica.learner.chosen === replica.learner.lowWater)
+      replica.machine.versions.index.trim();
     let [startMs, rows] = [0, 0];
     const steps = hashPage(replica, page, stepsMax, () => {
       rows += 1;

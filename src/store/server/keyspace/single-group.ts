@@ -6,6 +6,7 @@ import { until } from '../../api/calls/retry.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
 import { isIndexDamage } from '../../machine/damage.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
@@ -62,8 +63,10 @@ export class SingleGroupKeyspace implements Keyspace {
     this.#watchSlicer = new TimeSlicer({ ...WATCH_READS, environment: context.environment });
   }
 
-  execute(_request: StoreRequest, message: GatewayMessage, options: CallOptions): Promise<Execution> {
-    return this.#dispatcher.sendToCore(message, options);
+  execute(request: StoreRequest, message: GatewayMessage, options: CallOptions): Promise<Execution> {
+    const refusal =
+      message.type === 'call' ? this.#machine.checkCompareLimit(request, options.principal ?? TRUSTED) : null;
+    return refusal === null ? this.#dispatcher.sendToCore(message, options) : Promise.resolve(refusal);
   }
 
   async buildResponse(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult> {

@@ -23,6 +23,7 @@ export class FakeMember implements Member {
   isOpening = false;
   hasMet = (): boolean => false;
   refusalToShard = (): string | null => null;
+  checkCompareLimit = (): null => null;
   isInGroup = (): boolean => true;
   findLaggingGroup = async (): Promise<number | null> => null;
   readonly calls: { readonly request: StoreRequest; readonly options: CallOptions }[] = [];

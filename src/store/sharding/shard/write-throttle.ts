@@ -5,6 +5,7 @@ import { NO_SLOT, type Slot } from '../../../replication/log.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { EARLY } from '../../../replication/role.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
+import { exceedsCompareLimit } from '../../machine/txn/compare-limit.ts';
 import { rowCostBytes } from '../limits.ts';
 import type { CreditQuery, GroupQuery, QueryReplies } from '../messages.ts';
 import { CopyProgress, CREDIT_PAGES } from './copy-progress.ts';
@@ -109,8 +110,12 @@ export class WriteThrottle extends Part<PaxosMessage> {
   }
 
   onQuery(client: Address, id: number, query: CreditQuery, replica: GroupReplica): void {
+    const write = { client, id, query, atMs: this.now() };
+    const { shard, versions } = replica.machine;
+    if (query.compared !== undefined && query.epoch === shard.epoch)
+      return this.reply(write, exceedsCompareLimit(query.compared, versions) ? 'tooManyOperations' : 0);
     if (this.waiting.size === 0) this.reviewedAtMs = Number.NEGATIVE_INFINITY;
-    this.waiting.set(`${client} ${id}`, { client, id, query, atMs: this.now() });
+    this.waiting.set(`${client} ${id}`, write);
     this.admit(replica);
   }
 

@@ -13,6 +13,7 @@ import { IncrementRequest, StoreRequest, StoreResponse } from '../../../api/comm
 import { DEDUPLICATION_TTL_MS } from '../../../api/deduplication-ttl.ts';
 import { refuse } from '../../../api/refusal.ts';
 import { DEFAULT_REQUEST_LIMITS, type RequestLimits } from '../../../machine/validate.ts';
+import { COMPARED, putComparedKeys, rangeCompares } from '../../keyspace/range-compares.fixture.ts';
 import { RunningMember } from '../../member/member.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../../served.fixture.ts';
 import { NativeConnection } from '../../transport/native/connection.ts';
@@ -78,6 +79,25 @@ for (const isSharded of [false, true]) {
         assert.partialDeepStrictEqual(await served.member.call(op.get('z'), LONG_TIMEOUT), { kvs: [{ version: 1 }] });
       });
     }
+  });
+}
+
+for (const isSharded of [false, true]) {
+  test(`a retry gets its first answer although its range compares have outgrown the limit, ${isSharded ? 'on shards' : 'on one group'}`, async (t) => {
+    await using served = await serveMember();
+    if (isSharded) await enableSharding([served], ['m']);
+    const { execute } = await openSession(t, served);
+    const write = rangeCompares(2_001, TXN);
+    const first = await execute(1, write);
+    assert.equal(first.type, 'txn');
+
+    await putComparedKeys(served, 2_000);
+    assert.deepEqual(await execute(1, write), first);
+    assert.deepEqual(await execute(2, write), refuse('tooManyOperations'));
+
+    await served.member.call(op.delete(COMPARED), LONG_TIMEOUT);
+    assert.equal((await execute(2, write)).type, 'refused');
+    assert.partialDeepStrictEqual(await served.member.call(op.get('z'), LONG_TIMEOUT), { kvs: [{ version: 1 }] });
   });
 }
 

@@ -50,13 +50,15 @@ export class CommandGate {
 
   /** Returns a promise only if the verdict needs the log. It never rejects. */
   check(command: RoutedRequest): Verdict | Promise<Verdict> {
-    const { request, encoded } = command;
+    const { request, encoded, principal } = command;
     const { requestLimits = DEFAULT_REQUEST_LIMITS } = this.#member;
     // A correct client sends such a request only after some member has reported the new format, so this member is behind.
     // This comes first, because a fence would take the request to members that cannot decode it.
     if (this.isTooNew(request)) return refuseTransmission('noLeader');
     const isTooLarge = encoded.length > requestLimits.requestBytesMax;
-    const refusal = isTooLarge ? refuse('requestTooLarge') : validate(request, requestLimits);
+    const refusal = isTooLarge
+      ? refuse('requestTooLarge')
+      : (validate(request, requestLimits) ?? this.#member.checkCompareLimit(request, principal));
     if (refusal === null) return PASS;
     const isFinal = isReadOnly(request) || validate(request, HIGHEST_REQUEST_LIMITS) !== null;
     return isFinal ? { type: 'refuseCommand', refusal } : this.#refuseAfterFence(command, refusal);
