@@ -59,7 +59,7 @@ test('the rows that a snapshot has added are found', () => {
   for (let revision = 2; revision < 100; revision += 2)
     write(versions, revision === 2 ? 'a' : `b${revision}`, revision);
   const count = () => read(versions, prefix('a'), rowKey(0, 0), rowKey(100, 0), 100).wanted.length;
-  assert.equal(count(), 1);
+  assert.deepEqual([count(), count()], [1, 1]);
   write(new Versions(storage), 'a2', 51);
   while (!versions.reload());
   assert.equal(count(), 2);
@@ -85,6 +85,7 @@ test('the index keeps to its memory, and then forgets the rows that were read lo
   const rowsRead = (from: number, to: number) =>
     read(versions, prefix('2 '), rowKey(from, 0), rowKey(to, 0), 10).rowsRead;
   rowsRead(3, 1_000);
+  assert.ok(rowsRead(3, 1_000) >= 997, 'a lone reader must leave no blocks behind');
   assert.equal(rowsRead(800, 990), 0);
   assert.ok(rowsRead(3, 700) >= 697);
 });

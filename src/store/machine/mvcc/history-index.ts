@@ -35,9 +35,9 @@ const ROW_OVERHEAD_BYTES = 48;
 const FEW_ROWS = 32;
 
 /**
- * Lets watches that catch up share one scan of the history. Rows are stored in write order, so the first reader must
- * decode every row to find those of its key range. It leaves their keys behind, sorted in blocks. Later readers find
- * their rows in a block by binary search, whatever their key range is.
+ * Lets watches that catch up share their scans of the history. Rows are stored in write order, so a scan must decode
+ * every row to find those of its key range. The second scan of some rows leaves their keys behind, sorted in a block.
+ * Later readers find their rows in it by binary search, whatever their key range is. A lone reader builds no blocks.
  *
  * The blocks are a cache. If the missed history has more keys than fit, only readers that are near each other share.
  */
@@ -45,6 +45,8 @@ export class HistoryIndex {
   /** Sorted and disjoint. */
   private blocks: Block[] = [];
   private uses = 0;
+  /** A scan that starts above this storage key reads its rows for the first time. */
+  private highestScanStart = '';
   private readonly limits: StoreLimits;
 
   constructor(limits: StoreLimits) {
@@ -87,7 +89,7 @@ export class HistoryIndex {
     }
   }
 
-  /** Reads rows that are in no block, and adds a block for them when the reader stops, which is after one step at most. */
+  /** Reads rows that are in no block. When the reader stops, which is after one step at most, they may become a block. */
   private *scan(storage: View, span: Span, from: string, to: string, isLast: boolean): Generator<ScannedRow> {
     const rows: string[] = [];
     const keys: string[] = [];
@@ -109,8 +111,13 @@ export class HistoryIndex {
       const end = isComplete ? to : last === undefined ? from : rowAfter(last);
       // No block is needed for a reader that wants most rows, or that was only a few rows behind.
       const isCheap = 2 * wanted > rows.length || (isComplete && isLast && rows.length < FEW_ROWS);
-      if (!isCheap && from < end) this.add(from, end, rows, keys);
+      if (!isCheap && from < end) this.onScanned(from, end, rows, keys);
     }
+  }
+
+  private onScanned(from: string, to: string, rows: readonly string[], keys: readonly string[]): void {
+    if (from > this.highestScanStart) this.highestScanStart = from;
+    else this.add(from, to, rows, keys);
   }
 
   private add(from: string, to: string, rows: readonly string[], keys: readonly string[]): void {
