@@ -13,18 +13,19 @@ import { counted, grouped } from '../../../runtimes/check/counted.ts';
 import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { recordingAt } from '../../../store/verification/recordings/directory.ts';
 import type { RecordedRun } from '../../../store/verification/recordings/recorded-run.ts';
+import { reexecute } from '../../../store/verification/recordings/reexecute.ts';
 import { readableStep, withoutValues } from '../../../store/verification/recordings/store-trace.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, type ExitCode, UsageError } from '../../command.ts';
 import { EXEC_FLAGS } from '../../flags/exec.ts';
-import { saveText } from '../../input/files.ts';
 import { loadRecording } from '../../input/recording.ts';
 import { readTrace } from '../../input/trace-file.ts';
 import { withExternalNodes } from '../../modules/external-nodes.ts';
 import { isMissingModule, isShippedSubject, MODULE_FLAG } from '../../modules/project.ts';
 import { tracedProtocol, tracedSubject } from '../../modules/trials.ts';
 import { requireTrace } from '../../modules/unknown-subject.ts';
-import { toJsonLine } from '../../output/json.ts';
+import { printWarning, toJsonLine } from '../../output/json.ts';
+import { withOutputFile } from '../../output/output-file.ts';
 import { describeStudio } from '../../output/studio-line.ts';
 import { displayPath } from '../../output/thrown.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -38,7 +39,7 @@ export const replay: Command = {
     to: { value: 'N', help: 'Last step to print' },
     node: { value: 'NAME', help: 'Print only the steps of this node' },
     save: { value: 'FILE', help: 'Save the selected steps of a recording as a trace' },
-    'without-values': { help: 'With --save, replace stored values with dashes so that the trace can be shared' },
+    'without-values': { help: 'With --save, replace values and password hashes so that the trace can be shared' },
     all: { help: 'Print every step of a failing run; for a recording, also print state changes' },
     ...MODULE_FLAG,
     ...EXEC_FLAGS,
@@ -195,8 +196,10 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
     throw new UsageError(
       `--save must re-execute the recorded steps, but they were recorded by ${describeWriter(header)}: run this command with that version`,
     );
-  if (file !== undefined)
-    await saveText(file, 'the trace', formatTrace(given.has('without-values') ? withoutValues(trace) : trace));
+  if (file !== undefined) {
+    const saved = given.has('without-values') ? await shareableTrace(given, terminal, run) : trace;
+    await withOutputFile(file, (write) => write(formatTrace(saved)));
+  }
   const described =
     given.has('all') && hasEffects
       ? describeTrace(trace, nodesInTrace(await tracedProtocol(header, given.text('module'))), () => true).steps
@@ -223,6 +226,18 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
   for (const step of steps) await terminal.write(formatStep(step, displayPath));
   await terminal.write(`\n${verdict(result, null)}\n${describeGaps(gaps)}${studioLine(given)}`);
   return exitCode(result);
+}
+
+async function shareableTrace(given: Arguments, terminal: Terminal, run: RecordedRun): Promise<Trace> {
+  const nodes = nodesInTrace(await tracedProtocol(run.trace.header, given.text('module')));
+  const { trace, firstChanged } = reexecute(withoutValues(run.trace), nodes);
+  if (firstChanged === null) return trace;
+  const step = run.stepsBefore + firstChanged;
+  const isCut = trace.steps.length < run.trace.steps.length;
+  const end = isCut ? `, and it ends at step ${run.stepsBefore + trace.steps.length}` : '';
+  const warning = `the run depends on its values, so from step ${step} on the saved trace differs from the recording${end}`;
+  printWarning(given, terminal, warning);
+  return trace;
 }
 
 function describeGaps(gaps: RecordedRun['gaps']): string {

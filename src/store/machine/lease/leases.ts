@@ -212,7 +212,7 @@ export function checkpointsIn(command: Uint8Array): LeaseCheckpoints | null {
  * copy, because the lease may be renewed after the backup was taken.
  */
 function checkpointKey(id: bigint): string {
-  return `expiry${leaseDigits(id)}`;
+  return CHECKPOINT_PREFIX + leaseDigits(id);
 }
 
 export function grantedTtlSeconds({ ttlSeconds }: LeaseGrantRequest): number {
@@ -234,6 +234,7 @@ export function leaseDigits(id: bigint): string {
 
 /** Key prefix of granted leases, within the store's metadata. */
 export const LEASE_PREFIX = 'mlease';
+export const CHECKPOINT_PREFIX = 'expiry';
 
 /** etcd's minimum TTL. A shorter lease could expire during a leader election. */
 export const TTL_SECONDS_MIN = 2;

@@ -178,7 +178,7 @@ export function hasOutOfOrderChange(storage: View): boolean {
   return storage.get(OUT_OF_ORDER) !== undefined;
 }
 
-const OUT_OF_ORDER = 'gdisorder';
+export const OUT_OF_ORDER = 'gdisorder';
 
 /** Key of the compaction's progress. The prefix `m` marks it as metadata. */
 export const COMPACTION = 'mcompaction';

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { address, encode, type Trace } from '../../../exports/kernel.ts';
 import { batchOf, type Command, SECRET_SESSION_MIN } from '../../../exports/protocols.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
-import { KeyValue, RangeResponse } from '../../api/kv_pb.ts';
+import { Compare, KeyValue, RangeResponse } from '../../api/kv_pb.ts';
 import { put } from '../../machine/requests.ts';
 import { readableStep, withoutValues } from './store-trace.ts';
 
@@ -37,4 +38,41 @@ test('a trace without values has none in the reply to a read that a shard answer
     return { steps: [{ effects: [{ type: 'send', message }] }] };
   };
   assert.deepEqual(withoutValues(traceWith('secret')), traceWith('------'));
+});
+
+const redacted = (message) => withoutValues({ steps: [{ message }] }).steps[0].message;
+const bytes = (text: string) => Uint8Array.from(Buffer.from(text));
+
+test('bytes of an unknown message or row, and a malformed request, become dashes', () => {
+  const messageWith = (data) => ({
+    type: 'future',
+    payload: data,
+    parts: new Set([data]),
+    rows: [['unknown', data]],
+    body: data,
+  });
+  assert.deepEqual(redacted(messageWith(bytes('secret'))), messageWith(bytes('------')));
+});
+
+test('the values of a compared key keep their lengths and their order, and nothing else', () => {
+  const values = ['', 'a', 'ab', 'abc', 'abd', 'b', 'ba', 'ca', 'd'];
+  const entries = (key: string) => values.map((value) => KeyValue.of({ key: bytes(key), value: bytes(value) }));
+  const compare = Compare.of({ target: 'value', key: bytes('a'), end: bytes('c'), value: bytes('abd') });
+  const message = redacted({ compare, compared: entries('b'), other: entries('c') });
+  const texts = (kvs) => kvs.map(({ value }) => Buffer.from(value).toString());
+  assert.deepEqual(texts(message.compared), ['', '-', '--', '---', '--.', '.', '.-', '..', '/']);
+  assert.deepEqual(texts([message.compare]), ['--.']);
+  assert.deepEqual(
+    texts(message.other),
+    values.map((value) => '-'.repeat(value.length)),
+  );
+});
+
+// Unknown bytes are removed, but text is kept. If a new field can hold a secret, add it to `isPasswordHash` in redactor.ts.
+test('each text field of a request or a response is known to be public, or is redacted', () => {
+  const fields = ['command', 'kv', 'lease'].flatMap((name) => {
+    const proto = readFileSync(new URL(`../../../../proto/store/${name}.proto`, import.meta.url), 'utf8');
+    return Array.from(proto.matchAll(/\bstring (\w+) = /g), ([, field]) => field);
+  });
+  assert.deepEqual(fields, ['message', 'user', 'role', 'hash', 'principal', 'error']);
 });
