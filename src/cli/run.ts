@@ -174,9 +174,10 @@ function oneLine(error: unknown, hints: ReadonlyMap<string, string>): string {
 
 /**
  * Matches a quoted `coterie …` command in an error message, so that it can be rewritten. The library code that wrote
- * the message does not know how this program was started, or with which flags.
+ * the message does not know how this program was started, or with which flags. A word of the command may have its own
+ * quotes.
  */
-const SUGGESTED_COMMAND = /'(?:npx )?coterie ([^']+)'/g;
+const SUGGESTED_COMMAND = /'(?:npx )?coterie ((?:\\'|(?<= |\\')'[^']*'|[^'])+)'/g;
 /** Matches a suggested command that needs no store, or names its own. */
 const NEEDS_NO_FLAGS = /--(?:help|endpoints)|^backup .*--from/;
 

@@ -1,6 +1,6 @@
 /** Turns the members' status reports into problems and notes, each with advice. */
 
-import { quotedCommand } from '../../runtimes/host/shell/words.ts';
+import { argumentWords, quotedCommand, shellLine } from '../../runtimes/host/shell/words.ts';
 import {
   CORRUPTION_ADVICE,
   DAMAGE_ADVICE,
@@ -122,9 +122,10 @@ function* checkCorruption(members: readonly MemberReport[], suggest: Suggestions
   const what = status && describeCorruption(status);
   if (!what) return;
   const { member: stopped, group = 0 } = status.corruptReplicas?.find(({ isQuarantined }) => isQuarantined) ?? {};
+  const discard = shellLine(['shards', 'discard', String(group), ...argumentWords([stopped ?? 'NAME'])]);
   const replace =
     group > 0
-      ? `For a shard, it is enough to discard the replica:\n${suggest.client(`shards discard ${group} ${stopped}`)}`
+      ? `For a shard, it is enough to discard the replica:\n${suggest.client(discard)}`
       : `To replace a member, run on an empty directory:\n${suggest.join(reachableAddress(members), stopped ?? 'NAME')}`;
   yield problem('corrupt', what, `${CORRUPTION_ADVICE.replaceAll('. ', '.\n')}\n${replace}`);
 }

@@ -7,7 +7,7 @@
  */
 import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
+import { flagWords, quotedCommand, shellLine } from '../../runtimes/host/shell/words.ts';
 import { ROUTER } from '../sharding/map.ts';
 import { INCARNATION_MAX, Router } from '../sharding/router/router.ts';
 import type { MemberContext } from './keyspace/keyspace.ts';
@@ -58,8 +58,9 @@ function describeRemedy(name: NodeId, { core }: Context, directory: string | nul
       `store there, and run 'coterie shards grow'. For the backup, run: ${backup}`
     );
   }
+  const replace = shellLine(['coterie', 'serve', '--join', 'HOST:PORT', ...flagWords('replace', name)]);
   return (
-    `Replace "${name}" with a new member, on an empty directory: run 'coterie serve --join HOST:PORT --replace ${name}', or ` +
+    `Replace "${name}" with a new member, on an empty directory: run ${quotedCommand(replace)}, or ` +
     "start its instance with a new directory. Keep the old directory until 'coterie status' reports no problem"
   );
 }

@@ -1,6 +1,6 @@
 import { formatBytes } from '../../../kernel/size.ts';
 import { printable } from '../../../kernel/text/printable.ts';
-import { argumentWords, shellLine } from '../../../runtimes/host/shell/words.ts';
+import { argumentWords, quotedCommand, shellLine } from '../../../runtimes/host/shell/words.ts';
 import type { Overview } from '../../../store/sharding/placement/messages.ts';
 import { type Command, CommandFailure } from '../../command.ts';
 import { withShards } from '../../flags/shards-access.ts';
@@ -27,8 +27,8 @@ Example:
       const node = given.at(0);
       if ((await store.show()).version === 0)
         throw new CommandFailure(
-          "the store is not sharded, so there is nothing to drain; to remove the member, run 'coterie member remove " +
-            `${shellLine(argumentWords([node]))}'`,
+          'the store is not sharded, so there is nothing to drain; to remove the member, run ' +
+            quotedCommand(shellLine(['coterie', 'member', 'remove', ...argumentWords([node])])),
         );
       await store.change({ type: given.has('cancel') ? 'undrain' : 'drain', node });
       if (given.has('cancel'))

@@ -1,7 +1,9 @@
 /** Quotes and arranges the command lines that error messages suggest, so that they can be pasted into the user's shell. */
 
-import { BYTES_PER_UNIT_MAX, writeText } from '../../../kernel/data/text.ts';
+import { argumentWords, posixWord, quotedPosixCommand } from '../../../kernel/text/posix-shell.ts';
 import { printable } from '../../../kernel/text/printable.ts';
+
+export { argumentWords };
 
 const PEM_PRIVATE_KEY = /-----BEGIN [\w ]*PRIVATE KEY-----/;
 
@@ -28,23 +30,14 @@ export function shellLine(words: readonly string[]): string {
   return words.map(shellWord).join(' ');
 }
 
-/**
- * Puts single quotes around a line of `shellLine`, for use within a sentence. So that quotes do not nest, its words get
- * double quotes wherever those mean the same.
- */
+/** Puts single quotes around a line of `shellLine`, for use within a sentence. */
 export function quotedCommand(line: string): string {
-  const requote = (part: string): string => part.replace(/^'([^"$`\\!]*)'$/, '"$1"');
-  return `'${hasWindowsShell() ? line : line.replace(/\\'|\$?'[^']*'/g, requote)}'`;
+  return hasWindowsShell() ? `'${line}'` : quotedPosixCommand(line);
 }
 
 /** Returns a flag with its value. A value that starts with a dash is joined with `=`, or it would be read as a flag. */
 export function flagWords(flag: string, value: string): string[] {
   return value.startsWith('-') ? [`--${flag}=${value}`] : [`--${flag}`, value];
-}
-
-/** Orders a command's arguments and flags. If an argument starts with a dash, the arguments go last, after `--`. */
-export function argumentWords(positionals: readonly string[], flags: readonly string[] = []): string[] {
-  return positionals.some((word) => /^-./s.test(word)) ? [...flags, '--', ...positionals] : [...positionals, ...flags];
 }
 
 /** Quotes a word for the C runtime of Windows, in which backslashes are special only before a quote. */
@@ -65,21 +58,4 @@ function windowsWord(word: string): string {
   return doubleQuoted(word)
     .replace(/[$`“”„]/g, '`$&')
     .replace(/[^ -~]/gu, (each) => (printable(each) === each ? each : `$([char]${each.charCodeAt(0)})`));
-}
-
-function posixWord(word: string): string {
-  if (/^[\w./:,@%+-][\w./:=,@%+-]*$/.test(word)) return word;
-  if (printable(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
-  // Write control characters with "$(printf …)", which every sh supports. That form drops a trailing newline, so a word
-  // that ends in one uses the less portable $'…'.
-  return word.endsWith('\n') ? `$'${withOctalEscapes(word)}'` : `"$(printf '${withOctalEscapes(word)}')"`;
-}
-
-/** Also escapes what is special to printf (`%`, a leading `-`) and to history expansion (`!`). */
-function withOctalEscapes(word: string): string {
-  return word.replace(/^-|[^ -~]|['\\%!]/gu, (character) => {
-    const bytes = new Uint8Array(BYTES_PER_UNIT_MAX * character.length);
-    const used = bytes.subarray(0, writeText(character, bytes, 0));
-    return Array.from(used, (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
-  });
 }

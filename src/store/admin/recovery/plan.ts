@@ -3,6 +3,7 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
+import { argumentWords, quotedCommand, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { describeKeys } from '../../api/calls/blocker.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { NodeState, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
@@ -236,8 +237,8 @@ export function withoutQuorum({ core, groups }: RecoveryPlan): GroupPlan[] {
 export function requireDisaster(plan: RecoveryPlan): void {
   if (plan.isResumed || withoutQuorum(plan).length + plan.missing.length > 0) return;
   const [first] = plan.lost;
-  const advice =
-    first === undefined ? '' : `. To remove a node that is lost for good, run 'coterie drain ${first.node}'`;
+  const drain = first && quotedCommand(shellLine(['coterie', 'drain', ...argumentWords([first.node])]));
+  const advice = drain === undefined ? '' : `. To remove a node that is lost for good, run ${drain}`;
   throw new AdminError(`there is nothing to recover: every group has a quorum on the nodes that respond${advice}`);
 }
 

@@ -1,7 +1,9 @@
 /** Compares the `cluster` of `open()` with the replicated membership. */
+
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { namesakeOf } from '../../api/instance-names.ts';
 import type { MemberDescription } from '../../api/member-status.ts';
+import { removeCommand } from './remove-command.ts';
 
 type Cluster = ReadonlyMap<string, Endpoint>;
 type Listed = Pick<MemberDescription, 'name' | 'peerAddress' | 'instance' | 'predecessor'>;
@@ -56,7 +58,7 @@ export function describeExtraMembers(members: readonly Listed[], cluster: Cluste
     .map(
       ({ name, peerAddress }) =>
         `member "${name}" at ${peerAddress} matches no instance in "cluster". While it is down, the store may tolerate fewer ` +
-        `failures. If it is being retired, run: coterie member remove ${name} --endpoints ${endpoint}`,
+        `failures. If it is being retired, run: ${removeCommand(name, endpoint)}`,
     );
 }
 

@@ -1,6 +1,7 @@
 /** What an operator is told about quarantined replicas, and how one is discarded. See `../quarantine.ts`. */
 
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
+import { posixSuggestion } from '../../../kernel/text/posix-shell.ts';
 import { without } from '../../../replication/membership/membership.ts';
 import type { ReplicaId } from '../core/corrupt-alarms.ts';
 import { CORE, type StoreMap } from '../map.ts';
@@ -14,7 +15,7 @@ export function describeQuarantined({ nodes, groups, settings }: ClusterView, la
       return `${node} is quarantined with all its replicas: salvage its data, and replace it`;
     return quarantined.map((group) => {
       const what = `the replica of group ${group} on ${node} is quarantined`;
-      const discard = `once you have salvaged its data, run 'shards discard ${group} ${node}'`;
+      const discard = `once you have salvaged its data, run ${posixSuggestion(`shards discard ${group}`, [node])}`;
       const view = groups.find((other) => other.group === group);
       if (!view?.replicas.includes(node)) return `${what}, and has been replaced: ${discard}`;
       if (!layout.hasQuorum(view)) return what;

@@ -1,4 +1,5 @@
 /** Finds the groups that have fewer replicas than the settings ask for, as they do after a disaster recovery. */
+import { posixSuggestion } from '../../../kernel/text/posix-shell.ts';
 import { type ClusterView, Layout, targetReplicas } from './layout.ts';
 import type { GroupView } from './messages.ts';
 
@@ -30,8 +31,8 @@ export function describeSkippedRepairs(view: ClusterView, layout: Layout): strin
     const kept = keptReplicas(group, layout);
     const to = layout.fillUp(kept, settings.replicas, group.bytes);
     if (to.length === kept.length) return [];
-    const move = `shards move ${group.group} ${to.toSorted().join(',')}`;
-    return `group ${group.group} has only ${kept.length} of ${settings.replicas} replicas, and ${AUTOMATIC_MOVES_OFF}, or run '${move}'`;
+    const move = posixSuggestion(`shards move ${group.group}`, [to.toSorted().join(',')]);
+    return `group ${group.group} has only ${kept.length} of ${settings.replicas} replicas, and ${AUTOMATIC_MOVES_OFF}, or run ${move}`;
   });
   return [...core, ...groups];
 }

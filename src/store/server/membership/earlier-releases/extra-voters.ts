@@ -3,12 +3,14 @@
  * member is one more voter. A deploy that does this for each host, and removes none of the old members, ends with half
  * of the voters gone. So only one instance may have two votes.
  */
+
 import { UnavailableError } from '../../../api/calls/errors.ts';
 import type { MemberDescription, MemberStatus } from '../../../api/member-status.ts';
 import type { ClusterClient, JoinRuntime } from '../cluster-client.ts';
 import { instanceOf } from '../differences.ts';
 import type { InstanceSettings } from '../instance-settings.ts';
 import { leaderStatus } from '../leader-status.ts';
+import { removeCommand } from '../remove-command.ts';
 
 type Cluster = InstanceSettings['cluster'];
 
@@ -68,10 +70,10 @@ function checkExtraVoters({ name, members, groups }: MemberStatus, cluster: Clus
   const [older, newer] = voters.filter((_, index) => instances[index] === doubled);
   if (older === undefined || newer === undefined || voters.length <= cluster.size) return null;
   const retired = newer.reachability === 'unreachable' ? newer : older;
-  const endpoint = members.find((member) => member.name === name)?.clientAddress;
+  const endpoint = members.find((member) => member.name === name)?.clientAddress ?? 'HOST:PORT';
   const remedy = newer.learner
     ? `"${newer.name}" is still joining: wait for it, or remove it if it has stopped`
-    : `If "${retired.name}" is the one to retire, run: coterie member remove ${retired.name} --endpoints ${endpoint}`;
+    : `If "${retired.name}" is the one to retire, run: ${removeCommand(retired.name, endpoint)}`;
   return new ExtraVoterError(
     `this instance's previous member is still running, so it would join as voter number ${voters.length + 1}, while ` +
       `instance "${doubled}" already has two members, "${older.name}" and "${newer.name}". An instance shares the vote of its ` +
