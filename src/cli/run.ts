@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { blameNestedValue } from '../kernel/data/nesting.ts';
 import { errorMessage } from '../kernel/realms.ts';
 import { VERSION } from '../kernel/version.ts';
 import { quotedCommand } from '../runtimes/host/shell/words.ts';
@@ -52,7 +53,8 @@ export async function run(typed: readonly string[], unescaped: Terminal): Promis
       const reportOutput = (error: OutputError): void => report(error, describeLostOutput(command, error));
       return withGuardedOutput(command, terminal, reportOutput, (guarded) => runWithSettings(command, given, guarded));
     });
-  } catch (error) {
+  } catch (thrown) {
+    const error = suggest === null ? thrown : blameNestedValue(thrown);
     if (!isExecuting && error instanceof OutputError && error.isClosedByReader) return EXIT.ok; // the help, under `head`
     const isVerbatim = error instanceof Error && 'isVerbatim' in error;
     const message = isVerbatim

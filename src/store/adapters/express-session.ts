@@ -1,4 +1,5 @@
 import { type SessionData, Store as SessionStore } from 'express-session';
+import { blameNestedValue } from '../../kernel/data/nesting.ts';
 import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
@@ -120,7 +121,7 @@ export class CoterieSessions extends SessionStore {
   /** @param expectedRevision  writes only if the key still has this mod revision; null writes unconditionally */
   async #write(id: string, session: SessionData, endMs: number, expectedRevision: number | null): Promise<void> {
     const key = this.#prefix + id;
-    const text = JSON.stringify({ endMs: Number.isFinite(endMs) ? endMs : undefined, session } satisfies Row);
+    const text = rowText({ endMs: Number.isFinite(endMs) ? endMs : undefined, session });
     const ttlMs = endMs - Date.now();
     const isSame = expectedRevision === null ? [] : [compare.modRevision(key).equals(expectedRevision)];
     const write = ttlMs <= 0 ? op.delete(key) : op.put(key, text, { ttlMs: ttlOrForever(ttlMs) });
@@ -152,4 +153,12 @@ function callBack<T>(work: Promise<T>, done?: (error: unknown, result?: T) => vo
     (result) => done?.(null, result),
     (error: unknown) => done?.(error),
   );
+}
+
+function rowText(row: Row): string {
+  try {
+    return JSON.stringify(row);
+  } catch (error) {
+    throw blameNestedValue(error);
+  }
 }

@@ -1,5 +1,6 @@
 /** The console itself: turns a request that has passed the checks of its server into a response. */
 
+import { blameNestedValue } from '../../../kernel/data/nesting.ts';
 import { type Content, html } from '../../../kernel/html/template.ts';
 import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { CONSOLE_ACTION, CONSOLE_PAGES, type ConsolePage, type ConsoleSection } from '../../api/console.ts';
@@ -84,6 +85,7 @@ const READ_ONLY = 'this console is read-only: enable writes with --console write
 
 const STATUS_BY_CODE: Readonly<Record<string, number>> = {
   invalidArgument: 400,
+  invalidValue: 400,
   futureRevision: 400,
   permissionDenied: 403,
   compacted: 410,
@@ -142,7 +144,8 @@ async function act(context: PageContext, readForm: () => Promise<Form>): Promise
   }
 }
 
-function errorView(context: PageContext, { section, header, denied }: Omit<Route, 'render'>, error: unknown): View {
+function errorView(context: PageContext, { section, header, denied }: Omit<Route, 'render'>, thrown: unknown): View {
+  const error = blameNestedValue(thrown);
   const code = isError(error) && 'code' in error ? String(error.code) : '';
   const message =
     code === 'permissionDenied' ? `Your roles do not allow ${denied}.` : errorMessage(error).slice(0, 2_000);

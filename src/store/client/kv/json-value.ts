@@ -1,5 +1,6 @@
 /** Serializes the values of jobs, messages and collections, and refuses those that JSON would silently damage. */
 import { types } from 'node:util';
+import { isStackOverflow, OVERFLOWS_STACK } from '../../../kernel/data/nesting.ts';
 import { describe } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 
@@ -51,6 +52,7 @@ export function toLossyJson(value: unknown, what: string): { text: string; damag
     text = JSON.stringify(value, check);
   } catch (cause) {
     if (damage !== null) throw damage;
+    if (isStackOverflow(cause)) throw new InvalidArgumentError(`${what} ${OVERFLOWS_STACK}`, { cause });
     const reason = types.isNativeError(cause) ? cause.message : describe(cause);
     throw new InvalidArgumentError(`${what} must be JSON data: ${reason}`, { cause });
   }

@@ -114,7 +114,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
         );
       };
       try {
-        const encoded = await this.#writer.normalize(await this.#codec.updated(key, kv, changeValue, repair));
+        const encoded = await this.#writer.normalize(key, await this.#codec.updated(key, kv, changeValue, repair));
         if (isSameJsonValue(encoded.text, kv.valueText)) return 'unchanged';
         return { put: { ...encoded, expiry: { lease: kv.lease } } };
       } catch (error) {

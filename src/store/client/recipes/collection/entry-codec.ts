@@ -1,6 +1,7 @@
 /** Converts between a collection's values and its stored keys, and validates in both directions. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { isStackOverflow } from '../../../../kernel/data/nesting.ts';
 import { isWaiter } from '../../../api/lock-keys.ts';
 import { describe, toText } from '../../kv/bytes.ts';
 import type { RawKeyValue } from '../../kv/direct-reads.ts';
@@ -10,6 +11,7 @@ import { type KeyValue, parseJson } from '../../kv/key-value.ts';
 import { warnOnce, wouldWarn } from '../../kv/warnings.ts';
 import type { SchemaResult, StandardSchema } from '../standard-schema.ts';
 import { CollectionCaches, type SchemaTrials } from './caches.ts';
+import { explainOverflow } from './deep-values.ts';
 import { checkPrefix } from './entry-key.ts';
 import { EntryUpdate } from './entry-update.ts';
 import { ExactNumbers, stringifyWithDigits } from './exact-numbers.ts';
@@ -94,19 +96,23 @@ export class EntryCodec<Input, Output> {
   /** Validates a value, and adds the fields that the schema fills in, so that every read gets the same generated ones. */
   async encode(key: string, value: unknown, update?: EntryUpdate): Promise<EncodedValue> {
     const { text, damage } = toLossyJson(update?.withDigits(value) ?? value, 'a value');
-    const known = update?.knownOutput(text);
-    const output = known ? known.value : await this.#check(this.prefix + key, JSON.parse(text), value);
-    if (damage !== null) {
-      // Serializing to JSON would alter part of the value, such as a Map. Allow that only if the schema produces the
-      // same result from the JSON round trip as from the original value.
-      const asGiven = await this.#schema['~standard'].validate(value);
-      if (asGiven.issues !== undefined || !isDeepStrictEqual(asGiven.value, output)) throw damage;
+    try {
+      const known = update?.knownOutput(text);
+      const output = known ? known.value : await this.#check(this.prefix + key, JSON.parse(text), value);
+      if (damage !== null) {
+        // Serializing to JSON would alter part of the value, such as a Map. Allow that only if the schema produces the
+        // same result from the JSON round trip as from the original value.
+        const asGiven = await this.#schema['~standard'].validate(value);
+        if (asGiven.issues !== undefined || !isDeepStrictEqual(asGiven.value, output)) throw damage;
+      }
+      const given: EncodedValue = { text, json: JSON.parse(text), output, update };
+      if (equalsJson(given.json, output)) return given;
+      const encoded = await this.#withDefaults(given, value);
+      await this.#warnOfStrippedField(encoded, update?.json);
+      return encoded;
+    } catch (error) {
+      throw explainOverflow(error, this.prefix + key, text);
     }
-    const given: EncodedValue = { text, json: JSON.parse(text), output, update };
-    if (equalsJson(given.json, output)) return given;
-    const encoded = await this.#withDefaults(given, value);
-    await this.#warnOfStrippedField(encoded, update?.json);
-    return encoded;
   }
 
   async #withDefaults(given: EncodedValue, value: unknown): Promise<EncodedValue> {
@@ -142,7 +148,11 @@ export class EntryCodec<Input, Output> {
 
   /** Like `read`, but an entry that fails the schema is passed through `repair`, if there is one. */
   async readOrRepair(kv: RawKeyValue, repair: Repair | undefined): Promise<Entry<Output>> {
-    return this.#entry(kv, (await this.#validOrRepaired(kv, repair)).value);
+    try {
+      return this.#entry(kv, (await this.#validOrRepaired(kv, repair)).value);
+    } catch (error) {
+      throw explainOverflow(error, kv.key, kv.value);
+    }
   }
 
   /**
@@ -171,6 +181,16 @@ export class EntryCodec<Input, Output> {
   }
 
   #decode(kv: RawKeyValue, parsed: unknown): Entry<Output> | Promise<Entry<Output>> {
+    try {
+      const entry = this.#validate(kv, parsed);
+      if (!('then' in entry)) return entry;
+      return entry.catch((error: unknown) => Promise.reject(explainOverflow(error, kv.key, kv.value)));
+    } catch (error) {
+      throw explainOverflow(error, kv.key, kv.value);
+    }
+  }
+
+  #validate(kv: RawKeyValue, parsed: unknown): Entry<Output> | Promise<Entry<Output>> {
     // A string may be the text of a value that is not JSON.
     const json = parsed === undefined || typeof parsed === 'string' ? requireJson(kv) : parsed;
     const result = this.#schema['~standard'].validate(json);
@@ -196,10 +216,20 @@ export class EntryCodec<Input, Output> {
     repair: Repair | undefined,
   ): Promise<EncodedValue> {
     if (kv === null) return this.encode(key, await change(null));
-    const { text, value, unrepaired } = await this.#validOrRepaired(kv, repair);
-    const update = new EntryUpdate(text, value, unrepaired);
-    const merged = await update.run((old) => change(old ?? null), this.#schema, this.#warnings());
-    return await this.encode(key, merged, update);
+    let returned: Input | Promise<Input> | null = null;
+    const run = (old: Output | undefined): Input | Promise<Input> => {
+      returned = change(old ?? null);
+      return returned;
+    };
+    try {
+      const { text, value, unrepaired } = await this.#validOrRepaired(kv, repair);
+      const update = new EntryUpdate(text, value, unrepaired);
+      return await this.encode(key, await update.run(run, this.#schema, this.#warnings()), update);
+    } catch (error) {
+      const explained = explainOverflow(error, kv.key, kv.value);
+      if (!isStackOverflow(explained)) throw explained;
+      throw explainOverflow(error, kv.key, toLossyJson((await returned) ?? null, 'a value').text);
+    }
   }
 
   async #validOrRepaired(kv: RawKeyValue, repair: Repair | undefined): Promise<ValidValue<Output>> {

@@ -21,7 +21,7 @@ export interface EntryWriter {
    * Stores the schema's output for the indexed fields that an update has changed, or for all of them if it has changed
    * nothing. `write` does so only for changed fields, and only where it would otherwise be refused.
    */
-  normalize(value: EncodedValue): Promise<EncodedValue>;
+  normalize(key: string, value: EncodedValue): Promise<EncodedValue>;
   /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
   read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null>;
   /** Fetches what a put of `json` will need into the transaction's cache, so that concurrent puts share requests. */
@@ -35,7 +35,7 @@ export interface EntryWriter {
 export function plainWriter(prefix: string): EntryWriter {
   return {
     sharedKeys: [],
-    normalize: async (value) => value,
+    normalize: async (_key, value) => value,
     read: (transaction, key) => transaction.get(joinKey(prefix, key)),
     async prefetch() {},
     async write(transaction, key, put) {

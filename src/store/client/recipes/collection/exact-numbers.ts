@@ -5,6 +5,7 @@
  * stored text is written again. Neighbouring ids round to the same number, so an object or an array element is followed
  * to its new position: by identity, by a mark that spreading copies, or else by its contents.
  */
+import { isStackOverflow } from '../../../../kernel/data/nesting.ts';
 import { LOSSLESS_JSON } from '../../kv/json-value.ts';
 import { sourcesOf } from './element-matching.ts';
 import { contains, equalsJson, isFields } from './json-parts.ts';
@@ -21,13 +22,13 @@ export function stringifyWithDigits(json: unknown, earlierText: string): string 
 
 /**
  * Whether two texts are the same JSON value, whatever their spacing and the order of their fields. Numbers that JavaScript
- * rounds are compared by their digits. A text that is not JSON equals no other text.
+ * rounds are compared by their digits. A text that is not JSON, or is too deep to compare, equals no other text.
  */
 export function isSameJsonValue(a: string, b: string): boolean {
   try {
     return a === b || equalsJson(parseWithDigits(a), parseWithDigits(b));
   } catch (error) {
-    if (error instanceof SyntaxError) return false;
+    if (error instanceof SyntaxError || isStackOverflow(error)) return false;
     throw error;
   }
 }

@@ -21,6 +21,7 @@ import { InvalidValueError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import { leaseId } from '../../../kv/operations.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
+import { explainOverflow } from '../deep-values.ts';
 import { type EncodedValue, type EntryCodec, jsonOrText, type ParsedValue } from '../entry-codec.ts';
 import { joinKey, keyAsText } from '../entry-key.ts';
 import type { EntryPut, EntryWrite, EntryWriter } from '../entry-writer.ts';
@@ -64,13 +65,17 @@ export class IndexedWriter implements EntryWriter {
     this.#expected = [...definitions.declared.values()];
   }
 
-  async normalize(given: EncodedValue): Promise<EncodedValue> {
+  async normalize(key: string, given: EncodedValue): Promise<EncodedValue> {
     const problems = [...this.#definitions.declared.values()].flatMap((index) => this.#problems(index, given));
     if (problems.length === 0) return given;
     const { update } = given;
-    if (!update?.isUnchanged()) return await this.#withOutputs(given, problems);
-    const rewritten = problems.map((problem) => ({ ...problem, field: update.fallbackAround(problem.field) }));
-    return await withOutputs(this.#codec.parse, { ...given, update: undefined }, rewritten);
+    try {
+      if (!update?.isUnchanged()) return await this.#withOutputs(given, problems);
+      const rewritten = problems.map((problem) => ({ ...problem, field: update.fallbackAround(problem.field) }));
+      return await withOutputs(this.#codec.parse, { ...given, update: undefined }, rewritten);
+    } catch (error) {
+      throw explainOverflow(error, this.#codec.prefix + key, given.text);
+    }
   }
 
   async read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null> {
@@ -123,15 +128,19 @@ export class IndexedWriter implements EntryWriter {
     // Parse the entry again, because the schema or the caller may have changed any earlier copy.
     const before = entry === null ? undefined : jsonOrText(entry);
     const fits = given === null || indexes.every((index) => this.#problems(index, given).length === 0);
-    const put = fits ? given : await this.#fitOrRefuse(keyAsText(key), indexes, before, given);
-    const rowChanges: RowChange[] = [];
-    for (const index of indexes) {
-      const [oldRows, newRows] = [index.rowKeys(entryKey, before), index.rowKeys(entryKey, put?.json)];
-      const rows = { index, oldRows, newRows, checkedRows: index.definition.unique ? newRows : [] };
-      const mayBeSkipped = !fits && put !== null && this.#maySkip(index);
-      rowChanges.push(mayBeSkipped ? await this.#skipIfUnfit(transaction, rows, before, put) : rows);
+    try {
+      const put = fits ? given : await this.#fitOrRefuse(keyAsText(key), indexes, before, given);
+      const rowChanges: RowChange[] = [];
+      for (const index of indexes) {
+        const [oldRows, newRows] = [index.rowKeys(entryKey, before), index.rowKeys(entryKey, put?.json)];
+        const rows = { index, oldRows, newRows, checkedRows: index.definition.unique ? newRows : [] };
+        const mayBeSkipped = !fits && put !== null && this.#maySkip(index);
+        rowChanges.push(mayBeSkipped ? await this.#skipIfUnfit(transaction, rows, before, put) : rows);
+      }
+      return { key: keyAsText(key), entryKey, put, rowChanges };
+    } catch (error) {
+      throw explainOverflow(error, entryKey, given?.text ?? '');
     }
-    return { key: keyAsText(key), entryKey, put, rowChanges };
   }
 
   /** The rows of an index that may be skipped are not read, because their compares could make the commit too large. */
