@@ -7,8 +7,8 @@ const { store, cli } = await servedCollections();
 
 test('a stored job that is nested too deeply to print gets a code in the CLI, and does not break the console', async () => {
   await store.queue('mail').add('placeholder', { id: 'deep' });
-  const body = (await Array.fromAsync(store.range({ prefix: '' }))).find((kv) => kv.valueText === '"placeholder"');
-  await store.put(body.key, `${'['.repeat(50_000)}${']'.repeat(50_000)}`);
+  const body = (await Array.fromAsync(store.range({ prefix: '' }))).find((kv) => kv.valueText.includes('placeholder'));
+  await store.put(body.key, body.valueText.replace('"placeholder"', '['.repeat(50_000) + ']'.repeat(50_000)));
   const { code, stderr } = await cli('queue get mail deep --json');
   assert.deepEqual([code, JSON.parse(stderr).code], [1, 'invalidValue']);
   assert.match(stderr, /a value is nested too deeply/);

@@ -118,6 +118,7 @@ for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m']
       const cluster = new Map(Object.entries({ a, b }));
       await using joined = await serveMember({ ...second, name: 'b', cluster, joins });
       await eventually(() => joined.member.status().members.some((m) => m.name === 'b'), 'a snapshot');
+      if (shards !== null) await eventually(() => asRoot(served, 'shards move 2 a,b').catch(() => null), 'a move');
       served.member.startRecordingFile();
       await using remote = connect(joined.address, ROOT);
       await useValues(remote);
