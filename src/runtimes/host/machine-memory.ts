@@ -5,3 +5,15 @@ import { containerMemoryBytes } from './container-memory.ts';
 export function machineMemoryBytes(): number {
   return Math.min(containerMemoryBytes(), totalmem());
 }
+
+export interface MemoryLimits {
+  /** See `machineMemoryBytes`. */
+  readonly machineBytes: number;
+  /** The size of V8's heap at which this thread fails. */
+  readonly heapBytes: number;
+}
+
+export function readMemoryLimits(): MemoryLimits {
+  const { heap_size_limit: heapBytes } = process.getBuiltinModule('node:v8').getHeapStatistics();
+  return { machineBytes: machineMemoryBytes(), heapBytes };
+}

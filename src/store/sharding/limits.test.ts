@@ -5,6 +5,7 @@ import { encode } from '../../exports/kernel.ts';
 import { fromByteString } from '../api/byte-string.ts';
 import { DEDUPLICATION_TTL_MS } from '../api/deduplication-ttl.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
+import { Versions } from '../machine/mvcc/versions.ts';
 import { put, range, remove, txn } from '../machine/requests.ts';
 import { ByHand } from './by-hand.fixture.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';
@@ -76,6 +77,16 @@ test('many large reads at once are deferred until there is memory, and their val
   assert(reads.every((read) => store.reply<RouterReply>(read).type === 'unfinished'));
   values.lose();
   assert.equal(store.call(range(key)).type, 'range');
+});
+
+test('a shard reads no values for ranges that it knows to be too large', (t) => {
+  const store = new ByHand({ defersLongResponses: true });
+  for (const key of 'bcd') store.call(put(fromByteString(key), new Uint8Array(100_000)));
+  const { mock } = t.mock.method(Versions.prototype, 'read');
+  const all = range(fromByteString('a'), { end: fromByteString('z') });
+  const read = store.begin({ type: 'request', request: txn([], Array(100).fill(all)), principal: TRUSTED });
+  assert.equal(store.reply<RouterReply>(read).type, 'unfinished');
+  assert.equal(mock.callCount(), 0);
 });
 
 test('no number of other clients makes a group evict a deduplication record early', () => {

@@ -5,10 +5,30 @@ import type { KeyValue, RangeRequest } from '../api/kv_pb.ts';
 import { keysToFetch, RANKS } from '../machine/mvcc/range.ts';
 
 /** Estimated memory per key-value pair, in addition to its key and value. */
-const KEY_OVERHEAD_BYTES = 256;
+export const KEY_OVERHEAD_BYTES = 256;
 
 export function estimateBytes(kvs: readonly KeyValue[]): number {
   return kvs.reduce((bytes, { key, value }) => bytes + KEY_OVERHEAD_BYTES + key.length + value.length, 0);
+}
+
+/** The size of a response, or a limit on it. */
+export interface ResponseSize {
+  readonly keys: number;
+  /** Total length of the keys and values. */
+  readonly bytes: number;
+}
+
+/** The part of a limit that a response exceeds. */
+export type Excess = 'tooManyBytes' | 'tooManyKeys';
+
+export function findExcess(size: ResponseSize, sizeMax: ResponseSize): Excess | null {
+  if (size.bytes > sizeMax.bytes) return 'tooManyBytes';
+  return size.keys > sizeMax.keys ? 'tooManyKeys' : null;
+}
+
+/** Returns the size of `keys` key-value pairs for which `estimateBytes` has returned `estimatedBytes`. */
+export function sizeFromEstimate(keys: number, estimatedBytes: number): ResponseSize {
+  return { keys, bytes: estimatedBytes - keys * KEY_OVERHEAD_BYTES };
 }
 
 /**

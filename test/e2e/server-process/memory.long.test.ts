@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect, op } from '../../../src/exports/coterie.ts';
+import { kvService } from '../../../src/store/api/kv_pb.ts';
 import { WatchCreate, watchService } from '../../../src/store/api/watch_pb.ts';
+import { range, txn } from '../../../src/store/machine/requests.ts';
 import { loadGlibc } from '../../../src/store/server/memory/glibc.ts';
 import { TestClient } from '../../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { MAIN } from '../../support/paths.ts';
@@ -20,10 +22,10 @@ const MIB = 2 ** 20;
 const KEYS = 200;
 const skip = skipUnless(loadGlibc() !== null, 'needs glibc and the optional package koffi');
 
-async function serve(t: TestContext, ...flags: string[]) {
+async function serve(t: TestContext, flags: string[] = [], nodeFlags: string[] = []) {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-memory-'));
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const words = [MAIN, 'serve', '--data', directory, '--client', address, ...flags];
+  const words = [...nodeFlags, MAIN, 'serve', '--data', directory, '--client', address, ...flags];
   const server = new Subprocess('the server').spawn(process.execPath, words);
   t.after(async () => {
     await server.kill();
@@ -55,7 +57,7 @@ test('a server returns its memory after a load, and still has all data', { skip 
 
 for (const layout of IS_WIDE ? ['single-group', 'sharded'] : ['sharded'])
   test(`${layout}: watchers of a large prefix delete keep a server within the chart's limit`, { skip }, async (t) => {
-    const { address, pid } = await serve(t, '--memory', '256MiB');
+    const { address, pid } = await serve(t, ['--memory', '256MiB']);
     await using store = await connect(address, { timeoutMs: 120_000 });
     await store.put('first', '');
     if (layout === 'sharded')
@@ -86,3 +88,32 @@ for (const layout of IS_WIDE ? ['single-group', 'sharded'] : ['sharded'])
     t.diagnostic(`peak: ${Math.round(peakMib)} MiB`);
     assert(peakMib < (256 * 4) / 3);
   });
+
+test('sharded: a server in a container refuses reads that would exhaust it, and serves those that fit', {
+  skip,
+}, async (t) => {
+  const containerMib = 768;
+  const inContainer = `data:text/javascript,process.constrainedMemory=()=>${containerMib * MIB}`;
+  const { address, pid } = await serve(t, ['--memory', '256MiB'], ['--import', inContainer]);
+  await using store = await connect(address, { timeoutMs: 120_000 });
+  await store.put('first', '');
+  execFileSync(process.execPath, [MAIN, 'shards', 'grow', '--at', 'p/3,p/6', '--endpoints', address]);
+  for (let key = 0; key < 20; key += 1) await store.put(`p/${key}`, Buffer.alloc(MIB, key));
+  for (let batch = 0; batch < 200; batch += 1)
+    await store.commit({ success: Array.from({ length: 100 }, (_, key) => op.put(`t/${batch}/${key}`, '')) });
+  let peakMib = 0;
+  using _ = setInterval(() => {
+    peakMib = Math.max(peakMib, mebibytesOf(pid));
+    if (peakMib > containerMib) process.kill(pid, 'SIGKILL');
+  }, 10);
+  using client = new TestClient(address, { 'grpc.max_receive_message_length': -1 });
+  const read = (count: number, key: string, end = '') => {
+    const inner = txn([], Array(count / 2).fill(range(Buffer.from(key), { end: Buffer.from(end) })));
+    return client.call(kvService.txn, txn([], [inner, inner]));
+  };
+  assert.equal((await read(180, 'p/1')).responses.length, 2);
+  await assert.rejects(read(200, 'p/', 'p0'), { details: /larger than 256 MiB/ });
+  await assert.rejects(read(200, 't/', 't0'), { details: /larger than \d+ keys/ });
+  assert.equal((await store.get('first'))?.version, 1);
+  t.diagnostic(`peak: ${Math.round(peakMib)} MiB`);
+});

@@ -15,7 +15,7 @@ for (const how of ['cancelled', 'timed out']) {
     const { node, core, lifecycle, environment } = served.member;
     const context = { node: { deliver() {}, inspect: (name) => node.inspect(name) }, core, lifecycle, environment };
     const dispatcher = new Dispatcher(context, { onFailedWrite: () => {}, describeHoldUp: () => null });
-    const keyspace = new ShardedKeyspace(context, dispatcher, null, 1);
+    const keyspace = new ShardedKeyspace(context, dispatcher, null, { routerBytes: 1 });
     const send = (signal) => keyspace.execute(REQUEST, toGatewayMessage(REQUEST, {}), { signal });
     const sendAndAnswer = () => {
       const result = send();

@@ -14,7 +14,7 @@ import { repairIfDamaged } from '../damaged-rows.ts';
 import { clusterFormat, requireRequestSupport } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { CorePin, Execution, KeyspaceRequests, MemberContext } from './keyspace.ts';
-import { ResponseTooLargeError } from './time-slicer.ts';
+import { ResponseTooLargeError } from './response-size.ts';
 
 /** The result of a read whose revision was compacted after the read had begun. */
 const OVERTAKEN: StoreRefusal = { ...refuse('compacted') };

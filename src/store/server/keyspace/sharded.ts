@@ -34,6 +34,7 @@ import type {
   ReadHold,
 } from './keyspace.ts';
 import { RequestBudget } from './request-budget.ts';
+import { type ShardedMemory, ShardedResponses } from './sharded-responses.ts';
 import { holdGroups, snapshotGroups } from './sharded-snapshot.ts';
 import { ShardedWatchEngine } from './sharded-watch-engine.ts';
 import { StatsCache } from './stats-cache.ts';
@@ -49,13 +50,6 @@ const NATIVE_WRITE_TIMEOUT_MS = 30_000;
 const CANCEL_DELAY_MS = 1_000;
 /** Memory that a routed request is assumed to take in addition to its encoded size. */
 const JOB_OVERHEAD_BYTES = 4 * 1024;
-/**
- * Increasing size limits for fetching a large response from the shards. The size is unknown in advance, so memory is
- * reserved for one limit, and the fetch is repeated with the next limit if the response does not fit.
- */
-const RESPONSE_SIZE_LIMITS = [16 * 1024 * 1024, 128 * 1024 * 1024, Number.POSITIVE_INFINITY];
-/** Minimum timeout for fetching a large response from the groups. */
-const LARGE_RESPONSE_TIMEOUT_MS = 60_000;
 /** Time for the groups to report the space that a compaction has freed. */
 const FREED_SPACE_REPORT_MS = 2_000;
 /**
@@ -77,6 +71,7 @@ export class ShardedKeyspace implements Keyspace {
   readonly responseSlicer: TimeSlicer;
   readonly #watches: ShardedWatches;
   readonly #budget: RequestBudget;
+  readonly #responses: ShardedResponses;
   readonly #isReadOnly: boolean;
   /**
    * Ends the keep-alive that stops Node from exiting while requests are in flight in the router. Null while there are
@@ -84,8 +79,9 @@ export class ShardedKeyspace implements Keyspace {
    */
   #releaseProcess: (() => void) | null = null;
 
-  constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer, budgetBytes: number) {
-    this.#budget = new RequestBudget(budgetBytes);
+  constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer, memory: ShardedMemory) {
+    this.#budget = new RequestBudget(memory.routerBytes);
+    this.#responses = new ShardedResponses(this, responseSlicer, memory);
     this.#isReadOnly = hasTooManyStarts(context.node);
     this.#context = context;
     this.#dispatcher = dispatcher;
@@ -108,20 +104,7 @@ export class ShardedKeyspace implements Keyspace {
     const [revision = 0] = outcome;
     // `outcome` can come from a native client and is untrusted: its revision may never have existed.
     if ((await this.#fetchPosition(options)).position < revision) return { type: 'answerGone', revision };
-    const fetchOptions = { ...options, timeoutMs: Math.max(LARGE_RESPONSE_TIMEOUT_MS, options.timeoutMs ?? 0) };
-    for (const bytesMax of RESPONSE_SIZE_LIMITS) {
-      const release = await this.responseSlicer.reserve(bytesMax, options.signal);
-      let delivered = Promise.resolve();
-      try {
-        const result = await this.runJob<Execution>({ type: 'tell', request, outcome, bytesMax }, fetchOptions);
-        if (result.type === 'unfinished') continue;
-        delivered = options.ended ?? delivered;
-        return result;
-      } finally {
-        void delivered.then(release);
-      }
-    }
-    return { type: 'answerGone', revision };
+    return this.#responses.fetch(request, outcome, options);
   }
 
   async holdForReads(): Promise<ReadHold> {

@@ -32,6 +32,7 @@ import type {
   ReadHold,
 } from './keyspace.ts';
 import { PinnedReads } from './pinned-reads.ts';
+import { responseBytes } from './response-size.ts';
 import { SingleGroupWatchEngine } from './single-group-watch-engine.ts';
 import { TimeSlicer, type WatchMemory } from './time-slicer.ts';
 import type { WatchStreamState } from './watch-engine.ts';
@@ -80,7 +81,7 @@ export class SingleGroupKeyspace implements Keyspace {
       this.responseSlicer.run(
         this.#whileReadable(machine.buildResponse(request, outcome)),
         options.signal,
-        options.ended,
+        options.ended && { ended: options.ended, bytesOf: responseBytes },
       );
     const { core, environment, lifecycle, node } = this.#context;
     const deadlineMs = environment.now() + (options.timeoutMs ?? REPAIRS_TIMEOUT_MS);
@@ -108,7 +109,8 @@ export class SingleGroupKeyspace implements Keyspace {
       if (this.#machine.isSharded) throw notExecuted('the keys have moved to shards');
       const reads = new PinnedReads(view, this.#machine.limits);
       return {
-        read: (request, { signal, ended }) => this.responseSlicer.run(reads.read(request), signal, ended),
+        read: (request, { signal, ended }) =>
+          this.responseSlicer.run(reads.read(request), signal, ended && { ended, bytesOf: responseBytes }),
         [Symbol.dispose]: release,
       };
     } catch (error) {

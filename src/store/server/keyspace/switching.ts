@@ -36,6 +36,7 @@ import type {
   ReadHold,
 } from './keyspace.ts';
 import { ShardedKeyspace } from './sharded.ts';
+import type { ShardedMemory } from './sharded-responses.ts';
 import { SingleGroupKeyspace } from './single-group.ts';
 import type { SingleGroupWatchEngine } from './single-group-watch-engine.ts';
 import type { TimeSlicer } from './time-slicer.ts';
@@ -47,11 +48,11 @@ export class SwitchingKeyspace implements Keyspace {
   readonly #singleGroup: SingleGroupKeyspace;
   readonly #context: MemberContext;
 
-  constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer, routerBytes: number) {
+  constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer, memory: ShardedMemory) {
     this.#context = context;
     this.responseSlicer = responseSlicer;
     this.#singleGroup = new SingleGroupKeyspace(context, dispatcher, responseSlicer);
-    this.sharded = new ShardedKeyspace(context, dispatcher, responseSlicer, routerBytes);
+    this.sharded = new ShardedKeyspace(context, dispatcher, responseSlicer, memory);
   }
 
   get isSharded(): boolean {

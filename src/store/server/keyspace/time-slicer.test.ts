@@ -16,10 +16,21 @@ function* reading(slices: number, seen: string[] = [], name = ''): Slices<string
   return name;
 }
 
+/** Takes memory, and returns the function that releases it. */
+async function hold(slicer: TimeSlicer, bytes: number): Promise<() => void> {
+  const { promise: ended, resolve } = Promise.withResolvers<void>();
+  await slicer.fetch(bytes, async () => {}, undefined, { ended, bytesOf: () => bytes });
+  return resolve;
+}
+
 test('tasks share a memory budget, beyond which a caller is refused', async () => {
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 20, environment: realEnvironment });
   const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-  assert.equal(await slicer.run(reading(9, [], 'large'), undefined, ended), 'large', 'the oldest may take more');
+  assert.equal(
+    await slicer.run(reading(9, [], 'large'), undefined, { ended, bytesOf: () => 90 }),
+    'large',
+    'the oldest may take more',
+  );
   await assert.rejects(slicer.run(reading(2)), OverloadedError);
   const waiting = slicer.run(reading(2, [], 'later'));
   end();
@@ -42,13 +53,38 @@ test('a task waits for memory beyond the timeout as long as the tasks before it 
   const timers = new ManualTimers();
   const environment = { ...realEnvironment, setTimer: timers.setTimer.bind(timers) };
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 100, environment });
-  const releases = [await slicer.reserve(1), await slicer.reserve(1), await slicer.reserve(25)];
-  const waiting = slicer.reserve(10);
+  const releases = [await hold(slicer, 1), await hold(slicer, 1), await hold(slicer, 25)];
+  const waiting = hold(slicer, 10);
   for (const release of releases) {
     timers.advance(90);
     await setImmediate();
     release();
+    await setImmediate();
   }
   await waiting;
   assert.deepEqual([slicer.bytes, timers.pending], [10, 0]);
+});
+
+test('a built result holds only its own size, and the next task starts at once', async () => {
+  const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 60_000, environment: realEnvironment });
+  const [built, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const delivery = { ended: ended.promise, bytesOf: () => 3 };
+  const first = slicer.fetch(100, () => built.promise, undefined, delivery);
+  const second = slicer.fetch(100, async () => {}, undefined, delivery);
+  assert.equal(slicer.bytes, 25);
+  built.resolve();
+  await first;
+  await setImmediate();
+  assert.equal(slicer.bytes, 6);
+  await second;
+  await slicer.run(reading(1), undefined, delivery);
+  assert.equal(slicer.bytes, 9);
+  await assert.rejects(
+    slicer.fetch(5, () => Promise.reject(new Error('failed')), undefined, delivery),
+    /failed/,
+  );
+  assert.equal(slicer.bytes, 9);
+  ended.resolve();
+  await setImmediate();
+  assert.equal(slicer.bytes, 0);
 });

@@ -2,6 +2,7 @@ import { type AbortSignalLike, onAbort } from '../../api/calls/abort.ts';
 import { OverloadedError } from '../../api/calls/errors.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
 import type { Environment } from '../environment.ts';
+import { exceedsHalfOfSetting } from './response-size.ts';
 
 /**
  * Time for which a task may run per turn of the event loop. A slice of work is never interrupted, so the last slice may
@@ -19,16 +20,11 @@ export interface TimeSlicerOptions {
   readonly environment: Environment;
 }
 
-/** A single response needs more memory than the member's setting allows. A retry cannot help. */
-export class ResponseTooLargeError extends Error {
-  readonly code = 'responseTooLarge';
-
-  constructor(bytesMax: number) {
-    super(
-      `the response is larger than ${Math.round(bytesMax / 2 ** 20)} MiB, half of this member's memory setting: ` +
-        'read in pages with a limit, or raise the setting (--memory)',
-    );
-  }
+/** How long the result of a task goes on holding memory, and how much. By default it holds none once it is returned. */
+export interface Delivery<T> {
+  /** Resolves when the result has been sent, or never will be. */
+  readonly ended: Promise<void>;
+  bytesOf(result: T): number;
 }
 
 /** The memory that one task holds, from its first slice until its result has been delivered. */
@@ -68,7 +64,7 @@ export class TimeSlicer {
   readonly #environment: Environment;
   /** The memory reservations of all tasks, oldest first. */
   readonly #reservations = new Set<Reservation>();
-  /** Called whenever a reservation is released. */
+  /** Called whenever a result is built or a reservation is released. */
   readonly #waiters = new Set<() => void>();
   readonly #bytes = { read: 0, fragment: 0, revision: 0, oversized: 0 };
   #lastTurn: Promise<unknown> = Promise.resolve();
@@ -116,7 +112,7 @@ export class TimeSlicer {
       resize: (bytes) => this.#resize(reservation, bytes),
       markBuilt: () => {
         reservation.isBuilt = true;
-        for (const other of this.#waiters) other();
+        this.#wakeWaiters();
       },
       release: () => {
         this.#waiters.delete(waiter);
@@ -127,41 +123,50 @@ export class TimeSlicer {
 
   /**
    * Runs a task to completion. Each slice yields the number of bytes that it allocated.
-   * @param delivered  resolves when the result has been sent and its memory is free. Default: when this call returns
    * @throws OverloadedError  if no memory becomes available in time
    * @throws ResponseTooLargeError
    */
-  async run<T>(slices: Slices<T>, signal?: AbortSignalLike, delivered?: Promise<void>): Promise<T> {
+  run<T>(slices: Slices<T>, signal?: AbortSignalLike, delivery?: Delivery<NoInfer<T>>): Promise<T> {
+    return this.#withReservation((reservation) => this.#runSlices(slices, reservation, signal), delivery);
+  }
+
+  /**
+   * Reserves `bytes`, but at most the whole budget, while `fetch` gets a result that is built elsewhere.
+   * @throws OverloadedError  if no memory becomes available in time
+   */
+  fetch<T>(
+    bytes: number,
+    fetch: () => Promise<T>,
+    signal?: AbortSignalLike,
+    delivery?: Delivery<NoInfer<T>>,
+  ): Promise<T> {
+    return this.#withReservation(async (reservation) => {
+      // Another waiter may take the memory between the wake-up and this check.
+      while (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
+      this.#resize(reservation, Math.min(bytes, this.#bytesMax));
+      return fetch();
+    }, delivery);
+  }
+
+  /** Once the result is built, it holds only its own size, whatever it took to build it. */
+  async #withReservation<T>(
+    build: (reservation: Reservation) => Promise<T>,
+    delivery?: Delivery<NoInfer<T>>,
+  ): Promise<T> {
     const reservation: Reservation = { use: 'read', bytes: 0 };
     this.#reservations.add(reservation);
     const release = (): void => this.#release(reservation);
     try {
-      const result = await this.#runSlices(slices, reservation, signal);
-      if (delivered === undefined) release();
-      else void delivered.then(release);
+      const result = await build(reservation);
+      this.#resize(reservation, delivery?.bytesOf(result) ?? 0);
+      if (delivery === undefined || reservation.bytes === 0) release();
+      else void delivery.ended.then(release);
+      this.#wakeWaiters();
       return result;
     } catch (error) {
       release();
       throw error;
     }
-  }
-
-  /**
-   * Reserves memory, at most the whole budget, for a result that is built elsewhere. Returns a function that releases it.
-   * @throws OverloadedError  if no memory becomes available in time
-   */
-  async reserve(bytes: number, signal?: AbortSignalLike): Promise<() => void> {
-    const reservation: Reservation = { use: 'read', bytes: 0 };
-    this.#reservations.add(reservation);
-    try {
-      // Another waiter may take the memory between the wake-up and this check.
-      while (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
-    } catch (error) {
-      this.#release(reservation);
-      throw error;
-    }
-    this.#resize(reservation, Math.min(bytes, this.#bytesMax));
-    return () => this.#release(reservation);
   }
 
   async #runSlices<T>(slices: Slices<T>, reservation: Reservation, signal: AbortSignalLike | undefined): Promise<T> {
@@ -176,7 +181,7 @@ export class TimeSlicer {
         const { done, value } = slices.next();
         if (done) return value;
         this.#resize(reservation, reservation.bytes + value);
-        if (reservation.bytes > this.#taskBytesMax) throw new ResponseTooLargeError(this.#taskBytesMax);
+        if (reservation.bytes > this.#taskBytesMax) throw exceedsHalfOfSetting(this.#taskBytesMax);
       } while (environment.realNow() < endMs && this.#mayAllocate(reservation));
       if (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
     }
@@ -247,6 +252,10 @@ export class TimeSlicer {
   #release(reservation: Reservation): void {
     if (!this.#reservations.delete(reservation)) return;
     this.#resize(reservation, 0);
+    this.#wakeWaiters();
+  }
+
+  #wakeWaiters(): void {
     for (const wake of this.#waiters) wake();
   }
 }

@@ -30,3 +30,9 @@ test('a response in pieces is the same message, and is short of its keys and val
     return;
   }
 });
+
+test('a transaction of many responses is long, although none of them is', () => {
+  const get = RangeResponse.of({ kvs: [KeyValue.of({ value: new Uint8Array(100_000) })] });
+  const withGets = (count: number) => TxnResponse.of({ responses: Array(count).fill(get) });
+  assert.deepEqual([get, withGets(2), withGets(20)].map(isLong), [false, false, true]);
+});

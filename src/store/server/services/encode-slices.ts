@@ -15,6 +15,7 @@ import {
 import { withExpectedSize } from '../../api/wire.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
 import { KEY_VALUE_OVERHEAD_BYTES } from '../../machine/watch/watches.ts';
+import { responseBytes } from '../keyspace/response-size.ts';
 
 /** Protobuf field number of `TxnResponse.responses`. */
 const RESPONSES = 3;
@@ -42,7 +43,7 @@ export function isLong(response: StoreResponse): response is RangeResponse | Del
     case 'delete':
       return lastSliceStart(response.previous) > 0;
     case 'txn':
-      return response.responses.some(isLong);
+      return response.responses.some(isLong) || responseBytes(response) > SLICE_BYTES;
     default:
       return false; // other responses hold at most one value
   }

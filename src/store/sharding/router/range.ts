@@ -1,3 +1,4 @@
+import { unpooled } from '../../../kernel/data/unpooled.ts';
 import { type KeyValue, RangeRequest, type RangeResponse } from '../../api/kv_pb.ts';
 import { isFiltered } from '../../api/range-filters.ts';
 import { clip, type Shard } from '../../api/shard.ts';
@@ -6,7 +7,15 @@ import { NO_BYTES } from '../../api/wire.ts';
 import { isBackward, isCounted, keysToFetch } from '../../machine/mvcc/range.ts';
 import { type StoreMap, shardsForSpan, successorsOf } from '../map.ts';
 import type { QueryReplies, ReadPoint } from '../messages.ts';
-import { estimateBytes, sortKeyValues, trimToLimit } from '../pages.ts';
+import {
+  type Excess,
+  estimateBytes,
+  findExcess,
+  type ResponseSize,
+  sizeFromEstimate,
+  sortKeyValues,
+  trimToLimit,
+} from '../pages.ts';
 import { type Continuation, done, sendQuery, Task, type TaskContext } from './task.ts';
 
 /**
@@ -19,7 +28,7 @@ interface Piece {
   readonly found: number;
 }
 
-export type RangeResult = RangeResponse | 'compacted' | 'long';
+export type RangeResult = RangeResponse | 'compacted' | 'long' | Excess;
 
 /**
  * Reads a range at a point in history, page by page. If a shard splits meanwhile, the read continues in its successors.
@@ -38,6 +47,8 @@ export class RangeTask extends Task<RangeResult> {
   /** Estimated memory of `kvs`. If it exceeds `bytesMax`, the task gives up with the result `'long'`. */
   bytes = 0;
   bytesMax: number = Number.POSITIVE_INFINITY;
+  /** An exact limit on `kvs`. Unlike `bytesMax`, it is not divided among the pages in flight. */
+  sizeMax: ResponseSize | null = null;
 
   constructor(request: RangeRequest, point: ReadPoint, current: number) {
     super();
@@ -90,7 +101,7 @@ export class RangeTask extends Task<RangeResult> {
     this.unread = this.unread.flatMap((piece, at) => {
       const page = pages[at];
       if (page === undefined || typeof page === 'string') return [piece];
-      this.kvs.push(...page.kvs);
+      this.kvs.push(...(mayKeepFewOfEachPage(this.request) ? page.kvs.map(detach) : page.kvs));
       this.bytes += estimateBytes(page.kvs);
       this.found += page.found;
       const found = piece.found + page.found;
@@ -99,7 +110,9 @@ export class RangeTask extends Task<RangeResult> {
     const { length } = this.kvs;
     this.kvs = trimToLimit(this.kvs, this.request);
     if (this.kvs.length < length) this.bytes = estimateBytes(this.kvs);
-    return this.bytes > this.bytesMax || pages.includes('long') ? done('long') : this.handleFailures(context, pages);
+    if (this.bytes > this.bytesMax || pages.includes('long')) return done('long');
+    const excess = this.sizeMax && findExcess(sizeFromEstimate(this.kvs.length, this.bytes), this.sizeMax);
+    return excess === null ? this.handleFailures(context, pages) : done(excess);
   }
 
   private handleFailures(context: TaskContext, replies: readonly unknown[]): Continuation<RangeResult> {
@@ -139,4 +152,13 @@ export class RangeTask extends Task<RangeResult> {
       count: isCounted(request) || !isWhole ? this.count : found,
     };
   }
+}
+
+function mayKeepFewOfEachPage({ limit, sortBy }: RangeRequest): boolean {
+  return limit > 0 && sortBy !== 'key';
+}
+
+/** A key from another node is a view of its whole page, which it would keep in memory. */
+function detach(kv: KeyValue): KeyValue {
+  return { ...kv, key: unpooled(kv.key), value: unpooled(kv.value) };
 }

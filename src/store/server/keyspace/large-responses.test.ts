@@ -1,0 +1,189 @@
+// Slow: the quick run omits this file.
+import assert from 'node:assert/strict';
+import { after, before, describe, it, mock, type TestContext, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { until } from '../../../../test/support/until.ts';
+import { connect, op } from '../../../exports/coterie.ts';
+import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
+import { type KeyValue, kvService, type RangeRequest } from '../../api/kv_pb.ts';
+import { put, range, remove, txn } from '../../machine/requests.ts';
+import { enableSharding, LONG_TIMEOUT, type Served, serveMember, serveMembers } from '../served.fixture.ts';
+import { base64, OpenPost, post } from '../transport/gateway/client.fixture.ts';
+import { TestClient } from '../transport/grpc/test-client.fixture.ts';
+
+const MIB = 2 ** 20;
+const VALUE = new Uint8Array(MIB / 2);
+const THIRD = /larger than 48 MiB, a third of the memory of this member's machine or container: read in pages/;
+
+function prefix(name: string, options: Partial<RangeRequest> = {}): RangeRequest {
+  return range(Buffer.from(`${name}/`), { end: Buffer.from(`${name}0`), ...options });
+}
+
+function copies(count: number, request: RangeRequest): RangeRequest[] {
+  return Array(count).fill(request);
+}
+
+async function fill({ member }: Served, name: string, mib: number): Promise<void> {
+  for (let key = 0; key < 2 * mib; key += 1) await member.call(put(Buffer.from(`${name}/${key}`), VALUE), LONG_TIMEOUT);
+}
+
+function keysIn(response: StoreResponse): readonly KeyValue[] {
+  assert(response.type === 'range' || response.type === 'txn', response.type === 'refused' ? response.message : '');
+  return response.type === 'range' ? response.kvs : response.responses.flatMap(keysIn);
+}
+
+for (const [layout, into] of [
+  ['ranges', ['big/3', 'big/6', 'c']],
+  ['hash partitions', 20],
+] as const)
+  describe(`a member with a setting of 64 MiB, in a container of 144 MiB, whose shards are ${layout}`, () => {
+    let served: Served;
+    let containerBytes = 144 * MIB;
+    const call = (request: StoreRequest) => served.member.call(request, LONG_TIMEOUT);
+    const mibIn = async (request: StoreRequest) =>
+      keysIn(await call(request)).reduce((sum, { value }) => sum + value.length / MIB, 0);
+    const assertRefused = async (request: StoreRequest, message = THIRD) => {
+      const response = await call(request);
+      assert(response.type === 'refused', 'the read must be refused');
+      assert.equal(response.code, 'requestTooLarge');
+      assert.match(response.message, message);
+      assert.equal(served.member.status().answerBytes, 0);
+    };
+    const resize = (t: TestContext, bytes: number) => {
+      containerBytes = bytes;
+      t.after(() => (containerBytes = 144 * MIB));
+    };
+    after(() => {
+      mock.restoreAll();
+      return served[Symbol.asyncDispose]();
+    });
+    before(async () => {
+      mock.method(process, 'constrainedMemory', () => containerBytes);
+      served = await serveMember({ memoryBytes: 64 * MIB });
+      await enableSharding([served], into);
+      await fill(served, 'big', 50);
+      await fill(served, 'mid', 10);
+      await call(put(Buffer.from('small'), Buffer.from('v')));
+    });
+
+    it('returns a range up to a third of the container, and refuses a larger one', async () => {
+      assert.equal(await mibIn(prefix('big', { limit: 94 })), 47);
+      await assertRefused(prefix('big'));
+      await assertRefused(prefix('big', { limit: 97 }));
+      await assertRefused(prefix('big', { sortBy: 'mod', order: 'descend' }));
+      await assertRefused(prefix('big', { sortBy: 'value', order: 'ascend', keysOnly: true }));
+    });
+
+    it('counts only the keys that a sorted range keeps', async () => {
+      const kvs = keysIn(await call(prefix('big', { sortBy: 'mod', order: 'descend', limit: 30 })));
+      assert.deepEqual(
+        kvs.map(({ key }) => Buffer.from(key).toString()),
+        Array.from({ length: 30 }, (_, at) => `big/${99 - at}`),
+      );
+    });
+
+    it('gives the ranges of a transaction one limit, however unequal or nested they are', async () => {
+      const small = copies(60, range(Buffer.from('small')));
+      const unequal = [...small, prefix('big', { limit: 70 }), txn([], [prefix('mid')]), ...small];
+      const response = await call(txn([], unequal));
+      assert(response.type === 'txn');
+      assert.deepEqual(
+        response.responses.map((one) => keysIn(one).length),
+        [...small.map(() => 1), 70, 20, ...small.map(() => 1)],
+      );
+      await assertRefused(txn([], [...unequal, prefix('mid')]));
+      await assertRefused(txn([], Array(5).fill(txn([], [prefix('mid')]))));
+      assert.equal(await mibIn(txn([], copies(95, range(Buffer.from('mid/1'))))), 47.5);
+      await assertRefused(txn([], copies(97, range(Buffer.from('mid/1')))));
+    });
+
+    it('allows half of the setting in a smaller container, and more in a larger one', async (t) => {
+      resize(t, 66 * MIB);
+      assert.equal(await mibIn(prefix('big', { limit: 60 })), 30);
+      await assertRefused(prefix('big', { limit: 66 }), /larger than 32 MiB, half of this member's memory setting/);
+      resize(t, 160 * MIB);
+      assert.equal(await mibIn(prefix('big')), 50);
+    });
+
+    it('refuses more small keys than fit into its memory', async (t) => {
+      resize(t, 66 * MIB);
+      for (let batch = 0; batch < 16; batch += 1) {
+        const keys = Array.from({ length: 128 }, (_, key) => Buffer.from(`tiny/${batch}/${key}`));
+        const puts = keys.map((key) => put(key, key));
+        await call(txn([], puts));
+      }
+      assert.equal(keysIn(await call(txn([], copies(64, prefix('tiny'))))).length, 131_072);
+      await assertRefused(txn([], copies(65, prefix('tiny'))), /larger than 131072 keys/);
+    });
+
+    it('gives the same refusal over gRPC, HTTP and the native protocol', async () => {
+      using client = new TestClient(served.address);
+      await assert.rejects(client.call(kvService.range, prefix('big')), { code: 3, details: THIRD });
+      const json = { key: base64('big/'), range_end: base64('big0') };
+      const { status, body } = await post(served.address, '/v3/kv/range', json);
+      assert.equal(status, 400);
+      assert.match(body.message, THIRD);
+      await using store = connect(served.address, LONG_TIMEOUT);
+      const success = Array.from({ length: 100 }, () => op.get('mid/1'));
+      await assert.rejects(store.commit({ success }), { code: 'requestTooLarge', message: THIRD });
+    });
+
+    it('executes a write whose response is too large, and says so', async () => {
+      const executed = { code: 'answerGone', message: /executed.*larger than 48 MiB/ };
+      await using store = connect(served.address, LONG_TIMEOUT);
+      const reads = Array.from({ length: 100 }, () => op.get('mid/1'));
+      await assert.rejects(store.commit({ success: [op.put('written', 'yes'), ...reads] }), executed);
+      assert.equal((await store.get('written'))?.version, 1);
+      const puts = Array.from({ length: 100 }, (_, key) =>
+        put(Buffer.from(`big/${key}`), Uint8Array.of(1), { previous: true }),
+      );
+      await assert.rejects(call(txn([], puts)), executed);
+      assert.equal(await mibIn(prefix('big')), 100 / MIB);
+      await fill(served, 'big', 50);
+      await assert.rejects(call(remove(Buffer.from('big/'), { end: Buffer.from('big0'), previous: true })), executed);
+      assert.equal(keysIn(await call(prefix('big'))).length, 0);
+    });
+  });
+
+for (const layout of ['single group', 'shards'])
+  test(`${layout}: a response that waits for its client holds only its own size`, async () => {
+    await using served = await serveMember();
+    if (layout === 'shards') await enableSharding([served], ['big/2']);
+    await fill(served, 'big', 20);
+    const heldMib = () => Math.round(served.member.status().answerBytes / MIB);
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+    const options = { ...LONG_TIMEOUT, ended };
+    for (const request of [prefix('big'), prefix('big', { sortBy: 'value', order: 'ascend', limit: 6 })])
+      await served.member.call(request, options);
+    assert.equal(heldMib(), 23);
+    end();
+    await setImmediate();
+    assert.equal(served.member.status().answerBytes, 0);
+
+    const stalled = (['HTTP/1.1', 'HTTP/2'] as const).map((version) => {
+      const call = new OpenPost(served.address, '/v3/kv/range', {}, version);
+      call.body.end(JSON.stringify({ key: base64('big/'), range_end: base64('big0') }));
+      return call;
+    });
+    await Promise.all(stalled.map(({ response }) => response));
+    assert.equal(heldMib(), 40);
+    assert.equal(keysIn(await served.member.call(prefix('big'), LONG_TIMEOUT)).length, 40);
+    for (const call of stalled) call[Symbol.dispose]();
+    await until(
+      () => served.member.status().answerBytes === 0 || undefined,
+      () => `${heldMib()} MiB to be released`,
+    );
+  });
+
+test('the keys that a sorted range keeps do not hold the pages of other members in memory', async (t) => {
+  const all = await serveMembers(['a', 'b', 'c']);
+  t.after(() => Promise.all(all.map((served) => served[Symbol.asyncDispose]())));
+  await enableSharding(all, ['m']);
+  const puts = Array.from({ length: 40 }, (_, key) => put(Buffer.from(`k/${key}`), new Uint8Array(20_000).fill(key)));
+  await all[0]?.member.call(txn([], puts), LONG_TIMEOUT);
+  for (const { member } of all) {
+    const kvs = keysIn(await member.call(prefix('k', { sortBy: 'value', order: 'descend', limit: 20 }), LONG_TIMEOUT));
+    assert.equal(kvs[0]?.value[0], 39);
+    assert(kvs.every(({ key, value }) => Math.max(key.buffer.byteLength, value.buffer.byteLength) < 50_000));
+  }
+});

@@ -1,0 +1,80 @@
+import type { Outcome } from '../../../replication/state-machine.ts';
+import type { MemoryLimits } from '../../../runtimes/host/machine-memory.ts';
+import type { StoreRequest } from '../../api/command_pb.ts';
+import type { StoreResult } from '../../machine/outcome.ts';
+import { isUnevaluated } from '../../machine/txn/read-only.ts';
+import { isReadOnly } from '../../machine/validate.ts';
+import { KEY_OVERHEAD_BYTES, type ResponseSize } from '../../sharding/pages.ts';
+import type { LargeResponse } from '../../sharding/router/large-response.ts';
+import type { RouterReply } from '../../sharding/router/read.ts';
+import type { CallOptions } from '../api.ts';
+import type { MemoryPlan } from '../memory/plan.ts';
+import type { JobRunner } from './keyspace.ts';
+import { exceedsHalfOfSetting, exceedsThirdOfMachine, hasTooManyKeys, responseBytes } from './response-size.ts';
+import type { TimeSlicer } from './time-slicer.ts';
+
+/** The memory to reserve for each attempt before the last. */
+const ATTEMPT_BYTES = [16 * 1024 * 1024, 128 * 1024 * 1024];
+/** Minimum timeout of an attempt. */
+const TIMEOUT_MS_MIN = 60_000;
+
+export interface ShardedMemory extends MemoryPlan {
+  /** Returns what the process really has, which a container's owner may change at any time. */
+  readonly readLimits: () => MemoryLimits;
+}
+
+/**
+ * Fetches large responses from the shards. Their size is unknown in advance, so each attempt reserves memory for some
+ * size, and the next one follows if the response does not fit. The last attempt reserves the whole budget, and refuses a
+ * response that would endanger the process.
+ */
+export class ShardedResponses {
+  readonly #jobs: JobRunner;
+  readonly #slicer: TimeSlicer;
+  readonly #memory: ShardedMemory;
+
+  constructor(jobs: JobRunner, slicer: TimeSlicer, memory: ShardedMemory) {
+    this.#jobs = jobs;
+    this.#slicer = slicer;
+    this.#memory = memory;
+  }
+
+  /**
+   * @throws OverloadedError  if no memory becomes available in time
+   * @throws ResponseTooLargeError
+   */
+  async fetch(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult> {
+    const { signal, ended, timeoutMs = 0 } = options;
+    const jobOptions = { ...options, timeoutMs: Math.max(TIMEOUT_MS_MIN, timeoutMs) };
+    // The store became sharded before the core had evaluated the compares of this read.
+    if (isUnevaluated(outcome) && isReadOnly(request)) {
+      const reply = await this.#jobs.runJob<RouterReply>({ type: 'tell', request, outcome }, jobOptions);
+      return reply.type === 'unfinished' ? this.fetch(request, reply.outcome, options) : reply;
+    }
+    const attempt = <Reply extends RouterReply>(bytes: number, run: () => Promise<Reply>): Promise<Reply> =>
+      this.#slicer.fetch(bytes, run, signal, ended && { ended, bytesOf: responseBytes });
+    const { responsesBytes } = this.#memory;
+    for (const bytesMax of ATTEMPT_BYTES.filter((bytes) => bytes < responsesBytes)) {
+      const job = { type: 'tell', request, outcome, bytesMax } as const;
+      const reply = await attempt(bytesMax, () => this.#jobs.runJob<RouterReply>(job, jobOptions));
+      if (reply.type !== 'unfinished') return reply;
+    }
+    return attempt(responsesBytes, () => this.#fetchUpToLimit(request, outcome, jobOptions));
+  }
+
+  async #fetchUpToLimit(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult> {
+    const sizeMax = this.#sizeMax();
+    const reply = await this.#jobs.runJob<LargeResponse>({ type: 'largeResponse', request, outcome, sizeMax }, options);
+    if (reply === 'tooManyKeys') throw hasTooManyKeys(sizeMax.keys);
+    if (reply !== 'tooManyBytes') return reply;
+    const { bytes } = sizeMax;
+    throw bytes > this.#memory.responseBytesMax ? exceedsThirdOfMachine(bytes) : exceedsHalfOfSetting(bytes);
+  }
+
+  /** The objects of small keys take far more than their bytes. They may take as much again, and half of V8's heap. */
+  #sizeMax(): ResponseSize {
+    const { machineBytes, heapBytes } = this.#memory.readLimits();
+    const bytes = Math.max(this.#memory.responseBytesMax, Math.floor(machineBytes / 3));
+    return { bytes, keys: Math.floor(Math.min(bytes, heapBytes / 2) / KEY_OVERHEAD_BYTES) };
+  }
+}
