@@ -43,6 +43,18 @@ describe("etcd's command line", () => {
     assert.deepEqual(durations.map(parseGoDuration), [0, 5_400_000, 500, 100, 2, -1000, null, null, null, null, null]);
   });
 
+  it('ignores feature gates of any name, and lists the flag', async () => {
+    const gates = 'FastLeaseKeepAlive=true,PriorityRequest=false,Future=true';
+    for (const values of [
+      await read(`--feature-gates=${gates}`),
+      await read('', { ETCD_FEATURE_GATES: gates }),
+      await read(`--config-file=${fileOf(`feature-gates: ${gates}`)}`),
+    ]) {
+      parseConfig(values);
+      assert.deepEqual(values.ignored, ['feature-gates']);
+    }
+  });
+
   it('lists the flags that it ignores, as they were spelled', async () => {
     const values = await read('--snapshot-count=1 --experimental-memory-mlock --name a -vv', { ETCD_PRE_VOTE: 'true' });
     assert.deepEqual(values.ignored, ['snapshot-count', 'experimental-memory-mlock', 'pre-vote', 'vv']);
@@ -58,7 +70,7 @@ describe("etcd's command line", () => {
       ['--snapshot-count=-1', /--snapshot-count must be an integer of at least 0: got '-1'/],
       ['--watch-progress-notify-interval=5', /must be a duration with a unit/],
       ['--watch-progress-notify-interval=5s --experimental-watch-progress-notify-interval=5s', /the same setting/],
-      ['--feature-gates=Nope=true', /unknown gate 'Nope'/],
+      ['--feature-gates==true', /NAME=true or NAME=false/],
       ['--feature-gates=LeaseCheckpoint', /NAME=true or NAME=false/],
       ['--listen-client-urls=http://127.0.0.1:1', /requires --advertise-client-urls/],
       ['--listen-peer-urls=127.0.0.1:1', /must list URLs with a scheme, a host and a port/],

@@ -9,7 +9,7 @@ import { advertisedHosts } from '../server/transport/udp/advertised-hosts.ts';
 import { parseJwtTtlMs } from './auth-token.ts';
 import { EtcdConfigError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
-import { FEATURE_GATES, type FlagName } from './flags.ts';
+import type { FlagName } from './flags.ts';
 import { parseGoBoolean, parseGoDuration } from './go-values.ts';
 import { leaseLimitOf, parseTiming } from './timing.ts';
 import { formatUrl, overlap, parseListenUrls, parseUrls, type Url } from './urls.ts';
@@ -130,12 +130,11 @@ function refuseUnsupported(values: FlagValues): void {
     throw values.error('proxy', "is not supported: etcd's v2 proxy was removed in 3.6. Give clients the members' URLs");
 }
 
+/** All gates are ignored, so their names are not checked: each release of etcd has new ones. */
 function checkFeatureGates(values: FlagValues): void {
   for (const gate of values.list('feature-gates')) {
     const [name = '', value = ''] = gate.split('=').map((part) => part.trim());
-    if (!FEATURE_GATES.includes(name))
-      throw values.error('feature-gates', `has the unknown gate '${name}': etcd has ${FEATURE_GATES.join(', ')}`);
-    if (parseGoBoolean(value) === null)
+    if (name === '' || parseGoBoolean(value) === null)
       throw values.error('feature-gates', `must list NAME=true or NAME=false: got '${gate}'`);
   }
 }

@@ -207,18 +207,6 @@ export const SPELLINGS: ReadonlyMap<string, FlagName> = new Map<string, FlagName
   ['log-output', 'log-outputs'],
 ]);
 
-export const FEATURE_GATES: readonly string[] = [
-  'AllAlpha',
-  'AllBeta',
-  'CompactHashCheck',
-  'InitialCorruptCheck',
-  'LeaseCheckpoint',
-  'LeaseCheckpointPersist',
-  'SetMemberLocalAddr',
-  'StopGRPCServiceOnDefrag',
-  'TxnModeWriteWithSharedBuffer',
-];
-
 export function typeOf(name: FlagName): FlagType {
   return TYPES[name];
 }

@@ -176,6 +176,7 @@ async function serveClients(
     servesGateway,
     console,
     writeSnapshot: etcdSnapshotWriter(onLog),
+    reportsQuotaSize: true,
     passwordScheme: 'bcrypt',
   } as const;
   const opened: Listener[] = [];

@@ -274,7 +274,7 @@ test('status reports the member as etcd does its own', async (t) => {
   assert.deepEqual(response, {
     ...HEADER,
     revision: 2,
-    version: '3.6.0',
+    version: '3.7.0',
     leaderId: HEADER.memberId,
     chosenSlot: 1,
     appliedSlot: 1,

@@ -40,7 +40,7 @@ export type EtcdServer = TcpListener;
 
 interface MemberServerOptions
   extends Pick<EtcdServerOptions, 'console'>,
-    Pick<ServiceOptions, 'peerScheme' | 'writeSnapshot' | 'passwordScheme'> {
+    Pick<ServiceOptions, 'peerScheme' | 'writeSnapshot' | 'reportsQuotaSize' | 'passwordScheme'> {
   readonly servesGateway?: boolean;
 }
 
@@ -50,14 +50,12 @@ export function createMemberServer(
   tls?: ServerTls,
   checkHost: HostCheck = hostCheck([], ALLOWED_HOSTS_SETTING),
   monitor?: Monitoring,
-  { servesGateway = true, console, peerScheme, writeSnapshot, passwordScheme }: MemberServerOptions = {},
+  { servesGateway = true, console, ...serviceOptions }: MemberServerOptions = {},
 ): ConnectionServer {
   const services = createServices(member, {
     scheme: tls === undefined ? 'http' : 'https',
-    peerScheme,
     calls: monitor?.calls,
-    writeSnapshot,
-    passwordScheme,
+    ...serviceOptions,
   });
   return createClientServer(
     services,

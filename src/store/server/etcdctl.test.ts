@@ -137,12 +137,12 @@ test('etcdctl sees the status, the health and the members', { skip }, async (t) 
   await etcdctl('put', 'k', 'v');
   const [{ Endpoint, Status }] = JSON.parse(await etcdctl('endpoint', 'status', '-w', 'json'));
   assert.equal(Endpoint, address);
-  assert.equal(Status.version, '3.6.0');
+  assert.equal(Status.version, '3.7.0');
   assert.equal(Status.raftTerm, 7);
   assert.equal(Status.header.revision, 2);
   assert.match(
     await etcdctl('endpoint', 'status'),
-    /^127[^,]*, feedfacecafebeef, 3\.6\.0, \d+ B, true, false, 7, 1, 1, \n$/,
+    /^127[^,]*, feedfacecafebeef, 3\.7\.0, \d+ B, true, false, 7, 1, 1, \n$/,
   );
   const [health] = JSON.parse(await etcdctl('endpoint', 'health', '-w', 'json'));
   assert.equal(health.health, true);

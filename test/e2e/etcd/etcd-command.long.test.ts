@@ -39,7 +39,7 @@ async function flagsOf(name, { clientScheme = 'http', peerScheme = 'http' } = {}
 
 describe('coterie etcd', () => {
   it("prints etcd's version line", async () => {
-    assert.match((await runRecorded(['etcd', '-version'])).stdout, /^etcd Version: 3\.6\.\d+\n/);
+    assert.match((await runRecorded(['etcd', '-version'])).stdout, /^etcd Version: 3\.7\.\d+\n/);
   });
 
   it("accepts a program's name before the flags in deploy/etcd, as etcd's image does", () => {

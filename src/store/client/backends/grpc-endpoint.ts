@@ -195,7 +195,7 @@ export class GrpcEndpoint implements Endpoint {
       // proxy too, and would not say why a proxy failed.
       'grpc.enable_http_proxy': 0,
       'grpc.default_authority': this.#onLocalSocket === undefined ? this.address : 'localhost',
-      // Under `coterie etcd`, the user agent decides the format of a snapshot.
+      // Under `coterie etcd`, the user agent decides the format of a snapshot, and the size in a status.
       'grpc.primary_user_agent': `coterie/${VERSION}`,
       'grpc.enable_retries': 0,
       'grpc.initial_reconnect_backoff_ms': 50,

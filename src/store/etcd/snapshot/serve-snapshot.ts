@@ -3,6 +3,7 @@ import type { Log } from '../../../runtimes/host/log.ts';
 import type { Users } from '../../machine/auth/users.ts';
 import { OLD_USER_AGENT, streamBackup } from '../../server/maintenance/backup-file.ts';
 import type { SnapshotWriter } from '../../server/services/maintenance.ts';
+import { isOwnClient } from '../../server/services/user-agent.ts';
 import { describePasswordLoss, usersNeedingPasswords } from './passwords.ts';
 import { writeEtcdSnapshot } from './write-snapshot.ts';
 
@@ -20,8 +21,7 @@ export function etcdSnapshotWriter(onLog: Log): SnapshotWriter {
         { level: 'warn', event: 'snapshotFormat' },
       );
     }
-    if (userAgent === OLD_USER_AGENT || userAgent.startsWith('coterie/'))
-      return yield* streamBackup(member, { headers });
+    if (isOwnClient(headers)) return yield* streamBackup(member, { headers });
     using state = await member.pin();
     const contents = { revision: state.revision, history: () => state.history(), takenAt: new Date().toISOString() };
     yield* writeEtcdSnapshot(contents, { signal, onUsers });

@@ -159,6 +159,8 @@ export interface KeyspaceMaintenance {
   waitForFreedSpace(isEnough: () => boolean): Promise<void>;
   /** Waits until this member's replicas have begun to delete the history that the last compaction discarded. */
   waitForSweepStart(): Promise<void>;
+  /** Waits briefly until the statistics no longer count what this member's replicas have deleted. */
+  waitForSweepReport(): Promise<void>;
 }
 
 /** A read-only snapshot of the core replica's storage. */

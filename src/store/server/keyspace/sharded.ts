@@ -301,4 +301,13 @@ export class ShardedKeyspace implements Keyspace {
     const { core, environment } = this.#context;
     return environment.sleep(core.machine.shardingLimits.compactionGraceMs + SWEEP_START_MS);
   }
+
+  async waitForSweepReport(): Promise<void> {
+    const { environment, lifecycle } = this.#context;
+    await this.statsCache.refresh();
+    await until(environment, () => !this.statsCache.exceedsLocalReplicas(), {
+      timeoutMs: FREED_SPACE_REPORT_MS,
+      isCancelled: () => lifecycle.isClosing,
+    });
+  }
 }

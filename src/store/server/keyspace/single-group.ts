@@ -221,6 +221,8 @@ export class SingleGroupKeyspace implements Keyspace {
 
   async waitForSweepStart(): Promise<void> {}
 
+  async waitForSweepReport(): Promise<void> {}
+
   /**
    * Wraps a time-sliced read, and checks before each slice that the local state is readable. The state is incomplete
    * while this member copies it from a peer.

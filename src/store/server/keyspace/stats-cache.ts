@@ -84,6 +84,16 @@ export class StatsCache implements KeyspaceStats {
     return this.#totals.bytes;
   }
 
+  /** Returns whether a group was last reported as larger than its local replica. Like `bytes`, it starts a fetch. */
+  exceedsLocalReplicas(): boolean {
+    void this.#fetchIfStale();
+    const local = new Set(this.#node.processes);
+    return (this.overview?.groups ?? []).some(({ group, bytes }) => {
+      const machine = local.has(replicaName(group)) ? this.#machineOf(replicaName(group)) : null;
+      return machine !== null && bytes > machine.versions.bytes;
+    });
+  }
+
   /** Returns the number of revisions written since the store was sharded, or null if a group has no leader to report them. */
   async countRevisions(): Promise<number | null> {
     await this.#jobs.runJob({ type: 'position' });

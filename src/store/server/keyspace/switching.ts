@@ -182,6 +182,10 @@ export class SwitchingKeyspace implements Keyspace {
   waitForSweepStart(): Promise<void> {
     return this.#current.waitForSweepStart();
   }
+
+  waitForSweepReport(): Promise<void> {
+    return this.#current.waitForSweepReport();
+  }
 }
 
 /**

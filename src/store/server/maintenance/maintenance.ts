@@ -86,7 +86,7 @@ export class Maintenance {
 
   /** Waits for the last compaction to finish, and then returns the free space in the storage files to the file system. */
   async reclaim(): Promise<void> {
-    const { node, keyspace, replicas } = this.#parts;
+    const { node, core, keyspace, replicas } = this.#parts;
     await keyspace.waitForSweepStart();
     await this.#waitFor(() => !replicas.isSweeping, SWEEP_TIMEOUT_MS);
     await this.#flushCore();
@@ -95,6 +95,8 @@ export class Maintenance {
     await node.reclaim().finally(() => {
       this.#reclaims -= 1;
     });
+    // The caller's next step is to check the size, and to disarm the alarm only if that has fallen.
+    if (core.machine.alarms.length > 0) await keyspace.waitForSweepReport();
   }
 
   /** Returns a snapshot with everything that this member has applied. */

@@ -38,6 +38,7 @@ export class FakeMember implements Member {
   readonly isSharded = false;
   readonly clusterFormat = 7;
   diskSpace: Member['diskSpace'] = null;
+  reusableBytes = 0;
   waits: Member['waits'] = { diskMs: 0, commandMs: 0 };
   readonly heldUpMs = 0;
   cutOffMs = 0;

@@ -44,7 +44,7 @@ test('native calls and those over gRPC are counted alike, with their statuses an
     'etcd_server_proposals_failed_total 0',
     'etcd_server_proposals_pending 0',
     `etcd_server_proposals_applied_total ${served.member.status().appliedSlot}`,
-    'etcd_server_version{server_version="3.6.0"} 1',
+    'etcd_server_version{server_version="3.7.0"} 1',
   ])
     assert.ok(text.includes(`\n${line}\n`), line);
   assert.match(text, /client_grpc_received_bytes_total \d{5}\n.*client_grpc_sent_bytes_total \d{5}\n/s);

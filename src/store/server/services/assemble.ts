@@ -19,7 +19,7 @@ import { HealthService } from './health.ts';
 import { serveKv } from './kv.ts';
 import { serveLease } from './lease.ts';
 import { serveLock } from './lock.ts';
-import { type SnapshotWriter, serveMaintenance } from './maintenance.ts';
+import { type MaintenanceOptions, serveMaintenance } from './maintenance.ts';
 import { serveLargeResponses } from './native/large-responses.ts';
 import { NativeService } from './native/service.ts';
 import { ServiceRegistry } from './registry.ts';
@@ -41,15 +41,13 @@ export interface Services {
   drain(): Promise<void>;
 }
 
-export interface ServiceOptions {
+export interface ServiceOptions extends MaintenanceOptions {
   /** The scheme of the client URLs that MemberList reports. Default: `'http'`. */
   readonly scheme?: 'http' | 'https';
   /** The scheme of the peer URLs. Default: `scheme`. */
   readonly peerScheme?: 'http' | 'https' | undefined;
   /** Where calls are counted for `/metrics`. Default: counters that nothing reads. */
   readonly calls?: CallCounts | undefined;
-  /** Default: every caller of Snapshot gets a backup in Coterie's format. */
-  readonly writeSnapshot?: SnapshotWriter | undefined;
   /** How new passwords are hashed, where possible. Default: `'scrypt'`. */
   readonly passwordScheme?: PasswordScheme | undefined;
 }
@@ -60,8 +58,8 @@ export function createServices(
     scheme = 'http',
     peerScheme = scheme,
     calls = new CallCounts(member.environment),
-    writeSnapshot,
     passwordScheme,
+    ...maintenanceOptions
   }: ServiceOptions = {},
 ): Services {
   const authenticator = new Authenticator(member, passwordScheme);
@@ -77,7 +75,7 @@ export function createServices(
   const registry = new ServiceRegistry(methods, () => member.hasLeader);
   serveKv(registry, member);
   serveLease(registry, member, authenticator);
-  serveMaintenance(registry, member, writeSnapshot);
+  serveMaintenance(registry, member, maintenanceOptions);
   serveShards(registry, member);
   serveAdminSteps(registry, member);
   serveCluster(registry, member, { client: scheme, peer: peerScheme });

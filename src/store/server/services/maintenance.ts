@@ -30,12 +30,15 @@ import { Failure, refusalFailure, timedOut } from './failure.ts';
 import { memberHeader } from './header.ts';
 import { appearsAsLearner, waitForPromotions } from './joining.ts';
 import type { Caller, ServiceRegistry } from './registry.ts';
+import { isOwnClient } from './user-agent.ts';
 
 /**
  * The etcd API version that a member reports. Clients parse it as a semantic version, and some use it to detect
  * features. Coterie's own version is in the `coterie-version` header of the Status response.
  */
-export const ETCD_API_VERSION = '3.6.0';
+export const ETCD_API_VERSION = '3.7.0';
+/** The version of the schema of etcd's snapshots. etcd refuses one that is newer than itself. */
+export const ETCD_STORAGE_VERSION = '3.6.0';
 
 const DISKS_ARE_FULL = new Failure(
   grpcStatus.FAILED_PRECONDITION,
@@ -60,11 +63,18 @@ const TRANSFER_TIMED_OUT = new Failure(
 /** Streams the file that a caller of Snapshot gets. The last chunk is its checksum, as etcdctl expects. */
 export type SnapshotWriter = (member: Member, caller: Pick<Caller, 'headers' | 'signal'>) => AsyncIterable<Uint8Array>;
 
+export interface MaintenanceOptions {
+  /** Default: every caller of Snapshot gets a backup in Coterie's format. */
+  readonly writeSnapshot?: SnapshotWriter | undefined;
+  /** Whether Status gives other clients than Coterie's own a size that is comparable with the quota. Default: false. */
+  readonly reportsQuotaSize?: boolean | undefined;
+}
+
 /** Serves etcd's Maintenance service. */
 export function serveMaintenance(
   registry: ServiceRegistry,
   member: Member,
-  writeSnapshot: SnapshotWriter = streamBackup,
+  { writeSnapshot = streamBackup, reportsQuotaSize = false }: MaintenanceOptions,
 ): void {
   const versionHeader = [['coterie-version', VERSION]] as const;
   registry.unary(maintenanceService.status, async (_request, caller) => {
@@ -72,7 +82,11 @@ export function serveMaintenance(
     await member.refresh();
     const status = member.status();
     const embedded = caller.origin.principal === TRUSTED ? embeddedStatus(status) : null;
-    return { ...statusResponse(status, member.diskSpace), embedded };
+    // etcd's tools compare `dbSize` with the quota, which does not count the files' overhead. They take its difference
+    // from the size in use for what a defragmentation frees.
+    const isForEtcdTool = reportsQuotaSize && !isOwnClient(caller.headers);
+    const totalBytes = isForEtcdTool ? status.storageBytesInUse + member.reusableBytes : status.storageBytes;
+    return { ...statusResponse(status, totalBytes, member.diskSpace), embedded };
   });
   registry.unary(maintenanceService.alarm, async (request, caller) => {
     const alarms = await handleAlarm(member, request, caller);
@@ -184,7 +198,7 @@ function activeAlarms({ alarms = [], isFull, memberId, members, corruptReplicas 
  */
 async function* snapshotParts(member: Member, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotPart> {
   const status = member.status();
-  const common = { ...memberHeader(status), revision: status.revision, version: ETCD_API_VERSION };
+  const common = { ...memberHeader(status), revision: status.revision, version: ETCD_STORAGE_VERSION };
   let remainingBytes = status.storageBytesInUse;
   let blob: Uint8Array | undefined;
   for await (const next of chunks) {
@@ -205,10 +219,10 @@ function backupStatus({ backup }: MemberStatus): StatusResponse['backup'] {
   return { to, revision: revision ?? 0, lagMs, error: error ?? '', lastFullBackupAtMs: lastFullBackupAtMs ?? 0 };
 }
 
-function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): StatusResponse {
+function statusResponse(status: MemberStatus, totalBytes: number, diskSpace: Member['diskSpace']): StatusResponse {
   const { revision, leaderId, chosenSlot, appliedSlot, leader, members } = status;
   // etcd's sizes are never 0. Tools divide by them, and expect them in JSON, which omits a 0.
-  const storageBytes = Math.max(1, status.storageBytes);
+  const storageBytes = Math.max(1, totalBytes);
   const storageBytesInUse = Math.max(1, status.storageBytesInUse);
   const errors = leader === null ? ['etcdserver: no leader'] : [];
   for (const { member, alarm } of activeAlarms(status)) errors.push(`memberID:${member} alarm:${alarm.toUpperCase()} `);
@@ -229,7 +243,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     ...{ revision, storageBytes, storageBytesInUse, leaderId, chosenSlot, appliedSlot },
     ...{ sessions: status.sessions, sessionBytes: status.sessionBytes, answerBytes: status.answerBytes },
     version: ETCD_API_VERSION,
-    storageVersion: ETCD_API_VERSION,
+    storageVersion: ETCD_STORAGE_VERSION,
     downgrade: { enabled: false, targetVersion: '' },
     errors,
     groups,

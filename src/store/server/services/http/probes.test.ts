@@ -23,7 +23,7 @@ test("a member that is well answers probes in etcd's words", async () => {
   assert.equal(await get('/readyz/non_learner?verbose'), '200 [+]non_learner ok\nok\n');
   assert.match(
     await get('/version'),
-    /^200 {"etcdserver":"3\.6\.0","etcdcluster":"3\.6\.0","storage":"3\.6\.0","coterie":"\d/,
+    /^200 {"etcdserver":"3\.7\.0","etcdcluster":"3\.7\.0","storage":"3\.6\.0","coterie":"\d/,
   );
   for (const path of ['/readyz/constructor', '/v2/keys', '//'])
     assert.equal(await get(path), '404 404 page not found\n');

@@ -5,7 +5,7 @@ import type { Method } from '../../../api/codec.ts';
 export class TestClient implements Disposable {
   readonly grpc: Client;
 
-  constructor(address: string, options: Readonly<Record<string, number>> = {}) {
+  constructor(address: string, options: Readonly<Record<string, number | string>> = {}) {
     this.grpc = new Client(address, credentials.createInsecure(), { 'grpc.max_send_message_length': -1, ...options });
   }
 
