@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../../src/exports/coterie.ts';
 import { maintenanceService } from '../../../src/store/api/maintenance_pb.ts';
@@ -42,8 +41,6 @@ for (const layout of ['single', 'sharded'])
       { code: 'noSpace' },
     );
     const { revision } = await store.delete('waste');
-    // The alarm followed a report of the shards. Without a pause, the next report would happen to follow the sweep.
-    await setTimeout(400);
 
     await call(url, 'kv/compaction', { revision });
     await call(url, 'maintenance/defragment');

@@ -8,7 +8,7 @@ import { FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { Channel } from '../../../runtimes/host/net/channel.ts';
 import { RANDOM_SESSION_MIN, type ToClient, type ToMember } from '../../api/calls/native-messages.ts';
 import { AuthRequest, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
-import { increment, put, range } from '../../machine/requests.ts';
+import { compact, increment, put, range } from '../../machine/requests.ts';
 import { coreCommandV6, queryV6 } from '../../sharding/formats/requests.ts';
 import { encodeEnvelope } from '../../sharding/messages.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
@@ -210,4 +210,34 @@ describe('a member of a sharded store', () => {
     ]);
     assert.equal((await served.member.call(range(KEY), LONG_TIMEOUT)).type, 'range');
   });
+});
+
+test('during an alarm, a defragmentation returns only once the size no longer counts the compacted history', async (t) => {
+  await using served = await serveMember();
+  await enableSharding([served], ['m']);
+  const { member } = served;
+  const size = () => member.refresh().then(() => member.status().storageBytesInUse);
+  const untilSize = (holds: (bytes: number) => boolean) =>
+    until(
+      async () => holds(await size()) || undefined,
+      () => 'the shard to report its size',
+    );
+  await member.call(put(KEY, new Uint8Array(100_000)), LONG_TIMEOUT);
+  const { revision } = await member.call(put(KEY, KEY), LONG_TIMEOUT);
+  await untilSize((bytes) => bytes > 100_000);
+  const { sharded } = member.keyspace;
+  const before = sharded.overview;
+  await member.call({ type: 'setAlarm', member: 1n, raised: true }, LONG_TIMEOUT);
+  await member.call(compact(revision), LONG_TIMEOUT);
+  await untilSize((bytes) => bytes < 100_000);
+  // The first fetch of the statistics still gets the report from before the compaction.
+  const runJob = sharded.runJob.bind(sharded);
+  const stale = [before];
+  t.mock.method(
+    sharded,
+    'runJob',
+    async (job, options) => (job.type === 'overview' && stale.pop()) || runJob(job, options),
+  );
+  await member.reclaim();
+  assert((await size()) < 100_000);
 });
