@@ -177,6 +177,35 @@ export function testContinuation(writer: Writer, kind: Kind, { isRolledBack = fa
   });
 }
 
+/** Every object of the first turn is of this version, including the chain's start and its full backup. */
+export function testTakingTurns(writer: Writer): void {
+  test(`${writer.version} and this version take turns in one chain, and each restores all of it`, async (t) => {
+    const release = await unpackRelease(writer.commit);
+    const directory = temporaryDirectory(t);
+    const [data, destination] = [join(directory, 'a'), join(directory, 'backup')];
+    for (const [turn, openStore] of [open, release.open, open, release.open].entries()) {
+      await using store = await openStore(data, { backup: { to: destination }, timeoutMs: PATIENCE_MS });
+      await store.delete('last');
+      await store.put('last', `${turn}`);
+      await untilBackedUp(destination, (await store.put(`turn/${turn}`, '')).revision);
+    }
+    const expected = await keysIn(directory);
+    assert.equal(expected.length, 5);
+    for (const main of [release.main, MAIN]) {
+      const restored = temporaryDirectory(t);
+      const restoreWith = async (...flags: string[]) => {
+        const { code, stdout, stderr } = await execute(process.execPath, [main, 'restore', destination, ...flags]);
+        assert.deepEqual([code, stderr.includes('warning')], [0, false], stderr);
+        return stdout;
+      };
+      const { chains } = JSON.parse(await restoreWith('--check', '--json'));
+      assert.deepEqual([chains.length, chains[0].fullBackups.length], [1, 1]);
+      await restoreWith('--data', join(restored, 'a'));
+      assert.deepEqual(await keysIn(restored), expected);
+    }
+  });
+}
+
 export function testClosedTime(writer: Writer): void {
   test(`the time since ${writer.version} closed its embedded store counts towards TTLs`, async (t) => {
     const { data, latest, century } = await unpackBackup(t, writer, 'embedded');
