@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../../src/exports/coterie.ts';
 import { BASE_FORMAT } from '../../../src/kernel/version.ts';
@@ -16,7 +17,7 @@ import { unpack, unpackRelease } from '../../releases/archives.ts';
 import { describeKeys, type Expected, ROOT, verifyUsers } from '../../releases/contents.ts';
 import type { RecordedBackup, RecordedMoment } from '../../releases/write-continuous-backups.ts';
 import { execute } from '../../support/command.ts';
-import { MAIN } from '../../support/paths.ts';
+import { ROOT as CHECKOUT, MAIN } from '../../support/paths.ts';
 import { Subprocess } from '../../support/subprocess.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
@@ -177,17 +178,31 @@ export function testContinuation(writer: Writer, kind: Kind, { isRolledBack = fa
   });
 }
 
+/** Writes, prints its revision, and backs up until it is stopped. */
+const TAKE_TURN = `
+  const [library, data, to, turn] = process.argv.slice(1);
+  const store = await (await import(library)).open(data, { backup: { to }, timeoutMs: ${PATIENCE_MS} });
+  const running = setInterval(() => {}, 1_000);
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => store.close().then(() => clearInterval(running)));
+  await store.delete('last');
+  await store.put('last', turn);
+  console.log(String((await store.put('turn/' + turn, '')).revision));
+`;
+
 /** Every object of the first turn is of this version, including the chain's start and its full backup. */
 export function testTakingTurns(writer: Writer): void {
   test(`${writer.version} and this version take turns in one chain, and each restores all of it`, async (t) => {
     const release = await unpackRelease(writer.commit);
     const directory = temporaryDirectory(t);
     const [data, destination] = [join(directory, 'a'), join(directory, 'backup')];
-    for (const [turn, openStore] of [open, release.open, open, release.open].entries()) {
-      await using store = await openStore(data, { backup: { to: destination }, timeoutMs: PATIENCE_MS });
-      await store.delete('last');
-      await store.put('last', `${turn}`);
-      await untilBackedUp(destination, (await store.put(`turn/${turn}`, '')).revision);
+    for (const [turn, checkout] of [CHECKOUT, release.checkout, CHECKOUT, release.checkout].entries()) {
+      const library = pathToFileURL(join(checkout, 'src/exports/coterie.ts')).href;
+      const words = ['--input-type=module', '--eval', TAKE_TURN, library, data, destination, `${turn}`];
+      await using program = new Subprocess(`turn ${turn}`);
+      const revision = await program.spawn(process.execPath, words).line(/^\d+$/);
+      await eventually(() => existsSync(join(destination, 'chain-000001/start')), 'the chain to start');
+      await untilBackedUp(destination, Number(revision));
+      assert.equal(await program.stop(), 0, program.complaints);
     }
     const expected = await keysIn(directory);
     assert.equal(expected.length, 5);
