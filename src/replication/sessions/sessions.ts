@@ -181,10 +181,10 @@ export class Sessions {
     this.storage.set('s', encodeStored(countersRowV4, [this.next, this.nextSweepMs]));
     for (const id of this.unsaved) {
       const session = this.sessions.get(id);
-      if (session === undefined) this.storage.delete(rowKey(id));
+      if (session === undefined) this.storage.delete(sessionRowKey(id));
       else
         this.storage.set(
-          rowKey(id),
+          sessionRowKey(id),
           encodeStored(sessionRowV4, [id, session.activeAtMs, session.acknowledged, session.outcomes]),
         );
     }
@@ -210,7 +210,7 @@ export class Sessions {
  * `open` request gets a different id. Otherwise it could recreate an expired session without its stored results, and
  * old commands would be executed again.
  */
-function secretSession(secret: string, count: number): number {
+export function secretSession(secret: string, count: number): number {
   const { high, low } = hash([secret, count]);
   return SECRET_SESSION_MIN + (high >>> 12) * 2 ** 32 + (low >>> 0);
 }
@@ -220,6 +220,6 @@ export function outcomeBytes(outcome: Outcome): number {
   return 64 + 8 * outcome.length;
 }
 
-function rowKey(id: number): string {
+export function sessionRowKey(id: number): string {
   return `s/${id.toString(16).padStart(14, '0')}`;
 }

@@ -39,7 +39,9 @@ export const replay: Command = {
     to: { value: 'N', help: 'Last step to print' },
     node: { value: 'NAME', help: 'Print only the steps of this node' },
     save: { value: 'FILE', help: 'Save the selected steps of a recording as a trace' },
-    'without-values': { help: 'With --save, replace values and password hashes so that the trace can be shared' },
+    'without-values': {
+      help: 'With --save, replace values, password hashes and session ids so that the trace can be shared',
+    },
     all: { help: 'Print every step of a failing run; for a recording, also print state changes' },
     ...MODULE_FLAG,
     ...EXEC_FLAGS,
@@ -230,7 +232,7 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
 
 async function shareableTrace(given: Arguments, terminal: Terminal, run: RecordedRun): Promise<Trace> {
   const nodes = nodesInTrace(await tracedProtocol(run.trace.header, given.text('module')));
-  const { trace, firstChanged } = reexecute(withoutValues(run.trace), nodes);
+  const { trace, firstChanged } = reexecute(withoutValues(run.trace, nodes), nodes);
   if (firstChanged === null) return trace;
   const step = run.stepsBefore + firstChanged;
   const isCut = trace.steps.length < run.trace.steps.length;

@@ -8,6 +8,7 @@ import { temporaryDirectory } from '../../../../test/support/temporary-directory
 import { skipWithoutPosix } from '../../../../test/support/tools.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { compare, connect, op } from '../../../exports/coterie.ts';
+import { encode } from '../../../exports/kernel.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
@@ -19,6 +20,14 @@ const ROOT = { user: 'root', password: PASSWORD, ...LONG_TIMEOUT };
 /** Returns the secrets in a saved trace, as text or in its byte arrays. */
 function secretsIn(trace: string, secrets = [MARKER, 'scrypt']): string[] {
   return secrets.filter((secret) => trace.includes(secret) || trace.includes(Buffer.from(secret).toString('hex')));
+}
+
+/** Returns the session ids and the secrets of nonces in a saved trace, in each form in which a trace can have them. */
+function sessionSecretsIn(trace: string): string[] {
+  const ids = Array.from(trace.matchAll(/"(?:session":|client":")(\d{16})/g), ([, id]) => Number(id));
+  const nonces = Array.from(trace.matchAll(/"nonce":"(\w{16})/g), ([, nonce]) => nonce);
+  const forms = ids.flatMap((id) => [String(id), id.toString(16), Buffer.from(encode(id)).toString('hex')]);
+  return [...new Set([...nonces, ...forms])];
 }
 
 async function run(typed: string[], input = '') {
@@ -95,7 +104,7 @@ async function useValues(store) {
 }
 
 for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m'], 'hash partitions': 2 })) {
-  test(`a shared trace of ${layout} has no value and no password hash, and runs like its recording`, async (t) => {
+  test(`a shared trace of ${layout} has no value, password hash or session id, and runs like its recording`, async (t) => {
     const [first, second] = [recorded(t), recorded(t)];
     const [a, b] = (await freePorts(2)).map((port) => ({ host: '127.0.0.1', port }));
     {
@@ -126,10 +135,13 @@ for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m']
     for (const { directory } of [first, second]) {
       const file = join(directory, 'whole.trace');
       await run(['replay', directory, '--from', '1', '--node', 'none', '--save', file]);
-      assert.deepEqual(secretsIn(await readFile(file, 'utf8')), [MARKER, 'scrypt']);
+      const whole = await readFile(file, 'utf8');
+      assert.deepEqual(secretsIn(whole), [MARKER, 'scrypt']);
+      const sessionSecrets = sessionSecretsIn(whole);
+      assert.ok(sessionSecrets.length > 0);
       for (const range of [['--from', '1'], []]) {
         const { trace, warning } = await share(directory, ...range);
-        assert.deepEqual([secretsIn(trace), warning], [[], '']);
+        assert.deepEqual([secretsIn(trace), secretsIn(trace, sessionSecrets), warning], [[], [], '']);
       }
     }
   });

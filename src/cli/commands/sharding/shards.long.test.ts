@@ -8,6 +8,7 @@ import { execute } from '../../../../test/support/command.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { connect, op, UnavailableError } from '../../../exports/coterie.ts';
 import { encode, MAX_KEY } from '../../../exports/kernel.ts';
+import { nodesInTrace } from '../../../lab/scenarios/protocol.ts';
 import { recordingFiles } from '../../../runtimes/host/recording/recording-ring.ts';
 import { maintenanceService } from '../../../store/api/maintenance_pb.ts';
 import { shardsService } from '../../../store/api/shards_pb.ts';
@@ -26,6 +27,7 @@ import { DEFAULT_SETTINGS } from '../../../store/sharding/placement/settings.ts'
 import { withoutValues } from '../../../store/verification/recordings/store-trace.ts';
 import { Arguments } from '../../arguments.ts';
 import { loadRecording } from '../../input/recording.ts';
+import { tracedProtocol } from '../../modules/trials.ts';
 import { describeOverview } from '../../output/shards-report.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
@@ -319,7 +321,8 @@ describe('the directory of a member of a sharded store', () => {
     for (const asked of [{ from: 1 }, { last: 20 }]) {
       const { divergence, trace } = await loadRecording(join(directory, 'recording'), asked);
       assert.equal(divergence, null);
-      const tells = [trace, withoutValues(trace)].map(({ steps }) => Buffer.from(encode(steps)).includes('secret'));
+      const shared = withoutValues(trace, nodesInTrace(await tracedProtocol(trace.header)));
+      const tells = [trace, shared].map(({ steps }) => Buffer.from(encode(steps)).includes('secret'));
       assert.deepEqual(tells, [true, false]);
     }
     assert.match((await runRecorded(['replay', directory, '--from', '1'])).stdout, /group\/\d/);

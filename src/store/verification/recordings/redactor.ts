@@ -1,5 +1,5 @@
 /**
- * Copies the steps of a store's trace without their values and password hashes.
+ * Copies the steps of a store's trace without their values, password hashes and session ids.
  *
  * A user's value is always a byte array. So bytes are kept only where this file knows them to be something else, and
  * all other bytes become dashes. A new kind of message or row therefore reveals nothing, although a trace that has one
@@ -38,6 +38,8 @@ export interface Replacements {
   visit?(fields: Fields): void;
   /** Returns the bytes that stand for `value`. */
   replace(owner: Keyed, value: Uint8Array): Uint8Array;
+  /** Is called for every string and number, and returns what stands for it. */
+  rename?(name: string | number): string | number;
 }
 
 /** Fields whose bytes are keys, nodes of the key index, or commands that a leader makes up itself. */
@@ -66,15 +68,22 @@ export class Redactor {
 
   /** @param name  the nearest field that contains `data` */
   redact(data: unknown, name = ''): unknown {
+    if (typeof data === 'string' || typeof data === 'number') return this.#replacements.rename?.(data) ?? data;
     if (typeof data !== 'object' || data === null) return data;
     if (data instanceof Uint8Array) return orDashes(data, () => this.#bytes(data, name));
     if (data instanceof Set) return new Set(Array.from(data, (item) => this.redact(item, name)));
     if (data instanceof Map)
       return new Map(Array.from(data, (entry) => this.redact(entry, name) as [unknown, unknown]));
-    if (Array.isArray(data))
-      return isRow(data) ? [data[0], this.#row(data[0], data[1])] : data.map((item) => this.redact(item, name));
+    if (Array.isArray(data)) return this.#list(data, name);
     if (!this.#copies.has(data)) this.#copies.set(data, this.#object(data as Fields));
     return this.#copies.get(data);
+  }
+
+  #list(items: readonly unknown[], name: string): unknown[] {
+    if (isRow(items)) return [this.redact(items[0]), this.#row(items[0], items[1])];
+    const copies = items.map((item) => this.redact(item, name));
+    // A snapshot's rows are sorted, and the key of a session's row has changed with its id.
+    return name === 'entries' && copies.every(isRow) ? copies.sort(([a], [b]) => (a < b ? -1 : 1)) : copies;
   }
 
   #object(fields: Fields): unknown {
@@ -88,7 +97,7 @@ export class Redactor {
 
   #field(fields: Fields, name: string): unknown {
     const { type, key, [name]: part } = fields;
-    if (typeof part === 'string') return isPasswordHash(fields, name) ? '-'.repeat(part.length) : part;
+    if (typeof part === 'string' && isPasswordHash(fields, name)) return '-'.repeat(part.length);
     if (type === 'increment' && typeof part === 'bigint') return 0n;
     if (name === 'value' && part instanceof Uint8Array) {
       if (key instanceof Uint8Array) return this.#replacements.replace(fields as Keyed, part);
@@ -160,7 +169,7 @@ function isPasswordHash(fields: Fields, name: string): boolean {
   return name === 'passwordHash';
 }
 
-/** Whether a list is a storage row in the form in which members send rows to each other. */
-function isRow(pair: readonly unknown[]): pair is readonly [key: string, row: Uint8Array] {
-  return pair.length === 2 && typeof pair[0] === 'string' && pair[1] instanceof Uint8Array;
+/** Whether this is a storage row in the form in which members send rows to each other. */
+function isRow(pair: unknown): pair is readonly [key: string, row: Uint8Array] {
+  return Array.isArray(pair) && pair.length === 2 && typeof pair[0] === 'string' && pair[1] instanceof Uint8Array;
 }

@@ -3,10 +3,13 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { address, encode, type Trace } from '../../../exports/kernel.ts';
 import { batchOf, type Command, SECRET_SESSION_MIN } from '../../../exports/protocols.ts';
+import { RANDOM_SESSION_MIN } from '../../api/calls/native-messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { Compare, KeyValue, RangeResponse } from '../../api/kv_pb.ts';
 import { put } from '../../machine/requests.ts';
 import { readableStep, withoutValues } from './store-trace.ts';
+
+const NO_NODES = new Map();
 
 test('values are left out of packed batches, too', () => {
   const [client, body] = [address('a'), StoreRequest.encode(put(Buffer.from('door'), Buffer.from('secret')))];
@@ -21,7 +24,7 @@ test('values are left out of packed batches, too', () => {
   };
   const value = batchOf(Array(20).fill(command), 0);
   assert.equal(value.type, 'packed');
-  const shown = Buffer.from(encode(withoutValues({ steps: [{ value }] } as unknown as Trace)));
+  const shown = Buffer.from(encode(withoutValues({ steps: [{ value }] } as unknown as Trace, NO_NODES)));
   assert.deepEqual([shown.includes('door'), shown.includes('secret')], [true, false]);
 });
 
@@ -37,10 +40,10 @@ test('a trace without values has none in the reply to a read that a shard answer
     const message = { type: 'readReply', id: 1, reply: StoreResponse.encode(RangeResponse.of({ kvs })) };
     return { steps: [{ effects: [{ type: 'send', message }] }] };
   };
-  assert.deepEqual(withoutValues(traceWith('secret')), traceWith('------'));
+  assert.deepEqual(withoutValues(traceWith('secret'), NO_NODES), traceWith('------'));
 });
 
-const redacted = (message) => withoutValues({ steps: [{ message }] }).steps[0].message;
+const redacted = (message) => withoutValues({ steps: [{ message }] }, NO_NODES).steps[0].message;
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text));
 
 test('bytes of an unknown message or row, and a malformed request, become dashes', () => {
@@ -75,4 +78,20 @@ test('each text field of a request or a response is known to be public, or is re
     return Array.from(proto.matchAll(/\bstring (\w+) = /g), ([, field]) => field);
   });
   assert.deepEqual(fields, ['message', 'user', 'role', 'hash', 'principal', 'error']);
+});
+
+test('a session that is only in a table, a row or a lock gets an alias, and other long numbers stay', () => {
+  const rowOf = (id: number) => [`s/${id.toString(16)}`, encode([id, 0, 0, new Map()])];
+  const stateWith = (secret: number[], random: number[]) => ({
+    sessions: new Map([[secret[0], {}]]),
+    entries: [rowOf(secret[1])],
+    accounts: new Map([[String(random[0]), {}]]),
+    holder: `${random[1]} 7`,
+    others: [Number.MAX_SAFE_INTEGER, '4000000000000002', '0000000000002369 7'],
+  });
+  const [secret, random] = [SECRET_SESSION_MIN, RANDOM_SESSION_MIN];
+  assert.deepEqual(
+    redacted(stateWith([secret + 987_654, secret + 123_456], [random + 345_678, random + 876_543])),
+    stateWith([secret + 3, secret + 2], [random, random + 1]),
+  );
 });

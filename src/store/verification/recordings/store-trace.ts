@@ -1,5 +1,6 @@
+import type { NodeId } from '../../../kernel/address.ts';
 import { anything } from '../../../kernel/data/schema.ts';
-import type { Effect, Event } from '../../../kernel/process.ts';
+import type { Effect, Event, NodeDefinition } from '../../../kernel/process.ts';
 import type { Trace, TraceStep } from '../../../kernel/traces/trace.ts';
 import { commandsOf } from '../../../replication/batch.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
@@ -7,13 +8,19 @@ import { decodeBatch } from '../../sharding/formats/command-batch.ts';
 import { decodeEnvelope } from '../../sharding/messages.ts';
 import { Placeholders } from './placeholders.ts';
 import { isPacked, Redactor } from './redactor.ts';
+import { SessionAliases } from './session-aliases.ts';
 
 /**
- * Replaces the values and password hashes in a trace of the store with placeholders. Its effects may then differ from
- * what its inputs cause: see `reexecute`.
+ * Replaces the values, password hashes and session ids in a trace of the store with placeholders. Its effects may then
+ * differ from what its inputs cause: see `reexecute`.
  */
-export function withoutValues(trace: Trace): Trace {
-  const redactor = new Redactor(new Placeholders(trace.steps));
+export function withoutValues(trace: Trace, nodes: ReadonlyMap<NodeId, NodeDefinition>): Trace {
+  const placeholders = new Placeholders(trace.steps);
+  const aliases = new SessionAliases(trace.steps, nodes);
+  const redactor = new Redactor({
+    replace: (owner, value) => placeholders.replace(owner, value),
+    rename: (name) => aliases.rename(name),
+  });
   return { ...trace, steps: trace.steps.map((step) => redactor.redact(step) as TraceStep) };
 }
 
