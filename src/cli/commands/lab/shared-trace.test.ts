@@ -62,6 +62,15 @@ async function addUsers(served) {
   await asRoot(served, 'auth enable');
 }
 
+/** Opens several sessions at once, so that one step executes several. */
+async function openSessions({ address }) {
+  const write = async () => {
+    await using store = connect(address, LONG_TIMEOUT);
+    await store.put('opened', '');
+  };
+  await Promise.all(Array.from({ length: 8 }, write));
+}
+
 /** Sends the marker in every kind of request that has a value, and reads it back in every kind of response. */
 async function useValues(store) {
   const value = (name: string) => `${MARKER}-${name}`;
@@ -110,6 +119,7 @@ for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m']
     {
       await using served = await serveMember({ ...first, listen: a });
       await using store = connect(served.address, ROOT);
+      await openSessions(served);
       await addUsers(served);
       await store.put('inherited', MARKER);
       if (shards !== null) await enableSharding([served], shards);

@@ -16,7 +16,7 @@ import {
   secretSession,
   sessionRowKey,
 } from '../../../replication/sessions/sessions.ts';
-import { RANDOM_SESSION_MIN } from '../../api/calls/native-messages.ts';
+import { RANDOM_SESSION_MIN } from '../../api/random-session.ts';
 import { type Fields, Redactor } from './redactor.ts';
 
 /** The nonce of a member's own session, which has no secret. */

@@ -3,10 +3,11 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { address, encode, type Trace } from '../../../exports/kernel.ts';
 import { batchOf, type Command, SECRET_SESSION_MIN } from '../../../exports/protocols.ts';
-import { RANDOM_SESSION_MIN } from '../../api/calls/native-messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { Compare, KeyValue, RangeResponse } from '../../api/kv_pb.ts';
+import { RANDOM_SESSION_MIN } from '../../api/random-session.ts';
 import { put } from '../../machine/requests.ts';
+import { Redactor } from './redactor.ts';
 import { readableStep, withoutValues } from './store-trace.ts';
 
 const NO_NODES = new Map();
@@ -94,4 +95,10 @@ test('a session that is only in a table, a row or a lock gets an alias, and othe
     redacted(stateWith([secret + 987_654, secret + 123_456], [random + 345_678, random + 876_543])),
     stateWith([secret + 3, secret + 2], [random, random + 1]),
   );
+});
+
+test("a snapshot's rows stay sorted when a key changes", () => {
+  const redactor = new Redactor({ replace: (_, value) => value, rename: (name) => (name === 's/1' ? 's/3' : name) });
+  const snapshotOf = (keys: string[]) => ({ entries: keys.map((key) => [key, encode(0)]) });
+  assert.deepEqual(redactor.redact(snapshotOf(['s/1', 's/2'])), snapshotOf(['s/2', 's/3']));
 });
