@@ -3,7 +3,7 @@
  * Among the chains since the last takeover, newest first, the end of each is compared with the store's history:
  *
  *   - identical: continue that chain.
- *   - unknown, because the history is compacted or the last segment is damaged: start a new chain, after a gap.
+ *   - unknown, because the history is compacted or the chain's end is damaged or lost: start a new chain, after a gap.
  *   - different: this is a copy or an older state of the chain's store. Try the previous chain, and refuse in the end.
  *
  * One case of different changes is no refusal. If a running uploader's own upload is still in its store's history, a copy
@@ -13,7 +13,7 @@ import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { BackupError } from '../../server/maintenance/backup-file.ts';
 import type { Destination } from '../destinations/destination.ts';
 import { type ChainStart, isDamage, orDamage, type Position } from '../format.ts';
-import { type Chain, ChainFolder, listChains } from '../layout.ts';
+import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../layout.ts';
 import type { DifferingChains } from './differing-chains.ts';
 import { compareHistory, type HistorySource, readFingerprints } from './fingerprint.ts';
 
@@ -139,15 +139,19 @@ export async function* openNewestFirst(
 }
 
 async function compare(search: Search, chain: Chain): Promise<Plan | 'unknown' | 'different'> {
+  // Listed first, because another uploader may be running, and writes a manifest only after its first segment.
+  const backup = (await chain.folder.listManifests()).at(-1);
   const last = await orDamage(chain.readLastSegment());
   if (isDamage(last)) return 'unknown';
-  if (last === null) return (await chain.folder.listManifests()).length === 0 ? { type: 'fill', chain } : 'unknown';
+  if (last === null) return backup === undefined ? { type: 'fill', chain } : 'unknown';
   const { chainId } = chain.start;
   const found = await compareHistory(search, last.position);
   const differs = found === 'unknown' ? search.differing.has(chainId) : found === 'different';
   await untilAborted(search.differing.set(chainId, differs), search.signal);
   if (differs) return 'different';
-  if (found === 'unknown') return found;
+  // If the segments before a full backup's first are lost, new ones with their numbers would hide changes from a restore.
+  const endsEarly = backup !== undefined && last.number + 1 < firstSegmentOf(backup);
+  if (found === 'unknown' || endsEarly) return 'unknown';
   return { type: 'continue', tail: { chain, segment: last.number, position: last.position } };
 }
 

@@ -105,17 +105,22 @@ export class FullBackups {
   }
 
   async #check(tail: Tail, signal: AbortSignal): Promise<void> {
-    try {
-      this.newest = await readNewestManifest(tail);
-      if (this.newest === null) this.#options.onMissing(await restorableUntilMs(tail.chain));
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-      this.newest = null;
-      this.#hasLoss = true;
-      this.#options.onDamage(error.message);
+    const { folder, start } = tail.chain;
+    const known = this.newest?.chainId === start.chainId ? this.newest : null;
+    const found = await orDamage(readNewestManifest(tail));
+    this.newest = isDamage(found) ? null : found;
+    if (isDamage(found)) this.#onLoss(found);
+    if (found === null) {
+      if (known !== null) this.#onLoss(folder.missing(folder.manifestPath(known.backup)));
+      this.#options.onMissing(await restorableUntilMs(tail.chain));
     }
     this.#context.changed.notify();
     if (this.#isDue()) await this.#take(tail, signal);
+  }
+
+  #onLoss({ message }: Error): void {
+    this.#hasLoss = true;
+    this.#options.onDamage(message);
   }
 
   /** Users and roles are not in a watch, so only a full backup can record a change to them. */

@@ -8,9 +8,19 @@ import { serveMember } from '../../server/served.fixture.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
 import { ChainFolder } from '../layout.ts';
 import { untilHole } from './holes.ts';
-import { call, NO_SIGNAL, openChains, readManifests, TestClock, TestUploader, write } from './uploader.fixture.ts';
+import {
+  assertChainEquals,
+  call,
+  NO_SIGNAL,
+  openChains,
+  readManifests,
+  TestClock,
+  TestUploader,
+  write,
+} from './uploader.fixture.ts';
 
 const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
 
 describe('the search', () => {
   /** Starts a search in a chain whose segments up to `last` were listed. Each `look` lets one minute pass. */
@@ -94,9 +104,11 @@ describe('an uploader', () => {
       destination.objects.delete(chain.folder.segmentPath(lost));
       return lost;
     };
-    /** The other timer of a minute is the idle writer's. */
+    /** The search's timer starts with that of the hourly check. No other is longer than a minute. */
     const pass = async (minutes) => {
-      await clock.untilTimerOf(minutes * MINUTE_MS, minutes === 1 ? 2 : 1);
+      await clock.untilTimerOf(HOUR_MS);
+      const [, pauseMs] = clock.pendingDelaysMs.sort((a, b) => b - a);
+      assert.equal(pauseMs / MINUTE_MS, minutes, 'the minutes until the next listing');
       clock.advance(minutes * MINUTE_MS);
     };
     const hasFullBackups = (count) => eventually(async () => (await chain.folder.listManifests()).length === count);
@@ -112,6 +124,34 @@ describe('an uploader', () => {
     assert((await readManifests(chain))[1].firstSegment > lost);
   });
 
+  test("warns, and pauses between repairs, if the chain's only full backup is lost too", async (t) => {
+    const { destination, uploader, chain, loseSegment, pass, hasFullBackups } = await setUp(t);
+    for (const minutes of [1, 1, 2]) {
+      await loseSegment();
+      destination.objects.delete(chain.folder.manifestPath((await chain.folder.listManifests())[0]));
+      await pass(minutes);
+      await hasFullBackups(1);
+    }
+    assert.match(uploader.warnings.join(), /^backupFailing: chain-000001\/full\/\S+ in memory is missing/);
+  });
+
+  test('starts a new chain if the last segments are lost, but not the full backup among them', async (t) => {
+    const { member, destination, clock, uploader, chain, upload, hasFullBackups } = await setUp(t);
+    await upload();
+    const kept = await chain.folder.lastSegment();
+    await upload();
+    await call(member, AuthRequest.of({ action: 'addRole', role: 'reader' }));
+    await hasFullBackups(2);
+    await uploader.close();
+    for (let lost = await chain.folder.lastSegment(); lost > kept; lost -= 1)
+      destination.objects.delete(chain.folder.segmentPath(lost));
+
+    await using next = new TestUploader(member, destination, clock);
+    await next.reaches(await write(member, 'b'));
+    await assertChainEquals((await openChains(destination)).at(-1), member);
+    assert.match(next.warnings.join(), /has a gap/);
+  });
+
   test('doubles the pause between repairs up to an hour, and starts anew after an hour without a loss', async (t) => {
     const { clock, loseSegment, pass, hasFullBackups } = await setUp(t);
     let fullBackups = 1;
@@ -123,8 +163,9 @@ describe('an uploader', () => {
       }
     };
     await repairAfter([1, 1, 2, 4, 8, 16, 32, 60, 60]);
-    await clock.untilTimerOf(60 * MINUTE_MS, 2);
-    clock.advance(120 * MINUTE_MS);
+    await pass(60);
+    clock.advance(HOUR_MS);
+    await eventually(() => clock.pendingDelaysMs.filter((ms) => ms === HOUR_MS).length === 1, 'the hourly check');
     await repairAfter([1, 1, 2]);
   });
 

@@ -37,9 +37,13 @@ export class TestClock implements UploaderClock {
     this.#nowMs += ms;
   }
 
+  get pendingDelaysMs(): number[] {
+    return [...this.#pendingDelaysMs.values()];
+  }
+
   /** Waits for timers with this delay. One that started after `advance` would not be due. */
   async untilTimerOf(delayMs: number, count = 1): Promise<void> {
-    const pending = (): number => [...this.#pendingDelaysMs.values()].filter((ms) => ms === delayMs).length;
+    const pending = (): number => this.pendingDelaysMs.filter((ms) => ms === delayMs).length;
     await eventually(() => pending() >= count, `${count} timers of ${delayMs} ms`);
   }
 
