@@ -151,7 +151,12 @@ test("the manual's function for AWS's SDK replaces credentials that the server h
   await using client = await open(data, { shared: true });
   await backUpWrite(client);
   rotate();
-  await backUpWrite(client);
+  const { revision } = await client.put('key', 'other');
+  await eventually(async () => {
+    const { backup } = await client.status();
+    assert.doesNotMatch(backup.error ?? '', /ExpiredToken/, 'the function has returned the refused credentials again');
+    return backup.revision >= revision;
+  });
 });
 
 test("the commands use AWS's SDK only with --aws-credentials", async (t) => {
