@@ -3,7 +3,7 @@
  * new, be it a record, a stamp or a file, add an entry to `CONTENTS`.
  */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Namespace, Store } from '../../src/exports/coterie.ts';
 import { firstOf } from './contents.ts';
@@ -41,6 +41,9 @@ interface Contents {
 
 /** Large enough for a member to move its log into the database file when it stops. */
 const LARGE = new Uint8Array(300_000).fill(7);
+
+/** What a store keeps once its backup has been refused. The deploys have no backup, so they write it themselves. */
+const DIFFERING = { name: 'coterie-backup-differing.json', text: '{"chains":["0123456789abcdef0123456789abcdef"]}\n' };
 
 export const CONTENTS: Readonly<Record<string, Contents>> = {
   jobs: { write: writeContents04, verify: verifyContents04 },
@@ -110,6 +113,15 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
     },
     async verify(view) {
       assert.notEqual(await view.get('expiring'), null);
+    },
+  },
+  differingChains: {
+    writtenSince: 10,
+    async write(_, { directory }) {
+      writeFileSync(join(directory, DIFFERING.name), DIFFERING.text);
+    },
+    async verify(_, { directory }) {
+      assert.equal(readFileSync(join(directory, DIFFERING.name), 'utf8'), DIFFERING.text);
     },
   },
   history: {
