@@ -226,6 +226,34 @@ for (const [kind, optionsOf] of Object.entries(KINDS)) {
   });
 }
 
+test('an exit blames a missing close() only if it has not waited for its own writes in vain', async () => {
+  const bucket = memoryBucket();
+  await using gateway = await BucketGateway.start((request) =>
+    request.method === 'PUT' ? new Promise(() => {}) : bucket(request),
+  );
+  const backup = { ...BUCKET, endpoint: gateway.endpoint };
+  const untilAnswered = `await new Promise((resolve) => process.stdin.resume().on('end', resolve));`;
+  for (const [ending, why] of [
+    ['', /last changes: the upload did not finish in time\./],
+    ['process.exit();', /last changes: await close\(\) before an exit\./],
+  ]) {
+    const script = `${untilAnswered} await store.put('a', ''); ${ending}`;
+    await using owner = startOwner(await existingStore(), { backup }, script);
+    gateway.intercept = ({ method }) => void (method === 'PUT' && owner.child.stdin.end());
+    await owner.ended;
+    assert.match(owner.complaints, why);
+  }
+});
+
+test("a client of a shared directory says at its exit that the owner's backup is failing", async () => {
+  const [directory, options] = [await existingStore(), { shared: true, backup: { to: newPath() } }];
+  writeFileSync(options.backup.to, '');
+  await using owner = startOwner(directory, options, `console.log('ready'); process.stdin.resume();`);
+  await owner.line(/ready/);
+  const { stderr } = await run(directory, options, `${WITHOUT_LIMIT} await store.put('a', '');`);
+  assert.match(stderr, /this process is exiting.* last changes: the backup is failing\./);
+});
+
 test('an exit that has given up on a bucket says why its connections fail', async () => {
   const backup = { ...BUCKET, endpoint: `http://127.0.0.1:${await freePorts(1)}` };
   const { stderr } = await run(await existingStore(), { backup }, `${WITHOUT_LIMIT} await store.put('a', '');`);

@@ -59,8 +59,8 @@ class LastWrites {
   /** Whether a wait has begun since the last write. Node emits `beforeExit` again after each wait. */
   #hasWaited = false;
   #waitMsLeft = WAIT_MS_MAX;
-  /** Whether the last wait ended without the upload. */
-  #hasGivenUp = false;
+  /** The state of the upload when the last wait ended. */
+  #afterWait: Upload = 'done';
 
   constructor(backend: Backend, settings: BackupSettings) {
     this.#backend = backend;
@@ -88,7 +88,7 @@ class LastWrites {
     const ended = new AbortController();
     this.#progress.isAwaited = true;
     const upload = await Promise.race([this.#poll(waitMs, ended.signal), unfakedSleep(waitMs)]);
-    this.#hasGivenUp = upload !== 'done';
+    this.#afterWait = upload ?? 'pending';
     this.#waitMsLeft -= realNow() - startedAtMs;
     this.#progress.isAwaited = false;
     ended.abort();
@@ -98,11 +98,12 @@ class LastWrites {
   /** Writes to the descriptor, because `emitWarning` prints nothing once the process is exiting. */
   warnIfLeftBehind(): void {
     const own = this.#progress.read();
-    const lacksOwn = own === null ? this.#hasGivenUp : own.revision < this.#writtenRevision;
-    if ((!lacksOwn && !this.#hasGivenUp) || isWarningDisabled('Coterie', 'backupFailing')) return;
+    const hasGivenUp = this.#afterWait !== 'done';
+    const lacksOwn = own === null ? hasGivenUp : own.revision < this.#writtenRevision;
+    if ((!lacksOwn && !hasGivenUp) || isWarningDisabled('Coterie', 'backupFailing')) return;
     const lacks = lacksOwn ? 'lacks' : 'may lack'; // each start raises a sharded store's revision, without a change
     const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} ${lacks} the last changes`;
-    const why = this.#describeCause(own);
+    const why = this.#describeCause(own, lacksOwn);
     const rest = 'They are uploaded when the store next runs, if its history still has them';
     try {
       writeSync(STDERR, `(node:${process.pid}) [backupFailing] Coterie: ${printable(`${problem}: ${why}. ${rest}`)}\n`);
@@ -111,12 +112,14 @@ class LastWrites {
     }
   }
 
-  #describeCause(own: Progress | null): string {
+  #describeCause(own: Progress | null, lacksOwn: boolean): string {
     if (this.#contact?.isSilent) {
       const { failure } = this.#contact;
       return `the bucket does not answer${failure === null ? '' : `: ${failure}`}`;
     }
-    return own?.isFailing ? 'the backup is failing' : 'await close() before an exit';
+    if (own?.isFailing ?? this.#afterWait === 'failing') return 'the backup is failing';
+    const hasTimedOut = this.#hasWaited && this.#afterWait === 'pending';
+    return lacksOwn && hasTimedOut ? 'the upload did not finish in time' : 'await close() before an exit';
   }
 
   #allowedWaitMs(nowMs: number): number {
