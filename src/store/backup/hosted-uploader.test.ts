@@ -8,7 +8,7 @@ import { HostedUploader } from './hosted-uploader.ts';
 import { listChains } from './layout.ts';
 import { createProgressMemory } from './shared-progress.ts';
 
-async function startFollowed(t: TestContext) {
+async function startUploader(t: TestContext) {
   const member = await startMember({ name: 'a', directory: null, cluster: null });
   const destination = new MemoryDestination();
   const uploader = new HostedUploader(member, {
@@ -19,7 +19,7 @@ async function startFollowed(t: TestContext) {
     onWarning: assert.fail,
   });
   t.after(() => uploader.close().finally(() => member.close()));
-  uploader.followWhileLeading();
+  uploader.uploadWhileLeading();
   await eventually(() => member.status().backup?.revision);
   const put = async () => (await member.call(PutRequest.of({ key: Uint8Array.of(1) }))).revision;
   const uploaded = async () => {
@@ -30,7 +30,7 @@ async function startFollowed(t: TestContext) {
 }
 
 test('closing again uploads what was written during the close', async (t) => {
-  const { uploader, put, uploaded } = await startFollowed(t);
+  const { uploader, put, uploaded } = await startUploader(t);
   const before = await put();
   await uploader.close();
   const during = await put();
@@ -40,7 +40,7 @@ test('closing again uploads what was written during the close', async (t) => {
 });
 
 test('closing again makes no request if nothing was written', async (t) => {
-  const { uploader, destination, put } = await startFollowed(t);
+  const { uploader, destination, put } = await startUploader(t);
   await put();
   await uploader.close();
   const requests: string[] = [];

@@ -19,20 +19,20 @@ export interface BackupSettings extends Pick<UploaderOptions, 'intervalMs' | 'ke
   readonly progress: SharedArrayBuffer;
 }
 
-/** A former leader follows this long while there is no other, to upload what it has, and in case it is elected again. */
+/** Without a leader, the former one keeps uploading this long, to finish, and in case it is elected again. */
 const LEADERLESS_MS_MAX = 10_000;
 /** Short, because other processes may be waiting to take the directory over. */
 const LAST_UPLOAD_MS_MAX = 2_000;
 
-/** Follows a member that runs in the application's own thread. Returns a function that uploads the rest and stops. */
-export function followInBackground(
+/** Backs up a member that runs in the application's own thread. Returns a function that uploads the rest and stops. */
+export function uploadInBackground(
   member: RunningMember,
   settings: BackupSettings,
   onWarning: UploaderOptions['onWarning'],
 ): () => Promise<void> {
   const destination = new BackgroundDestination(settings.destination);
   const uploader = new HostedUploader(member, { ...settings, destination, onWarning });
-  uploader.follow();
+  uploader.start();
   return () => uploader.close().finally(() => destination.close());
 }
 
@@ -69,7 +69,7 @@ export class HostedUploader {
   }
 
   /** For the only member of a store. */
-  follow(): void {
+  start(): void {
     this.#uploader ??= new Uploader({
       ...this.#options,
       earlier: this.#record,
@@ -79,10 +79,10 @@ export class HostedUploader {
   }
 
   /** For an instance of a cluster. */
-  followWhileLeading(): void {
+  uploadWhileLeading(): void {
     // The event arrives in the middle of the replica's step, when no request may be made.
-    this.#member.subscribe({ onCoreEvent: () => queueMicrotask(() => this.#followIfLeader()) });
-    this.#followIfLeader();
+    this.#member.subscribe({ onCoreEvent: () => queueMicrotask(() => this.#uploadIfLeader()) });
+    this.#uploadIfLeader();
   }
 
   /** Uploads the remaining changes, within a time limit, and stops. */
@@ -123,7 +123,7 @@ export class HostedUploader {
     this.#recordFile?.write({ ...record, destinationId: this.#destinationId });
   }
 
-  #followIfLeader(): void {
+  #uploadIfLeader(): void {
     if (this.#closing !== null) return;
     const { leader } = this.#member.core.election;
     if (leader === null) {
@@ -132,7 +132,7 @@ export class HostedUploader {
     }
     this.#cancelStop?.();
     this.#cancelStop = null;
-    if (leader === this.#member.name) this.follow();
+    if (leader === this.#member.name) this.start();
     else this.#stop();
   }
 

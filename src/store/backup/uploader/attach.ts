@@ -70,7 +70,7 @@ export async function attach(search: Search): Promise<Attachment> {
  * Whether every uploader of this store would be accepted at the destination. Writes nothing.
  * That is not certain after a gap: an uploader may have seen the chain differ before the history was compacted.
  */
-export async function canFollow(search: Search): Promise<boolean> {
+export async function isAlwaysAccepted(search: Search): Promise<boolean> {
   try {
     const plan = await choosePlan(search, await listChains(search.destination, search.signal));
     return plan.type !== 'start' || plan.cause === 'first';

@@ -2,7 +2,7 @@
 import type { Destination } from '../destinations/destination.ts';
 import { type Chain, listChains } from '../layout.ts';
 import { lastActiveAtMs, storeIdOf, takeOver } from '../ownership.ts';
-import { canFollow, openNewestFirst, readStartPosition } from './attach.ts';
+import { isAlwaysAccepted, openNewestFirst, readStartPosition } from './attach.ts';
 import { DifferingChains } from './differing-chains.ts';
 import { FINGERPRINTS_MAX } from './fingerprint.ts';
 import type { SourceStore } from './source-store.ts';
@@ -25,7 +25,7 @@ export async function takeOverUnlessOwner(
     signal,
   };
   const chains = await openSinceTakeover(destination, signal);
-  if ((await canFollow(search)) && !(await hasSeveralWriters(chains))) return false;
+  if ((await isAlwaysAccepted(search)) && !(await hasSeveralWriters(chains))) return false;
   // Only the fingerprints of a position keep another store with this id out of the new chain.
   const isIdShared = chains.some(({ start }) => start.storeId === storeId);
   await takeOver(destination, storeId, signal, isIdShared ? await readStartPosition(search, FINGERPRINTS_MAX) : null);

@@ -93,7 +93,7 @@ export class EmbeddedBackend implements Backend {
     // package.
     if (directory !== undefined) loadLmdb();
     server ??= await import('../../server/index.ts');
-    const following = backup && { backup, ...(await import('../../backup/hosted-uploader.ts')) };
+    const uploading = backup && { backup, ...(await import('../../backup/hosted-uploader.ts')) };
     const failure: Failure = { error: null };
     const onFailed = (error: Error): void => {
       failure.error = error;
@@ -116,8 +116,8 @@ export class EmbeddedBackend implements Backend {
       await member.applyRetention(); // the process may exit before the first periodic check
       monitor.checkWarnings();
       const calls = listeners.length > 0 ? monitor.calls : undefined;
-      const stopFollowing = following?.followInBackground(member, following.backup, warn);
-      const closeAll = stopFollowing ? () => stopFollowing().finally(close) : close;
+      const stopUploading = uploading?.uploadInBackground(member, uploading.backup, warn);
+      const closeAll = stopUploading ? () => stopUploading().finally(close) : close;
       return new EmbeddedBackend(member, failure, { close: closeAll, calls }, timeoutMs);
     } catch (error) {
       const failure = openFailure(error);

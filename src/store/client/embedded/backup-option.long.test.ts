@@ -211,7 +211,7 @@ test('a restart does not reset the lag while the destination is down', async () 
   assert.deepEqual(JSON.parse(readFileSync(record, 'utf8')), { ...saved, revision: 1, behindSinceMs: null });
 });
 
-test('only the leader of a cluster follows, and an instance without data joins beside the backup', async (t) => {
+test('only the leader of a cluster uploads, and an instance without data joins beside the backup', async (t) => {
   const [cluster, to] = [await clusterOf('a', 'b', 'c'), newPath()];
   // With the default timeout, a short stall would move the leadership before the test does.
   const options = { cluster, electionTimeoutMs: 10_000, backup: { to, intervalMs: 20 } };

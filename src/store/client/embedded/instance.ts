@@ -98,7 +98,7 @@ async function localRuntime(
   };
 }
 
-/** Makes the member follow while it leads, and keeps it from founding a cluster beside an existing backup. */
+/** Makes the member upload while it leads, and keeps it from founding a cluster beside an existing backup. */
 async function withBackup(
   runtime: InstanceRuntime<Server>,
   { backup, directory, onWarning }: ResolvedOptions,
@@ -116,7 +116,7 @@ async function withBackup(
       destination,
       onWarning: (code, message) => onWarning(printable(message), code),
     });
-    uploader.followWhileLeading();
+    uploader.uploadWhileLeading();
     return { ...server, close: () => uploader.close().finally(server.close) };
   };
   return { ...runtime, startServer };

@@ -93,12 +93,12 @@ async function checkOwnersBackup(
   directory: DataPath,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  backend.onReconnected = () => void warnUnlessOwnerFollows(backend, directory, undefined);
-  await warnUnlessOwnerFollows(backend, directory, signal);
+  backend.onReconnected = () => void warnUnlessOwnerUploads(backend, directory, undefined);
+  await warnUnlessOwnerUploads(backend, directory, signal);
 }
 
 /** A command is no cause for a warning, because it soon leaves the directory to this process or to another service. */
-async function warnUnlessOwnerFollows(
+async function warnUnlessOwnerUploads(
   backend: SharedBackend,
   directory: DataPath,
   signal: AbortSignal | undefined,

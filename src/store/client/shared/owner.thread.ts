@@ -36,7 +36,7 @@ async function run(): Promise<void> {
     signal: closing.signal,
     raisesFormat: occasion === 'open',
     isCommand: occasion === 'command',
-    listeners: [follow, serveConsole, serveMetrics],
+    listeners: [startUploader, serveConsole, serveMetrics],
     onFailed: failed.resolve,
     onLog: (message, fields) => {
       if (isWarningEvent(fields?.event)) post({ type: 'warning', code: fields.event, message });
@@ -57,7 +57,7 @@ async function run(): Promise<void> {
 }
 
 /** As the first listener, it is closed last, when no process can write any more. */
-async function follow({ member }: ServerParts): Promise<Listener> {
+async function startUploader({ member }: ServerParts): Promise<Listener> {
   if (options.backup === null) return noteMissingBackup(member.node.guard ?? null);
   const { HostedUploader } = await import('../../backup/hosted-uploader.ts');
   const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
@@ -66,7 +66,7 @@ async function follow({ member }: ServerParts): Promise<Listener> {
     destination: new BackgroundDestination(options.backup.destination), // its thread ends with this one
     onWarning: (code, message) => post({ type: 'warning', code, message }),
   });
-  hosted.follow();
+  hosted.start();
   uploader = hosted;
   return { close: () => hosted.close().then(() => hosted.closeAgain()) };
 }
