@@ -71,6 +71,15 @@ async function openSessions({ address }) {
   await Promise.all(Array.from({ length: 8 }, write));
 }
 
+async function addLearner({ member }, store, options, peers) {
+  const change = { type: 'addLearner', node: 'b', to: { peer: peers.b, client: '' } } as const;
+  await eventually(async () => (await member.changeMembers(change, LONG_TIMEOUT)) === null, 'a learner');
+  const joins = BigInt((await store.status()).clusterId).toString(16);
+  const joined = await serveMember({ ...options, name: 'b', cluster: new Map(Object.entries(peers)), joins });
+  await eventually(() => joined.member.status().members.some((m) => m.name === 'b'), 'the new member');
+  return joined;
+}
+
 /** Sends the marker in every kind of request that has a value, and reads it back in every kind of response. */
 async function useValues(store) {
   const value = (name: string) => `${MARKER}-${name}`;
@@ -128,15 +137,10 @@ for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m']
       await store.compact((await store.put('compacted', MARKER)).revision);
     }
     {
-      // After a restart, the secrets are in the recovered log, in rows from the disk, and in a snapshot for a new member.
+      // After a restart, the secrets are in the recovered log, in rows from the disk, and in what a new member fetches.
       await using served = await serveMember({ ...first, listen: a });
       await using store = connect(served.address, ROOT);
-      const change = { type: 'addLearner', node: 'b', to: { peer: b, client: '' } } as const;
-      await eventually(async () => (await served.member.changeMembers(change, LONG_TIMEOUT)) === null, 'a learner');
-      const joins = BigInt((await store.status()).clusterId).toString(16);
-      const cluster = new Map(Object.entries({ a, b }));
-      await using joined = await serveMember({ ...second, name: 'b', cluster, joins });
-      await eventually(() => joined.member.status().members.some((m) => m.name === 'b'), 'a snapshot');
+      await using joined = await addLearner(served, store, second, { a, b });
       if (shards !== null) await eventually(() => asRoot(served, 'shards move 2 a,b').catch(() => null), 'a move');
       served.member.startRecordingFile();
       await using remote = connect(joined.address, ROOT);
@@ -178,6 +182,30 @@ for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m']
     assert.match(warning, /^coterie: warning: the run depends on its values, so from step \d+ on/);
   });
 }
+
+test('a shared trace has no secret of a snapshot, at its sender or its receiver', async (t) => {
+  const [first, second] = [recorded(t), recorded(t)];
+  const [a, b] = (await freePorts(2)).map((port) => ({ host: '127.0.0.1', port }));
+  {
+    await using served = await serveMember({ ...first, listen: a });
+    await using store = connect(served.address, ROOT);
+    await openSessions(served);
+    await addUsers(served);
+    await store.put('a', MARKER);
+    // A new file of the recording leaves at most 1 MiB of the log in memory.
+    await store.put('large', 'x'.repeat(2 ** 20));
+    served.member.startRecordingFile();
+    await eventually(() => served.member.core.acceptor.log.bytes < 2 ** 20, 'a short log');
+    await using _joined = await addLearner(served, store, second, { a, b });
+  }
+  const file = join(first.directory, 'whole.trace');
+  await run(['replay', first.directory, '--from', '1', '--node', 'none', '--save', file]);
+  const secrets = [MARKER, 'scrypt', ...sessionSecretsIn(await readFile(file, 'utf8'))];
+  for (const { directory } of [first, second]) {
+    const { trace, warning } = await share(directory, '--from', '1');
+    assert.deepEqual([secretsIn(trace, [...secrets, 'snapshotRows']), warning], [['snapshotRows'], '']);
+  }
+});
 
 test('a shared trace has nothing of a backup that was restored into the shards', async (t) => {
   const options = recorded(t);
