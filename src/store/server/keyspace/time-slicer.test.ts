@@ -71,6 +71,7 @@ test('a built result holds only its own size, and the next task starts at once',
   const delivery = { ended: ended.promise, bytesOf: () => 3 };
   const first = slicer.fetch(100, () => built.promise, undefined, delivery);
   const second = slicer.fetch(100, async () => {}, undefined, delivery);
+  for (let turn = 0; turn < 3; turn += 1) await setImmediate();
   assert.equal(slicer.bytes, 25);
   built.resolve();
   await first;
@@ -87,4 +88,16 @@ test('a built result holds only its own size, and the next task starts at once',
   ended.resolve();
   await setImmediate();
   assert.equal(slicer.bytes, 0);
+});
+
+test('a fetch does not overtake one that waits, which would then exceed the budget beside it', async () => {
+  const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 60_000, environment: realEnvironment });
+  let peakBytes = 0;
+  const fetch = (bytes: number) =>
+    slicer.fetch(bytes, async () => {
+      peakBytes = Math.max(peakBytes, slicer.bytes);
+      for (let turn = 0; turn < 5; turn += 1) await setImmediate();
+    });
+  await Promise.all([fetch(25).then(() => fetch(25)), fetch(25)]);
+  assert.equal(peakBytes, 25);
 });

@@ -141,6 +141,8 @@ export class TimeSlicer {
     delivery?: Delivery<NoInfer<T>>,
   ): Promise<T> {
     return this.#withReservation(async (reservation) => {
+      // Older tasks that have just been woken go first. The oldest may always proceed, so it would run beside this one.
+      await this.#nextTurn();
       // Another waiter may take the memory between the wake-up and this check.
       while (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
       this.#resize(reservation, Math.min(bytes, this.#bytesMax));
@@ -172,9 +174,7 @@ export class TimeSlicer {
   async #runSlices<T>(slices: Slices<T>, reservation: Reservation, signal: AbortSignalLike | undefined): Promise<T> {
     const environment = this.#environment;
     for (;;) {
-      // Tasks queue behind each other, so that each turn of the event loop runs at most one.
-      this.#lastTurn = this.#lastTurn.then(() => environment.yieldToEventLoop());
-      await this.#lastTurn;
+      await this.#nextTurn();
       signal?.throwIfAborted();
       const endMs = environment.realNow() + TURN_MS;
       do {
@@ -185,6 +185,12 @@ export class TimeSlicer {
       } while (environment.realNow() < endMs && this.#mayAllocate(reservation));
       if (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
     }
+  }
+
+  /** Tasks queue behind each other, so that each turn of the event loop runs at most one. */
+  #nextTurn(): Promise<unknown> {
+    this.#lastTurn = this.#lastTurn.then(() => this.#environment.yieldToEventLoop());
+    return this.#lastTurn;
   }
 
   #resize(reservation: Reservation, bytes: number): void {
