@@ -5,7 +5,7 @@ import type { KeyValue, RangeRequest } from '../api/kv_pb.ts';
 import { keysToFetch, RANKS } from '../machine/mvcc/range.ts';
 
 /** Estimated memory per key-value pair, in addition to its key and value. */
-export const KEY_OVERHEAD_BYTES = 256;
+const KEY_OVERHEAD_BYTES = 256;
 
 export function estimateBytes(kvs: readonly KeyValue[]): number {
   return kvs.reduce((bytes, { key, value }) => bytes + KEY_OVERHEAD_BYTES + key.length + value.length, 0);
@@ -16,6 +16,8 @@ export interface ResponseSize {
   readonly keys: number;
   /** Total length of the keys and values. */
   readonly bytes: number;
+  /** See `estimateBytes`. */
+  readonly estimatedBytes: number;
 }
 
 /** The part of a limit that a response exceeds. */
@@ -23,12 +25,16 @@ export type Excess = 'tooManyBytes' | 'tooManyKeys';
 
 export function findExcess(size: ResponseSize, sizeMax: ResponseSize): Excess | null {
   if (size.bytes > sizeMax.bytes) return 'tooManyBytes';
-  return size.keys > sizeMax.keys ? 'tooManyKeys' : null;
+  return size.keys > sizeMax.keys || size.estimatedBytes > sizeMax.estimatedBytes ? 'tooManyKeys' : null;
 }
 
-/** Returns the size of `keys` key-value pairs for which `estimateBytes` has returned `estimatedBytes`. */
-export function sizeFromEstimate(keys: number, estimatedBytes: number): ResponseSize {
-  return { keys, bytes: estimatedBytes - keys * KEY_OVERHEAD_BYTES };
+/** @param estimatedBytes  what `estimateBytes` returns for the keys. Default: the least that it can return */
+export function sizeOf(keys: number, estimatedBytes: number = keys * KEY_OVERHEAD_BYTES): ResponseSize {
+  return { keys, bytes: estimatedBytes - keys * KEY_OVERHEAD_BYTES, estimatedBytes };
+}
+
+export function subtractSize(from: ResponseSize, { keys, bytes, estimatedBytes }: ResponseSize): ResponseSize {
+  return { keys: from.keys - keys, bytes: from.bytes - bytes, estimatedBytes: from.estimatedBytes - estimatedBytes };
 }
 
 /**

@@ -113,7 +113,7 @@ test('sharded: a server in a container refuses reads that would exhaust it, and 
   };
   assert.equal((await read(180, 'p/1')).responses.length, 2);
   await assert.rejects(read(200, 'p/', 'p0'), { details: /larger than 256 MiB/ });
-  await assert.rejects(read(200, 't/', 't0'), { details: /larger than \d+ keys/ });
+  await assert.rejects(read(200, 't/', 't0'), { details: /too many keys/ });
   assert.equal((await store.get('first'))?.version, 1);
   t.diagnostic(`peak: ${Math.round(peakMib)} MiB`);
 });

@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it, mock, type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import v8 from 'node:v8';
 import { until } from '../../../../test/support/until.ts';
 import { connect, op } from '../../../exports/coterie.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { type KeyValue, kvService, type RangeRequest } from '../../api/kv_pb.ts';
+import { Versions } from '../../machine/mvcc/versions.ts';
 import { put, range, remove, txn } from '../../machine/requests.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember, serveMembers } from '../served.fixture.ts';
 import { base64, OpenPost, post } from '../transport/gateway/client.fixture.ts';
@@ -14,6 +16,7 @@ import { TestClient } from '../transport/grpc/test-client.fixture.ts';
 const MIB = 2 ** 20;
 const VALUE = new Uint8Array(MIB / 2);
 const THIRD = /larger than 48 MiB, a third of the memory of this member's machine or container: read in pages/;
+const TOO_MANY_KEYS = /too many keys for this member's memory: read in pages/;
 
 function prefix(name: string, options: Partial<RangeRequest> = {}): RangeRequest {
   return range(Buffer.from(`${name}/`), { end: Buffer.from(`${name}0`), ...options });
@@ -48,6 +51,13 @@ for (const [layout, into] of [
       assert.equal(response.code, 'requestTooLarge');
       assert.match(response.message, message);
       assert.equal(served.member.status().answerBytes, 0);
+    };
+    const fillSmall = async (name: string, keys: number, valueBytes: number) => {
+      const putAt = (key: number) => put(Buffer.from(`${name}/${key}`), new Uint8Array(valueBytes));
+      for (let first = 0; first < keys; first += 128) {
+        const puts = Array.from({ length: 128 }, (_, at) => putAt(first + at));
+        await call(txn([], puts));
+      }
     };
     const resize = (t: TestContext, bytes: number) => {
       containerBytes = bytes;
@@ -107,13 +117,32 @@ for (const [layout, into] of [
 
     it('refuses more small keys than fit into its memory', async (t) => {
       resize(t, 66 * MIB);
-      for (let batch = 0; batch < 16; batch += 1) {
-        const keys = Array.from({ length: 128 }, (_, key) => Buffer.from(`tiny/${batch}/${key}`));
-        const puts = keys.map((key) => put(key, key));
-        await call(txn([], puts));
-      }
-      assert.equal(keysIn(await call(txn([], copies(64, prefix('tiny'))))).length, 131_072);
-      await assertRefused(txn([], copies(65, prefix('tiny'))), /larger than 131072 keys/);
+      await fillSmall('tiny', 2048, 10);
+      assert.equal(keysIn(await call(txn([], copies(72, prefix('tiny'))))).length, 147_456);
+      await assertRefused(txn([], copies(76, prefix('tiny'))), TOO_MANY_KEYS);
+    });
+
+    it('adds up the values and the objects of their keys', async (t) => {
+      resize(t, 66 * MIB);
+      await fillSmall('short', 1024, 300);
+      await fillSmall('kibibyte', 1024, 1024);
+      assert.equal(keysIn(await call(txn([], copies(70, prefix('short'))))).length, 70 * 1024);
+      await assertRefused(txn([], copies(80, prefix('short'))), TOO_MANY_KEYS);
+      assert.equal(await mibIn(txn([], copies(31, prefix('kibibyte')))), 31);
+    });
+
+    it("refuses a range whose keys do not fit into Node's heap, without reading them all", async (t) => {
+      await fillSmall('many', 12_800, 300);
+      t.mock.method(v8, 'getHeapStatistics', () => ({ heap_size_limit: 12_000 * 512 }));
+      const { mock: reads } = t.mock.method(Versions.prototype, 'read');
+      await assertRefused(prefix('many'), TOO_MANY_KEYS);
+      assert(reads.callCount() < 12_000, `${reads.callCount()} keys were read`);
+      reads.restore();
+      assert.equal(keysIn(await call(prefix('many', { limit: 11_000 }))).length, 11_000);
+      const [middle] = keysIn(await call(range(Buffer.from('many/1280'))));
+      const newer = prefix('many', { minModRevision: middle?.modRevision ?? 0 });
+      assert.equal(keysIn(await call(newer)).length, 11_520);
+      await assertRefused(txn([], [newer, newer]), TOO_MANY_KEYS);
     });
 
     it('gives the same refusal over gRPC, HTTP and the native protocol', async () => {

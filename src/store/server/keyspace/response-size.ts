@@ -22,9 +22,9 @@ export function exceedsThirdOfMachine(bytesMax: number): ResponseTooLargeError {
   );
 }
 
-export function hasTooManyKeys(keysMax: number): ResponseTooLargeError {
+export function hasTooManyKeys(): ResponseTooLargeError {
   return new ResponseTooLargeError(
-    `the response is larger than ${keysMax} keys, the most that fit into this member's memory: read in pages with a limit`,
+    "the response has too many keys for this member's memory: read in pages with a limit",
   );
 }
 

@@ -4,7 +4,7 @@ import type { StoreRequest } from '../../api/command_pb.ts';
 import type { StoreResult } from '../../machine/outcome.ts';
 import { isUnevaluated } from '../../machine/txn/read-only.ts';
 import { isReadOnly } from '../../machine/validate.ts';
-import { KEY_OVERHEAD_BYTES, type ResponseSize } from '../../sharding/pages.ts';
+import type { ResponseSize } from '../../sharding/pages.ts';
 import type { LargeResponse } from '../../sharding/router/large-response.ts';
 import type { RouterReply } from '../../sharding/router/read.ts';
 import type { CallOptions } from '../api.ts';
@@ -17,6 +17,10 @@ import type { TimeSlicer } from './time-slicer.ts';
 const ATTEMPT_BYTES = [16 * 1024 * 1024, 128 * 1024 * 1024];
 /** Minimum timeout of an attempt. */
 const TIMEOUT_MS_MIN = 60_000;
+/** A response's memory, with the objects of its keys, may be this multiple of the limit on its keys and values. */
+const MEMORY_FACTOR = 1.25;
+/** The objects of a key take a little over half of this in V8's heap. The rest is for the member's other work. */
+const HEAP_BYTES_PER_KEY = 512;
 
 export interface ShardedMemory extends MemoryPlan {
   /** Returns what the process really has, which a container's owner may change at any time. */
@@ -65,16 +69,15 @@ export class ShardedResponses {
   async #fetchUpToLimit(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult> {
     const sizeMax = this.#sizeMax();
     const reply = await this.#jobs.runJob<LargeResponse>({ type: 'largeResponse', request, outcome, sizeMax }, options);
-    if (reply === 'tooManyKeys') throw hasTooManyKeys(sizeMax.keys);
+    if (reply === 'tooManyKeys') throw hasTooManyKeys();
     if (reply !== 'tooManyBytes') return reply;
     const { bytes } = sizeMax;
     throw bytes > this.#memory.responseBytesMax ? exceedsThirdOfMachine(bytes) : exceedsHalfOfSetting(bytes);
   }
 
-  /** The objects of small keys take far more than their bytes. They may take as much again, and half of V8's heap. */
   #sizeMax(): ResponseSize {
     const { machineBytes, heapBytes } = this.#memory.readLimits();
     const bytes = Math.max(this.#memory.responseBytesMax, Math.floor(machineBytes / 3));
-    return { bytes, keys: Math.floor(Math.min(bytes, heapBytes / 2) / KEY_OVERHEAD_BYTES) };
+    return { bytes, estimatedBytes: MEMORY_FACTOR * bytes, keys: heapBytes / HEAP_BYTES_PER_KEY };
   }
 }

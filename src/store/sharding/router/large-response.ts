@@ -3,7 +3,7 @@ import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { RangeResponse } from '../../api/kv_pb.ts';
 import { refusalIn, type StoreResult } from '../../machine/outcome.ts';
-import { type Excess, estimateBytes, findExcess, type ResponseSize, sizeFromEstimate } from '../pages.ts';
+import { type Excess, estimateBytes, findExcess, type ResponseSize, sizeOf, subtractSize } from '../pages.ts';
 import { type RangeResult, RangeTask } from './range.ts';
 import { completeResponse, planResponse } from './read.ts';
 import { type Continuation, done, PAUSE, subtask, Task, type TaskContext } from './task.ts';
@@ -29,9 +29,8 @@ type NumberedRange = readonly [index: number, range: RangeTask];
 export class LargeResponseTask extends Task<LargeResponse> {
   readonly request: StoreRequest;
   readonly outcome: Outcome;
-  readonly sizeMax: ResponseSize;
-  /** Size of `results`. */
-  size: ResponseSize = { keys: 0, bytes: 0 };
+  /** What `results` leave of the limit. */
+  sizeLeft: ResponseSize;
   /** The results so far, by the position of their range. */
   readonly results: Map<number, RangeResponse> = new Map();
   /** A stack. The batch on top is being read. */
@@ -41,7 +40,7 @@ export class LargeResponseTask extends Task<LargeResponse> {
     super();
     this.request = request;
     this.outcome = outcome;
-    this.sizeMax = sizeMax;
+    this.sizeLeft = sizeMax;
   }
 
   begin({ map }: TaskContext): Continuation<LargeResponse> {
@@ -53,13 +52,12 @@ export class LargeResponseTask extends Task<LargeResponse> {
   }
 
   private readNextBatch(): Continuation<LargeResponse> {
-    const { size, sizeMax } = this;
     const batch = this.batches.at(-1);
     if (batch === undefined) return done(this.response());
     const tasks = batch.map(([, { request, point, current }]) => new RangeTask(request, point, current));
     for (const task of tasks) {
       if (tasks.length > 1) task.bytesMax = BATCH_BYTES / tasks.length;
-      else task.sizeMax = { keys: sizeMax.keys - size.keys, bytes: sizeMax.bytes - size.bytes };
+      else task.sizeMax = this.sizeLeft;
     }
     return this.after(subtask(new BatchedRangesTask(tasks)), 'onBatch');
   }
@@ -76,7 +74,7 @@ export class LargeResponseTask extends Task<LargeResponse> {
       else if (typeof result === 'string') return done(result);
       else this.addResult(index, result);
     }
-    const excess = findExcess(this.size, this.sizeMax);
+    const excess = findExcess(sizeOf(0), this.sizeLeft);
     if (excess !== null) return done(excess);
     const length = Math.ceil(batch.length / BATCH_DIVISOR);
     while (unread.length > 0) this.batches.push(unread.splice(-length));
@@ -84,8 +82,7 @@ export class LargeResponseTask extends Task<LargeResponse> {
   }
 
   private addResult(index: number, result: RangeResponse): void {
-    const { keys, bytes } = sizeFromEstimate(result.kvs.length, estimateBytes(result.kvs));
-    this.size = { keys: this.size.keys + keys, bytes: this.size.bytes + bytes };
+    this.sizeLeft = subtractSize(this.sizeLeft, sizeOf(result.kvs.length, estimateBytes(result.kvs)));
     this.results.set(index, result);
   }
 

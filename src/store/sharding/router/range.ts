@@ -12,7 +12,7 @@ import {
   estimateBytes,
   findExcess,
   type ResponseSize,
-  sizeFromEstimate,
+  sizeOf,
   sortKeyValues,
   trimToLimit,
 } from '../pages.ts';
@@ -60,9 +60,15 @@ export class RangeTask extends Task<RangeResult> {
   begin(context: TaskContext): Continuation<RangeResult> {
     const span = spanOf(this.request);
     const pieces = this.toPieces(span, shardsForSpan(context.map, span));
-    if (isCounted(this.request)) this.uncounted = pieces;
+    if (isCounted(this.request) || this.mayBeRefusedByCount()) this.uncounted = pieces;
     if (!this.request.countOnly) this.unread = pieces;
     return this.readNext(context);
+  }
+
+  /** If the response has all keys of the range, a count finds at once that they are too many. */
+  private mayBeRefusedByCount(): boolean {
+    const { request } = this;
+    return this.sizeMax !== null && request.limit <= 0 && !request.countOnly && !isFiltered(request);
   }
 
   private readNext({ limits }: TaskContext): Continuation<RangeResult> {
@@ -94,7 +100,7 @@ export class RangeTask extends Task<RangeResult> {
   onCounts(context: TaskContext, counts: QueryReplies['count'][]): Continuation<RangeResult> {
     for (const count of counts) if (typeof count === 'number') this.count += count;
     this.uncounted = this.uncounted.filter((_, at) => counts[at] === 'outdated');
-    return this.handleFailures(context, counts);
+    return this.continueIfFits(sizeOf(this.mayBeRefusedByCount() ? this.count : 0), context, counts);
   }
 
   onPages(context: TaskContext, pages: QueryReplies['keys'][]): Continuation<RangeResult> {
@@ -111,11 +117,16 @@ export class RangeTask extends Task<RangeResult> {
     this.kvs = trimToLimit(this.kvs, this.request);
     if (this.kvs.length < length) this.bytes = estimateBytes(this.kvs);
     if (this.bytes > this.bytesMax || pages.includes('long')) return done('long');
-    const excess = this.sizeMax && findExcess(sizeFromEstimate(this.kvs.length, this.bytes), this.sizeMax);
-    return excess === null ? this.handleFailures(context, pages) : done(excess);
+    return this.continueIfFits(sizeOf(this.kvs.length, this.bytes), context, pages);
   }
 
-  private handleFailures(context: TaskContext, replies: readonly unknown[]): Continuation<RangeResult> {
+  private continueIfFits(
+    size: ResponseSize,
+    context: TaskContext,
+    replies: readonly unknown[],
+  ): Continuation<RangeResult> {
+    const excess = this.sizeMax && findExcess(size, this.sizeMax);
+    if (excess !== null) return done(excess);
     if (replies.includes('compacted')) return done('compacted');
     return replies.includes('outdated') ? this.after(this.backOff(context), 'onNewMap') : this.readNext(context);
   }
