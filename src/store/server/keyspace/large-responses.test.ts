@@ -118,8 +118,8 @@ for (const [layout, into] of [
     it('refuses more small keys than fit into its memory', async (t) => {
       resize(t, 66 * MIB);
       await fillSmall('tiny', 2048, 10);
-      assert.equal(keysIn(await call(txn([], copies(72, prefix('tiny'))))).length, 147_456);
-      await assertRefused(txn([], copies(76, prefix('tiny'))), TOO_MANY_KEYS);
+      assert.equal(keysIn(await call(txn([], copies(39, prefix('tiny'))))).length, 39 * 2048);
+      await assertRefused(txn([], copies(40, prefix('tiny'))), TOO_MANY_KEYS);
     });
 
     it('adds up the values and the objects of their keys', async (t) => {
@@ -127,7 +127,7 @@ for (const [layout, into] of [
       await fillSmall('short', 1024, 300);
       await fillSmall('kibibyte', 1024, 1024);
       assert.equal(keysIn(await call(txn([], copies(70, prefix('short'))))).length, 70 * 1024);
-      await assertRefused(txn([], copies(80, prefix('short'))), TOO_MANY_KEYS);
+      await assertRefused(txn([], copies(76, prefix('short'))), TOO_MANY_KEYS);
       assert.equal(await mibIn(txn([], copies(31, prefix('kibibyte')))), 31);
     });
 

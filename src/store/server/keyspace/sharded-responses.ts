@@ -19,8 +19,10 @@ const ATTEMPT_BYTES = [16 * 1024 * 1024, 128 * 1024 * 1024];
 const TIMEOUT_MS_MIN = 60_000;
 /** A response's memory, with the objects of its keys, may be this multiple of the limit on its keys and values. */
 const MEMORY_FACTOR = 1.25;
-/** The objects of a key take a little over half of this in V8's heap. The rest is for the member's other work. */
+/** The objects of a key take a little over half of this in V8's heap, and nearly all of it with their garbage. */
 const HEAP_BYTES_PER_KEY = 512;
+/** The part of the machine that the heap may fill. In a small container, V8's own limit leaves too little. */
+const HEAP_SHARE_MAX = 0.6;
 
 export interface ShardedMemory extends MemoryPlan {
   /** Returns what the process really has, which a container's owner may change at any time. */
@@ -78,6 +80,7 @@ export class ShardedResponses {
   #sizeMax(): ResponseSize {
     const { machineBytes, heapBytes } = this.#memory.readLimits();
     const bytes = Math.max(this.#memory.responseBytesMax, Math.floor(machineBytes / 3));
-    return { bytes, estimatedBytes: MEMORY_FACTOR * bytes, keys: heapBytes / HEAP_BYTES_PER_KEY };
+    const keys = Math.min(heapBytes, HEAP_SHARE_MAX * machineBytes) / HEAP_BYTES_PER_KEY;
+    return { bytes, estimatedBytes: MEMORY_FACTOR * bytes, keys };
   }
 }
