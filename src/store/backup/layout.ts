@@ -35,6 +35,9 @@ const NUMBER_NAME = /^\d{6,}$/;
 
 const pad = (number: number, digits: number): string => String(number).padStart(digits, '0');
 
+/** The destination has answered that an object does not exist. */
+export class MissingError extends BackupError {}
+
 /** Returns the folders of a destination's chains, the oldest first. A folder may be empty, after a crash. */
 export async function listChains(destination: Destination, signal: AbortSignal): Promise<ChainFolder[]> {
   const names = (await destination.list('', signal)).filter((name) => CHAIN_NAME.test(name));
@@ -164,7 +167,7 @@ export class ChainFolder {
   }
 
   missing(path: string): BackupError {
-    return new BackupError('backupDamaged', `${this.describe(path)} is missing`);
+    return new MissingError('backupDamaged', `${this.describe(path)} is missing`);
   }
 
   misplaced(path: string): BackupError {

@@ -2,7 +2,7 @@
 import { DOWNLOAD_EXAMPLE, describeUrl } from '../../../api/backup-target.ts';
 import type { Destination } from '../../../backup/destinations/destination.ts';
 import { isDamage, type Manifest, orDamage, type Segment } from '../../../backup/format.ts';
-import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../../../backup/layout.ts';
+import { type Chain, ChainFolder, firstSegmentOf, listChains, MissingError } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import { openWithoutStart } from './lost-start.ts';
 import { type Manifests, ownManifests, readManifests } from './manifests.ts';
@@ -30,6 +30,8 @@ export interface UnreadableChain {
   readonly error: BackupError;
   /** What `--chain` can restore without the start, if anything. */
   readonly rest: ChainEntry | null;
+  /** Whether the start is missing and no manifest is damaged, as after a lifecycle rule has deleted the oldest objects. */
+  readonly isExpired: boolean;
 }
 
 export interface Catalog {
@@ -87,7 +89,7 @@ function findMissingChains(folders: readonly ChainFolder[], chains: readonly Cha
     if (folders.some((folder) => folder.number === number)) return [];
     const { destination, signal } = entry.chain.folder;
     const folder = new ChainFolder(destination, number, signal);
-    return [{ number, error: folder.missing(folder.startPath), rest: null }];
+    return [{ number, error: folder.missing(folder.startPath), rest: null, isExpired: false }];
   });
 }
 
@@ -95,13 +97,15 @@ async function readChain(folder: ChainFolder, target: Target): Promise<ChainEntr
   const { number } = folder;
   const [chain, contents] = await Promise.all([orDamage(folder.open()), orDamage(readContents(folder, target))]);
   if (chain === null) return null;
-  if (isDamage(contents)) return { number, error: contents, rest: null };
+  if (isDamage(contents)) return { number, error: contents, rest: null, isExpired: false };
   if (!isDamage(chain)) return await toEntry(chain, contents, null);
-  const opened = openWithoutStart(folder, contents.manifests.backups);
-  if (opened === null) return { number, error: chain, rest: null };
+  const { backups, damagedBackups } = contents.manifests;
+  const isExpired = chain instanceof MissingError && damagedBackups.length === 0;
+  const opened = openWithoutStart(folder, backups);
+  if (opened === null) return { number, error: chain, rest: null, isExpired: isExpired && backups.length === 0 };
   const message = `${chain.message} (with --chain ${number}, a restore does without it)`;
   const error = isUnreadable(chain) ? new UnreadableError(message) : new BackupError('backupDamaged', message);
-  return { number, error, rest: await toEntry(opened, contents, chain) };
+  return { number, error, rest: await toEntry(opened, contents, chain), isExpired };
 }
 
 async function readContents(folder: ChainFolder, target: Target): Promise<Contents> {

@@ -1,7 +1,7 @@
 /** Decides which chain a restore means. It never guesses between chains that may hold different data. */
 import type { Manifest } from '../../../backup/format.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
-import { type Catalog, type ChainEntry, chainsWithoutStart, endMs, outlasts } from './catalog.ts';
+import { type Catalog, type ChainEntry, chainsWithoutStart, endMs, outlasts, type UnreadableChain } from './catalog.ts';
 import { compareToTarget, describeTarget, formatTime, isAtOrBefore, LAG_MS_MAX, type Target } from './moment.ts';
 
 export type Choice =
@@ -30,14 +30,32 @@ export function chooseChain(catalog: Catalog, target: Target): Choice {
  * Returns the damage that hides whether another chain has the target too, with other data. Chains before the last
  * takeover that precedes the chosen one do not count.
  */
-export function findDoubts({ chains, unreadable }: Catalog, chosen: ChainEntry, target: Target): BackupError[] {
+export function findDoubts(catalog: Catalog, chosen: ChainEntry, target: Target): BackupError[] {
+  const { chains, unreadable } = catalog;
   const takeover = chains.findLast(({ number, chain }) => number <= chosen.number && chain.start.cause === 'takeover');
   const isRival = ({ number }: { number: number }): boolean =>
     number !== chosen.number && number >= (takeover?.number ?? 0);
   return [
-    ...unreadable.filter(isRival).map(({ error }) => error),
+    ...unreadable
+      .filter((lost) => isRival(lost) && !isRuledOut(lost, catalog, chosen, target))
+      .map(({ error }) => error),
     ...chains.filter(isRival).flatMap((entry) => findDoubt(entry, target) ?? []),
   ];
+}
+
+/**
+ * Whether an expired chain has no claim to the target, whatever its start said. A start tells only how a chain relates to
+ * earlier ones, so it is not needed if those have nothing left to restore.
+ */
+function isRuledOut(lost: UnreadableChain, catalog: Catalog, chosen: ChainEntry, target: Target): boolean {
+  const { number, rest, isExpired } = lost;
+  const earlier = [...catalog.chains, ...chainsWithoutStart(catalog)].filter((entry) => entry.number < number);
+  if (!isExpired || number > chosen.number || earlier.some(({ backups }) => backups.length > 0)) return false;
+  if (rest === null) return true;
+  if (rest.lostEnd !== null) return false;
+  if (target.type !== 'latest') return backupsBefore(rest, target).length === 0 || !reaches(rest, target);
+  const later = catalog.chains.filter((entry) => entry.number > number && entry.number <= chosen.number);
+  return !findRivals([rest, ...later]).includes(rest);
 }
 
 function findDoubt(entry: ChainEntry, target: Target): BackupError | null {
@@ -142,7 +160,8 @@ function chooseCovering({ chains, unreadable }: Catalog, target: Target): Choice
   // A chain whose last segments are damaged may have reached the target. A replay names the segment.
   const entry = covering[0] ?? started.findLast(({ lostEnd }) => lostEnd !== null);
   if (entry !== undefined) {
-    const warnings = unknown.map((problem) => `${problem}, so that chain was not considered`);
+    const lostEnds = started.flatMap((other) => (other === entry ? [] : (other.lostEnd?.message ?? [])));
+    const warnings = [...unknown, ...lostEnds].map((problem) => `${problem}, so that chain was not considered`);
     return { type: 'chosen', entry, warnings };
   }
   const damage = [

@@ -1,5 +1,5 @@
 /** Reads the parts of a full backup. */
-import { damagedObject, type Manifest, orDamage, type Part } from '../../../backup/format.ts';
+import { damagedObject, isDamage, type Manifest, orDamage, type Part } from '../../../backup/format.ts';
 import type { Chain } from '../../../backup/layout.ts';
 import { numbersBetween, readAhead, sizeOfRows } from './read-ahead.ts';
 
@@ -21,10 +21,12 @@ export async function* readParts(chain: Chain, { backup, parts, keys }: Manifest
 
 /**
  * Reads the first part of each full backup, all at once. Those that are unreadable wait together, and then fail at once
- * in `readParts`.
+ * in `readParts`. Returns the full backups whose first part is intact.
  */
-export async function probeBackups(chain: Chain, backups: readonly Manifest[]): Promise<void> {
-  await Promise.all(backups.map(async ({ backup }) => void (await orDamage(chain.readPart(backup, 1)))));
+export async function probeBackups(chain: Chain, backups: readonly Manifest[]): Promise<Manifest[]> {
+  const probe = async ({ backup }: Manifest): Promise<boolean> => !isDamage(await orDamage(chain.readPart(backup, 1)));
+  const isIntact = await Promise.all(backups.map(probe));
+  return backups.filter((_, index) => isIntact[index]);
 }
 
 /**

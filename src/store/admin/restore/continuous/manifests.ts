@@ -1,6 +1,6 @@
 /** Reads the manifests of a chain. */
 import { isDamage, type Manifest, orDamage } from '../../../backup/format.ts';
-import type { ChainFolder } from '../../../backup/layout.ts';
+import { type ChainFolder, firstSegmentOf } from '../../../backup/layout.ts';
 import type { BackupError } from '../../../server/maintenance/backup-error.ts';
 
 export interface Manifests {
@@ -22,7 +22,8 @@ export async function readManifests(
   const backups: Manifest[] = [];
   const errors = new Map<string, BackupError>();
   const read = async (name: string): Promise<void> => {
-    const isOptional = (): boolean => backups.some((other) => other.backup > name && isUsable(other));
+    const isOptional = (): boolean =>
+      backups.some((other) => other.firstSegment > firstSegmentOf(name) && isUsable(other));
     const found = await orDamage(folder.readManifest(name, { isOptional }));
     if (isDamage(found)) errors.set(name, found);
     else backups.push(found);

@@ -10,7 +10,8 @@ const ROW_OVERHEAD_BYTES = 100;
  * Reads objects in parallel, and yields them in order. An error is thrown only when its object is next.
  *
  * An object's size is unknown until it arrives. So the number of requests starts at one, grows by one with each
- * object, and is limited to what fits in `BYTES_MAX` if the next objects are as large as the recent ones.
+ * object, and is limited to what fits in `BYTES_MAX` if the next objects are as large as the recent ones. So
+ * where full segments of 4 MiB follow small ones, up to `REQUESTS_MAX` of them are in memory at once.
  */
 export async function* readAhead<Name, Value>(
   names: Iterable<Name>,

@@ -112,7 +112,7 @@ export async function withState<T>(
       throw await explain(selection, damaged, [replayed.why], { before: replayed.before, after });
     }
     const source = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
-    const warnings = await describeDetours(entry, base, lastSegment, damaged);
+    const warnings = await describeDetours(entry, base, lastSegmentOf(target, entry, lastSegment), damaged);
     return await use({ source, moment: replayed.moment, completeAtMs: replayed.completeAtMs, warnings });
   }
 }
@@ -142,6 +142,12 @@ async function loadBackup(
     await versions.addVersions(keys);
     onProgress('full backup', number, backup.parts);
   }
+}
+
+/** A change of users or roles has no revision, so a full backup that starts after the replay's end may be at the target. */
+function lastSegmentOf(target: Target, { head, lastSegment }: ChainEntry, lastReplayed: number): number {
+  if (target.type !== 'revision') return lastReplayed;
+  return target.revision >= head.revision ? lastSegment : lastReplayed + 1;
 }
 
 /** Describes the damaged and unfinished full backups that would have been used instead of `base`. */
@@ -201,10 +207,15 @@ async function explain(
     return new BackupError('backupUnusable', `${found}: run the command again`);
   }
   const intact = { ...entry, backups: entry.backups.filter((backup) => !isAmong(damaged, backup)) };
-  const nearest = await findNearest(chains.with(chains.indexOf(entry), intact), target, {
-    chain: entry.number,
-    ...known,
-  });
+  let candidates = chains.with(chains.indexOf(entry), intact);
+  // Parts are archived many at a time, which no listing shows.
+  if (damaged.some(({ error }) => isUnreadable(error)))
+    candidates = await Promise.all(candidates.map(withProbedBackups));
+  const nearest = await findNearest(candidates, target, { chain: entry.number, ...known });
   const why = [...damaged.slice(0, 1).map(({ error }) => error.message), ...reasons].join(', and ');
   return unreachable(target, why, nearest, namesChains);
+}
+
+async function withProbedBackups(entry: ChainEntry): Promise<ChainEntry> {
+  return { ...entry, backups: await probeBackups(entry.chain, entry.backups) };
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryDestination } from '../../../backup/destinations/memory.fixture.ts';
+import { encodeObject, manifestV1, partV1 } from '../../../backup/format.ts';
 import { noUsers } from '../../../machine/auth/users.ts';
 import { BackupError } from '../../../server/maintenance/backup-error.ts';
 import { readCatalog } from './catalog.ts';
@@ -119,6 +120,21 @@ describe('an object that keeps failing', () => {
     }
   });
 
+  test('is reported if it is a manifest that may have later users for the revision in --at', async () => {
+    const { bucket, writer, folder, backups, manifests } = await chainOf(3);
+    bucket.refuse((path) => path === manifests[1]);
+    const { roles, warnings } = await bucket.restore(atRevision(backups[1].revision));
+    assert.deepEqual(roles, ['r0']);
+    assert.match(warnings, /Check the users and roles/);
+    bucket.refuse((path) => path === manifests[2]);
+    assert.equal((await bucket.restore(atRevision(2))).warnings, '');
+
+    for (let minute = 0; minute < 3; minute += 1) await writer.upload();
+    const { backup, revision } = await writer.backUp();
+    bucket.refuse((path) => path === folder.manifestPath(backup));
+    assert.match((await bucket.restore(atRevision(revision))).warnings, /Check the users and roles/);
+  });
+
   test('is never skipped if it is a segment, and is waited for once', async () => {
     const { bucket, writer, folder } = await chainOf(2);
     for (const back of [0, 1]) {
@@ -180,6 +196,19 @@ describe('a short outage selects no older data', () => {
       bucket.refuse((path) => path === manifests[0] || (path === bad && bucket.seconds < 85));
       assert.deepEqual((await bucket.restore()).roles, ['r2']);
     }
+  });
+
+  test('if it hits the newer of two manifests with the same first segment, whatever their names', async () => {
+    const { bucket, writer, folder, backups } = await chainOf(2);
+    // Two uploaders have begun a full backup at the same segment.
+    const [older, newer] = backups;
+    const backup = newer.backup.replace(/-.*/, '-ffffffff');
+    const part = { ...(await writer.chain.readPart(older.backup, 1)), backup };
+    const manifest = { ...newer, backup, keys: older.keys, takenAtMs: newer.takenAtMs - 1 };
+    bucket.destination.objects.set(folder.partPath(backup, 1), await encodeObject(partV1, part));
+    bucket.destination.objects.set(folder.manifestPath(backup), await encodeObject(manifestV1, manifest));
+    bucket.refuse((path) => path === folder.manifestPath(newer.backup) && bucket.seconds < 85);
+    assert.deepEqual((await bucket.restore()).roles, ['r1']);
   });
 
   test('if it hits the old manifest that --at needs', async () => {
@@ -246,6 +275,15 @@ describe('many unreadable objects wait together', () => {
     bucket.assertTook(90, 275);
     assert.equal((await bucket.survey()).chains[0].problems.length, 29);
     bucket.assertTook(90, 185);
+  });
+
+  test('archived parts, none of whose moments an error names', async () => {
+    const { bucket, backups, parts } = await chainOf(30);
+    bucket.refuse((path) => parts.slice(0, 20).includes(path));
+    const { message } = await bucket.restore(atRevision(backups[5].revision)).then(assert.fail, (error) => error);
+    bucket.assertTook(90, 365);
+    const [, time] = /later moment .* --at (\S+)/.exec(message);
+    assert.deepEqual((await bucket.restore({ type: 'time', timeMs: Date.parse(time) })).roles, ['r20']);
   });
 
   test('scattered segments, each of which a check names', async () => {
@@ -340,6 +378,43 @@ describe('damage never decides between chains', () => {
       assert.match((await bucket.latestMoment()).warnings.join(), /is damaged.*name one with --chain/);
     });
   }
+
+  test('--at warns if a chain before the takeover may have the moment too', async () => {
+    const { bucket, folder } = await twoChains('takeover');
+    await assert.rejects(bucket.restore(atRevision(7)), /several chains have revision 7/);
+    bucket.refuse((path) => path.startsWith('chain-000001/changes/') && path > folder.segmentPath(5));
+    assert.match((await bucket.restore(atRevision(7))).warnings, /SlowDownRead.*that chain was not considered/);
+  });
+
+  test('a lifecycle rule that deletes the oldest objects calls for --chain only while it is ambiguous', async () => {
+    for (const [cause, goesOn] of [
+      ['gap', false],
+      ['gap', true],
+      ['fork', false],
+    ]) {
+      const chains = await twoChains(cause, { goesOn });
+      const { bucket, next, manifests } = chains;
+      for (const path of OBJECTS.objects(chains)) {
+        bucket.destination.objects.delete(path);
+        const isRestorable = bucket.destination.objects.has(manifests[1]);
+        if (isRestorable) await assert.rejects(bucket.restore(atRevision(6)), /--list.* --chain/);
+        if (isRestorable && (goesOn || cause === 'fork')) {
+          await assert.rejects(bucket.restore(), /--list.* --chain/);
+          continue;
+        }
+        assert.partialDeepStrictEqual(await bucket.restore(), { chain: 2, revision: next.revision }, path);
+        assert.equal((await bucket.restore(atRevision(9))).chain, 2);
+        assert.deepEqual((await bucket.latestMoment()).warnings, []);
+      }
+    }
+  });
+
+  test('a missing start may be that of a fork, if an earlier chain can be restored', async () => {
+    const { bucket, next } = await twoChains('fork');
+    await (await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS + 60_000 })).backUp();
+    bucket.destination.objects.delete(next.chain.folder.startPath);
+    await assert.rejects(bucket.restore(), /chain-000002\/start in memory is missing.*--list.* --chain/);
+  });
 
   test('an old manifest counts only for the moments that need it', async () => {
     const { bucket, manifests } = await twoChains('gap');
