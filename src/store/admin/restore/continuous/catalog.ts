@@ -30,8 +30,11 @@ export interface UnreadableChain {
   readonly error: BackupError;
   /** What `--chain` can restore without the start, if anything. */
   readonly rest: ChainEntry | null;
-  /** Whether the start is missing and no manifest is damaged, as after a lifecycle rule has deleted the oldest objects. */
-  readonly isExpired: boolean;
+  /**
+   * Set if the start is missing, and neither a manifest nor the last segment is damaged, as after a lifecycle rule has
+   * deleted the oldest objects. `endMs` is when that segment was written, or 0 if there is none.
+   */
+  readonly expired: { readonly endMs: number } | null;
 }
 
 export interface Catalog {
@@ -89,7 +92,7 @@ function findMissingChains(folders: readonly ChainFolder[], chains: readonly Cha
     if (folders.some((folder) => folder.number === number)) return [];
     const { destination, signal } = entry.chain.folder;
     const folder = new ChainFolder(destination, number, signal);
-    return [{ number, error: folder.missing(folder.startPath), rest: null, isExpired: false }];
+    return [{ number, error: folder.missing(folder.startPath), rest: null, expired: null }];
   });
 }
 
@@ -97,15 +100,17 @@ async function readChain(folder: ChainFolder, target: Target): Promise<ChainEntr
   const { number } = folder;
   const [chain, contents] = await Promise.all([orDamage(folder.open()), orDamage(readContents(folder, target))]);
   if (chain === null) return null;
-  if (isDamage(contents)) return { number, error: contents, rest: null, isExpired: false };
+  if (isDamage(contents)) return { number, error: contents, rest: null, expired: null };
   if (!isDamage(chain)) return await toEntry(chain, contents, null);
   const { backups, damagedBackups } = contents.manifests;
-  const isExpired = chain instanceof MissingError && damagedBackups.length === 0;
+  const { last } = contents;
+  const isExpired = chain instanceof MissingError && damagedBackups.length === 0 && !isDamage(last);
+  const expired = isExpired ? { endMs: last?.writtenAtMs ?? 0 } : null;
   const opened = openWithoutStart(folder, backups);
-  if (opened === null) return { number, error: chain, rest: null, isExpired: isExpired && backups.length === 0 };
+  if (opened === null) return { number, error: chain, rest: null, expired: backups.length === 0 ? expired : null };
   const message = `${chain.message} (with --chain ${number}, a restore does without it)`;
   const error = isUnreadable(chain) ? new UnreadableError(message) : new BackupError('backupDamaged', message);
-  return { number, error, rest: await toEntry(opened, contents, chain), isExpired };
+  return { number, error, rest: await toEntry(opened, contents, chain), expired };
 }
 
 async function readContents(folder: ChainFolder, target: Target): Promise<Contents> {

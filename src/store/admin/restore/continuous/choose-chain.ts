@@ -1,5 +1,6 @@
 /** Decides which chain a restore means. It never guesses between chains that may hold different data. */
 import type { Manifest } from '../../../backup/format.ts';
+import { MissingError } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import { type Catalog, type ChainEntry, chainsWithoutStart, endMs, outlasts, type UnreadableChain } from './catalog.ts';
 import { compareToTarget, describeTarget, formatTime, isAtOrBefore, LAG_MS_MAX, type Target } from './moment.ts';
@@ -39,23 +40,37 @@ export function findDoubts(catalog: Catalog, chosen: ChainEntry, target: Target)
     ...unreadable
       .filter((lost) => isRival(lost) && !isRuledOut(lost, catalog, chosen, target))
       .map(({ error }) => error),
-    ...chains.filter(isRival).flatMap((entry) => findDoubt(entry, target) ?? []),
+    ...chains
+      .filter((entry) => isRival(entry) && !isReplaced(entry, chains, chosen))
+      .flatMap((entry) => findDoubt(entry, target) ?? []),
   ];
 }
 
 /**
- * Whether an expired chain has no claim to the target, whatever its start said. A start tells only how a chain relates to
+ * Whether an expired chain cannot hold the target, whatever its start said. A start records only how a chain relates to
  * earlier ones, so it is not needed if those have nothing left to restore.
  */
 function isRuledOut(lost: UnreadableChain, catalog: Catalog, chosen: ChainEntry, target: Target): boolean {
-  const { number, rest, isExpired } = lost;
+  const { number, rest, expired } = lost;
   const earlier = [...catalog.chains, ...chainsWithoutStart(catalog)].filter((entry) => entry.number < number);
-  if (!isExpired || number > chosen.number || earlier.some(({ backups }) => backups.length > 0)) return false;
-  if (rest === null) return true;
+  if (expired === null || number > chosen.number || earlier.some(({ backups }) => backups.length > 0)) return false;
+  if (rest === null) return expired.endMs <= chosen.chain.start.startedAtMs;
   if (rest.lostEnd !== null) return false;
   if (target.type !== 'latest') return backupsBefore(rest, target).length === 0 || !reaches(rest, target);
   const later = catalog.chains.filter((entry) => entry.number > number && entry.number <= chosen.number);
   return !findRivals([rest, ...later]).includes(rest);
+}
+
+/**
+ * Whether the destination lost the last segments of an earlier chain, and its store then started the next chain. A store
+ * that was rolled back starts one too, but from a revision below the highest that the earlier chain has seen.
+ */
+function isReplaced(entry: ChainEntry, chains: readonly ChainEntry[], chosen: ChainEntry): boolean {
+  const { number, lostEnd, damagedBackups, head } = entry;
+  if (number > chosen.number || !(lostEnd instanceof MissingError) || damagedBackups.length > 0) return false;
+  const next = chains.find((other) => other.number === number + 1);
+  if (next?.chain.start.cause !== 'gap' || outlasts(entry, next)) return false;
+  return (next.backups[0]?.revision ?? 0) >= head.revision;
 }
 
 function findDoubt(entry: ChainEntry, target: Target): BackupError | null {

@@ -145,9 +145,9 @@ async function loadBackup(
 }
 
 /** A change of users or roles has no revision, so a full backup that starts after the replay's end may be at the target. */
-function lastSegmentOf(target: Target, { head, lastSegment }: ChainEntry, lastReplayed: number): number {
+function lastSegmentOf(target: Target, { backups, lastSegment }: ChainEntry, lastReplayed: number): number {
   if (target.type !== 'revision') return lastReplayed;
-  return target.revision >= head.revision ? lastSegment : lastReplayed + 1;
+  return backups.find(({ revision }) => revision > target.revision)?.firstSegment ?? lastSegment;
 }
 
 /** Describes the damaged and unfinished full backups that would have been used instead of `base`. */

@@ -133,6 +133,8 @@ describe('an object that keeps failing', () => {
     const { backup, revision } = await writer.backUp();
     bucket.refuse((path) => path === folder.manifestPath(backup));
     assert.match((await bucket.restore(atRevision(revision))).warnings, /Check the users and roles/);
+    await writer.follow({ later: '' });
+    assert.match((await bucket.restore(atRevision(revision))).warnings, /Check the users and roles/);
   });
 
   test('is never skipped if it is a segment, and is waited for once', async () => {
@@ -398,7 +400,8 @@ describe('damage never decides between chains', () => {
         bucket.destination.objects.delete(path);
         const isRestorable = bucket.destination.objects.has(manifests[1]);
         if (isRestorable) await assert.rejects(bucket.restore(atRevision(6)), /--list.* --chain/);
-        if (isRestorable && (goesOn || cause === 'fork')) {
+        const hasOutlasted = goesOn && bucket.destination.objects.has(OBJECTS['last segment'](chains)[0]);
+        if (hasOutlasted || (isRestorable && cause === 'fork')) {
           await assert.rejects(bucket.restore(), /--list.* --chain/);
           continue;
         }
@@ -406,6 +409,28 @@ describe('damage never decides between chains', () => {
         assert.equal((await bucket.restore(atRevision(9))).chain, 2);
         assert.deepEqual((await bucket.latestMoment()).warnings, []);
       }
+    }
+  });
+
+  test('a chain whose last segments were lost does not count once its store has gone on in the next chain', async () => {
+    for (const isRolledBack of [false, true]) {
+      const { bucket, writer, folder, backups } = await chainOf(2);
+      for (let number = backups[1].firstSegment - 2; number <= writer.segments; number += 1)
+        bucket.destination.objects.delete(folder.segmentPath(number));
+      const revision = isRolledBack ? backups[1].revision - 1 : writer.revision;
+      const next = await ChainWriter.start(bucket.destination, {
+        cause: 'gap',
+        startedAtMs: START_MS + 60_000,
+        revision,
+      });
+      await next.backUp();
+      await next.follow({ a: '' }, { b: '' });
+      if (isRolledBack) {
+        await assert.rejects(bucket.restore(), /--list.* --chain/);
+        continue;
+      }
+      assert.partialDeepStrictEqual(await bucket.restore(), { chain: 2, revision: next.revision, warnings: '' });
+      assert.deepEqual((await bucket.latestMoment()).warnings, []);
     }
   });
 
