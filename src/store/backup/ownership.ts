@@ -44,7 +44,7 @@ export async function lastActiveAtMs(chain: Chain): Promise<number> {
   return last === null || isDamage(last) ? chain.start.startedAtMs : last.writtenAtMs;
 }
 
-/** Takes the next segment number of each chain that may be followed. Its uploader then looks for the owner again. */
+/** Takes the next segment number of each chain that may still have an uploader, which then looks for the owner again. */
 async function interruptUploaders(folders: readonly ChainFolder[]): Promise<void> {
   for (const folder of folders.toReversed()) {
     try {

@@ -59,7 +59,7 @@ export class ChainUploader {
   async run(signal: AbortSignal): Promise<never> {
     for (;;) {
       try {
-        await this.#follow(signal);
+        await this.#upload(signal);
       } catch (error) {
         this.#started.reject(error);
         signal.throwIfAborted();
@@ -96,7 +96,7 @@ export class ChainUploader {
     if (this.#found?.chainId !== chainId) this.#found = { chainId, failures: this.#options.failures.count };
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
+  async #upload(signal: AbortSignal): Promise<void> {
     const { changed } = this.#context;
     const { intervalMs, isAwaited, failures, differing, onNewChain } = this.#options;
     // First of all, because it may show that nothing has changed since the last uploader stopped.

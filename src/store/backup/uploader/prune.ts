@@ -19,7 +19,7 @@ interface Removal {
   readonly includesStart: boolean;
 }
 
-/** @param own  the chain that the caller follows */
+/** @param own  the chain to which the caller uploads */
 export async function prune(own: Chain, nowMs: number, keepMs: number): Promise<void> {
   const { destination, signal, number } = own.folder;
   const folders = await listChains(destination, signal);

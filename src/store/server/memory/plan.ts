@@ -15,7 +15,7 @@ export interface MemoryPlan {
   readonly group: ReplicaMemory;
   /** Large responses that are being built or sent. Further ones wait. */
   readonly responsesBytes: number;
-  /** A single response. A larger one is refused, unless the store is sharded and its machine has room for it. */
+  /** A single response. A larger one is refused, unless the store is sharded and its machine has enough memory. */
   readonly responseBytesMax: number;
   /** The calls of all gRPC and HTTP connections of a port. */
   readonly httpBytes: number;

@@ -1,5 +1,5 @@
 /**
- * Chooses the names that stand for clients' session ids and nonces in a shared trace. A session belongs to whoever knows its
+ * Chooses the names that stand for clients' session ids and nonces in a shared trace. A session belongs to any client that knows its
  * id, so another client of the store could use up its sequence numbers, and its owner's writes would then be lost.
  *
  * A replica derives the id of a new session from the client's nonce. So that the trace replays, the alias of such an id is
@@ -86,7 +86,7 @@ export class SessionAliases {
     this.#textAliases.set(sessionRowKey(id), sessionRowKey(alias));
   }
 
-  /** An id also depends on the number of earlier sessions, which only a replay tells. */
+  /** An id also depends on the number of earlier sessions, which only a replay shows. */
   #aliasOpenedSessions(steps: readonly TraceStep[], nodes: ReadonlyMap<NodeId, NodeDefinition>): void {
     const replay = new Replay(nodes);
     const counts = new WeakMap<Sessions, number>();
