@@ -11,7 +11,7 @@ export interface ShardingLimits {
   readonly historyPageBytesMax: number;
   /** Bytes in one page of a range read. */
   readonly rangePageBytesMax: number;
-  /** Maximum number of shards that a router reads in parallel for one range request. */
+  /** Maximum number of shards that a router reads in parallel for one range, and of such ranges for one transaction. */
   readonly parallelPagesMax: number;
   /**
    * Maximum number of commands that one request may have in flight. Without this limit, a thousand idle groups could
