@@ -22,7 +22,6 @@ import { isRefused, MESSAGES } from '../../api/refusal.ts';
 import { describeRequestLimit } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { compact } from '../../machine/requests.ts';
-import { COMPARE_LIMIT } from '../../machine/txn/compare-limit.ts';
 import { findDuplicateKey } from '../../machine/txn/overlap.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
 import type { Backend, BackupOptions, ClientRequest, SavedBackup, StoreStatus } from '../backends/backend.ts';
@@ -60,6 +59,7 @@ import {
   type Txn,
   wholeNumber,
 } from './operations.ts';
+import { describeOperationsLimit } from './operations-limit.ts';
 import {
   CALL_OPTIONS,
   type CallOptions,
@@ -85,11 +85,6 @@ import { warnOnce } from './warnings.ts';
 import { type WatchItem, watchChanges } from './watch.ts';
 import type { WithCursor } from './watch-cursor.ts';
 import { toWatchSpec, type WatchSpec } from './watch-spec.ts';
-
-const OPERATIONS_LIMIT =
-  'the limit is 128 in each list unless --max-txn-ops sets another, and transact() can commit more; ' +
-  'a sharded store allows 4096 in all; ' +
-  `and the range compares of a write may together cover ${COMPARE_LIMIT.keys} keys, or ${COMPARE_LIMIT.passes} times all keys if that is more`;
 
 /** Implements all of `Store` but the recipes on top of a `Backend`, which decides where requests are executed. */
 export class BackedKeyValueStore implements KeyValueStore, ReadSender {
@@ -356,7 +351,7 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
   ): Promise<ResponseTo<Request>> {
     if (consistency !== undefined) warnOfUnknownConsistency(consistency);
     const sent = consistency === 'stale' ? staleRead(request) : request;
-    return this.#guarded(signal, isIdempotent(request), () => this.#backend.call(sent, signal));
+    return this.#guarded(signal, isIdempotent(request), () => this.#backend.call(sent, signal), request);
   }
 
   /**
@@ -367,6 +362,7 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
     signal: AbortSignal | undefined,
     read: boolean,
     call: () => Promise<T | StoreRefusal>,
+    request?: ClientRequest,
   ): Promise<T> {
     if (this.#closed !== null) {
       const error = new ClosedError(this.closedMessage());
@@ -390,22 +386,25 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
       response.then(
         (result) => {
           this.#end(id, stopListening);
-          if (isRefused(result)) fail(this.#toError(result));
+          if (isRefused(result)) fail(this.#toError(result, request));
           else resolve(result);
         },
         (error) => {
           this.#end(id, stopListening);
-          if (error instanceof RefusedError && isAboutLimit(error)) fail(this.#toError(error));
+          if (error instanceof RefusedError && isAboutLimit(error)) fail(this.#toError(error, request));
           else fail(isUnanswered(error) && error !== signal?.reason ? asOutageOf(this, error) : error);
         },
       );
     });
   }
 
-  #toError(refusal: StoreRefusal | RefusedError): RefusedError {
+  #toError(refusal: StoreRefusal | RefusedError, request: ClientRequest | undefined): RefusedError {
     const { code, message } = refusal;
     if (!isAboutLimit(refusal)) return new RefusedError(code, message);
-    const limit = code === 'requestTooLarge' ? describeRequestLimit(this.#backend.requestBytesMax) : OPERATIONS_LIMIT;
+    const limit =
+      code === 'requestTooLarge'
+        ? describeRequestLimit(this.#backend.requestBytesMax)
+        : describeOperationsLimit(request);
     return new RefusedError(code, `${message}: ${limit}`);
   }
 
