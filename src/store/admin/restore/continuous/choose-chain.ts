@@ -1,6 +1,6 @@
 /** Decides which chain a restore means. It never guesses between chains that may hold different data. */
 import type { Manifest } from '../../../backup/format.ts';
-import { MissingError } from '../../../backup/layout.ts';
+import { firstSegmentOf, MissingError } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import { type Catalog, type ChainEntry, chainsWithoutStart, endMs, outlasts, type UnreadableChain } from './catalog.ts';
 import { compareToTarget, describeTarget, formatTime, isAtOrBefore, LAG_MS_MAX, type Target } from './moment.ts';
@@ -54,10 +54,10 @@ function isRuledOut(lost: UnreadableChain, catalog: Catalog, chosen: ChainEntry,
   const { number, rest, expired } = lost;
   const earlier = [...catalog.chains, ...chainsWithoutStart(catalog)].filter((entry) => entry.number < number);
   if (expired === null || number > chosen.number || earlier.some(({ backups }) => backups.length > 0)) return false;
-  if (rest === null) return expired.endMs <= chosen.chain.start.startedAtMs;
+  const later = catalog.chains.filter((entry) => entry.number > number && entry.number <= chosen.number);
+  if (rest === null) return later.every(({ chain }) => expired.endMs <= chain.start.startedAtMs);
   if (rest.lostEnd !== null) return false;
   if (target.type !== 'latest') return backupsBefore(rest, target).length === 0 || !reaches(rest, target);
-  const later = catalog.chains.filter((entry) => entry.number > number && entry.number <= chosen.number);
   return !findRivals([rest, ...later]).includes(rest);
 }
 
@@ -70,7 +70,9 @@ function isReplaced(entry: ChainEntry, chains: readonly ChainEntry[], chosen: Ch
   if (number > chosen.number || !(lostEnd instanceof MissingError) || damagedBackups.length > 0) return false;
   const next = chains.find((other) => other.number === number + 1);
   if (next?.chain.start.cause !== 'gap' || outlasts(entry, next)) return false;
-  return (next.backups[0]?.revision ?? 0) >= head.revision;
+  const [first] = next.backups;
+  if (first === undefined || first.revision < head.revision) return false;
+  return next.damagedBackups.every(({ name }) => firstSegmentOf(name) > first.firstSegment);
 }
 
 function findDoubt(entry: ChainEntry, target: Target): BackupError | null {

@@ -112,7 +112,7 @@ export async function withState<T>(
       throw await explain(selection, damaged, [replayed.why], { before: replayed.before, after });
     }
     const source = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
-    const warnings = await describeDetours(entry, base, lastSegmentOf(target, entry, lastSegment), damaged);
+    const warnings = await describeDetours(entry, base, target, lastSegment, damaged);
     return await use({ source, moment: replayed.moment, completeAtMs: replayed.completeAtMs, warnings });
   }
 }
@@ -144,23 +144,42 @@ async function loadBackup(
   }
 }
 
-/** A change of users or roles has no revision, so a full backup that starts after the replay's end may be at the target. */
-function lastSegmentOf(target: Target, { backups, lastSegment }: ChainEntry, lastReplayed: number): number {
-  if (target.type !== 'revision') return lastReplayed;
-  return backups.find(({ revision }) => revision > target.revision)?.firstSegment ?? lastSegment;
+/**
+ * Returns the highest first segment of a full backup that may be at the target. A change of users or roles has no
+ * revision, so such a backup can start after the replay's end, if the store had no later revision until then.
+ */
+async function findLastStart(
+  { chain }: ChainEntry,
+  target: Target,
+  lastReplayed: number,
+  starts: readonly number[],
+): Promise<number> {
+  let lastStart = lastReplayed;
+  if (target.type !== 'revision') return lastStart;
+  for (const start of starts.filter((one) => one > lastReplayed).sort((a, b) => a - b)) {
+    const before = await orDamage(chain.readSegment(start - 1, { isOptional: () => true }));
+    if (isDamage(before)) return start;
+    if (before.position.revision > target.revision) break;
+    lastStart = start;
+  }
+  return lastStart;
 }
 
 /** Describes the damaged and unfinished full backups that would have been used instead of `base`. */
 async function describeDetours(
   entry: ChainEntry,
   base: Manifest,
-  lastSegment: number,
+  target: Target,
+  lastReplayed: number,
   damaged: readonly DamagedBackup[],
 ): Promise<string[]> {
   const instead = `The keys are exact, because the full backup of ${formatTime(base.takenAtMs)} was used instead`;
-  const manifests = [...entry.damagedBackups, ...(await findUnfinished(entry, base))].filter(({ name }) => {
+  const unusable = [...entry.damagedBackups, ...(await findUnfinished(entry, base))];
+  const starts = unusable.map(({ name }) => firstSegmentOf(name));
+  const lastStart = await findLastStart(entry, target, lastReplayed, starts);
+  const manifests = unusable.filter(({ name }) => {
     const firstSegment = firstSegmentOf(name);
-    return firstSegment >= base.firstSegment && firstSegment <= lastSegment;
+    return firstSegment >= base.firstSegment && firstSegment <= lastStart;
   });
   return [
     ...manifests.map(

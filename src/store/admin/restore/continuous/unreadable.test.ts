@@ -423,15 +423,25 @@ describe('damage never decides between chains', () => {
         startedAtMs: START_MS + 60_000,
         revision,
       });
-      await next.backUp();
+      const { backup } = await next.backUp();
       await next.follow({ a: '' }, { b: '' });
+      await next.backUp();
       if (isRolledBack) {
+        await assert.rejects(bucket.restore(), /--list.* --chain/);
+        bucket.refuse((path) => path === next.chain.folder.manifestPath(backup));
         await assert.rejects(bucket.restore(), /--list.* --chain/);
         continue;
       }
       assert.partialDeepStrictEqual(await bucket.restore(), { chain: 2, revision: next.revision, warnings: '' });
       assert.deepEqual((await bucket.latestMoment()).warnings, []);
     }
+  });
+
+  test("an expired chain that outlasted a copy's still counts when the copy has started another", async () => {
+    const { bucket, folder, manifests } = await twoChains('gap', { goesOn: true });
+    await (await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS + 600_000 })).backUp();
+    for (const path of [folder.startPath, ...manifests]) bucket.destination.objects.delete(path);
+    await assert.rejects(bucket.restore(), /--list.* --chain/);
   });
 
   test('a missing start may be that of a fork, if an earlier chain can be restored', async () => {
