@@ -7,7 +7,7 @@ import { type Excess, estimateBytes, findExcess, type ResponseSize, sizeOf, subt
 import { type RangeResult, RangeTask } from './range.ts';
 import { completeResponse, planResponse } from './read.ts';
 import { type Continuation, done, PAUSE, subtask, Task, type TaskContext } from './task.ts';
-import { BatchedRangesTask } from './whole-read.ts';
+import { BatchedRangesTask, type NumberedRange } from './whole-read.ts';
 
 /** Memory that the ranges of one batch share equally. */
 const BATCH_BYTES = 16 * 1024 * 1024;
@@ -15,9 +15,6 @@ const BATCH_BYTES = 16 * 1024 * 1024;
 const BATCH_DIVISOR = 16;
 
 export type LargeResponse = StoreResult | Excess;
-
-/** A range, with its position in the response. */
-type NumberedRange = readonly [index: number, range: RangeTask];
 
 /**
  * Like `ResponseTask`, but all ranges count against one limit, however unequal they are. The task holds little more
