@@ -2,17 +2,17 @@ import type { StoreRequest } from '../../api/command_pb.ts';
 import { COMPARE_LIMIT, comparedRanges, mayExceedCompareLimit } from '../../machine/txn/compare-limit.ts';
 import { isReadOnly, validate } from '../../machine/validate.ts';
 
+const LIST_LIMIT = 'the limit is 128 in each list unless --max-txn-ops sets another, and transact() can commit more';
 const SHARDED_LIMIT = 'a sharded store allows 4096 in all';
 
-/** Describes the limit for which a request was probably refused as `tooManyOperations`. The store does not say which. */
+/** Describes the limits for which a request may have been refused as `tooManyOperations`. The store does not say which. */
 export function describeOperationsLimit(request: StoreRequest | undefined): string {
-  const ranges =
-    request === undefined || isReadOnly(request) || validate(request) !== null ? [] : comparedRanges(request);
-  if (!mayExceedCompareLimit(ranges))
-    return `the limit is 128 in each list unless --max-txn-ops sets another, and transact() can commit more; ${SHARDED_LIMIT}`;
+  const ranges = request === undefined || isReadOnly(request) ? [] : comparedRanges(request);
+  if (request === undefined || !mayExceedCompareLimit(ranges)) return `${LIST_LIMIT}; ${SHARDED_LIMIT}`;
   const { keys, passes } = COMPARE_LIMIT;
-  return (
+  const compareLimit =
     `its ${ranges.length} range compares may together cover at most ${keys} keys, or ${passes} times all keys if that is more, ` +
-    `so compare fewer or smaller ranges; of compares and operations, ${SHARDED_LIMIT}`
-  );
+    'so compare fewer or smaller ranges';
+  if (validate(request) === null) return `${compareLimit}; of compares and operations, ${SHARDED_LIMIT}`;
+  return `${LIST_LIMIT}; ${SHARDED_LIMIT}; and ${compareLimit}`;
 }

@@ -8,7 +8,10 @@ import { connectBackend } from '../../client/connect.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../served.fixture.ts';
 import { putComparedKeys, rangeCompares } from './range-compares.fixture.ts';
 
-const REFUSED = { code: 'tooManyOperations', message: /its 48000 range compares may together cover at most 4000000 keys/ };
+const REFUSED = {
+  code: 'tooManyOperations',
+  message: /its 48000 range compares may together cover at most 4000000 keys/,
+};
 
 const CLIENTS = {
   'the native protocol': (address: string) => connect(address, { ...LONG_TIMEOUT, discover: false }),
