@@ -89,3 +89,17 @@ test('the index keeps to its memory, and then forgets the rows that were read lo
   assert.equal(rowsRead(800, 990), 0);
   assert.ok(rowsRead(3, 700) >= 697);
 });
+
+test('a compaction frees the blocks of the rows that it visits, and no later ones', () => {
+  const versions = new Versions(new MemoryStorage(), { ...DEFAULT_STORE_LIMITS, readRowsPerStep: 0 });
+  for (let revision = 2; revision < 1_000; revision += 1)
+    write(versions, revision === 2 ? 'a' : `b${revision}`, revision);
+  const rowsRead = (from: number, to: number) =>
+    read(versions, prefix('a'), rowKey(from, 0), rowKey(to, 0), 1_000).rowsRead;
+  const readBoth = () => [rowsRead(100, 200), rowsRead(800, 900)];
+  readBoth();
+  readBoth();
+  assert.deepEqual(readBoth(), [0, 0]);
+  for (const [at, row] of versions.storage.entries(rowKey(0, 0), rowKey(500, 0))) versions.compactAt([at, row], false);
+  assert.deepEqual(readBoth(), [100, 0]);
+});

@@ -60,6 +60,11 @@ export class HistoryIndex {
     if (block !== undefined && block.from <= at) this.blocks.splice(index, 1);
   }
 
+  /** Frees the blocks that start at or before a compacted row, from which no watch can start any more. */
+  onCompacted(at: string): void {
+    while (this.blocks[0] !== undefined && this.blocks[0].from <= at) this.blocks.shift();
+  }
+
   /** Yields the rows of a span with `from <= storage key < to` in order, and any other rows that it had to read. */
   *rows(storage: View, span: Span, from: string, to: string): Generator<ScannedRow> {
     for (let next = from; next < to; ) {
