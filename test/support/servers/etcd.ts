@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { SpawnOptions } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,6 +23,9 @@ export async function etcdctl(endpoints: string, ...words: string[]): Promise<st
   assert.equal(code, 0, stderr);
   return stdout;
 }
+
+/** etcd warns of each call whose client has gone. No test reads that, and `test/baseline` would take it for a leak. */
+const WITHOUT_OUTPUT: SpawnOptions = { stdio: 'ignore' };
 
 /** Runs one member of etcd, alone. */
 export class Etcd {
@@ -55,13 +59,14 @@ export class Etcd {
 
   static async #run(directory: string, client: string, peer: string, tls, flags: readonly string[]): Promise<Etcd> {
     const url = `${tls ? 'https' : 'http'}://${client}`;
-    const child = new Subprocess('etcd').spawn('etcd', [
+    const words = [
       ...['--data-dir', directory, '--log-level', 'error', '--logger', 'zap', '--unsafe-no-fsync'],
       ...['--listen-client-urls', url, '--advertise-client-urls', url],
       ...['--listen-peer-urls', `http://${peer}`, '--initial-advertise-peer-urls', `http://${peer}`],
       ...(tls ? ['--cert-file', tls.cert, '--key-file', tls.key, '--trusted-ca-file', tls.ca] : []),
       ...['--initial-cluster', `default=http://${peer}`, ...flags],
-    ]);
+    ];
+    const child = new Subprocess('etcd').spawn('etcd', words, WITHOUT_OUTPUT);
     const etcd = new Etcd(`${client}`, child, directory);
     await using store = connect(etcd.address, { ...tls, timeoutMs: 20_000 });
     for (let tries = 0; tries < 20; tries += 1)
@@ -79,7 +84,7 @@ export class Etcd {
   async crash(whileDown: () => Promise<void>): Promise<void> {
     await this.#process.kill();
     await whileDown();
-    this.#process.spawn('etcd', this.#process.child.spawnargs.slice(1));
+    this.#process.spawn('etcd', this.#process.child.spawnargs.slice(1), WITHOUT_OUTPUT);
   }
 
   /** Suspends the process until `during` has settled. */
