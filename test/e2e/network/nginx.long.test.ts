@@ -25,7 +25,10 @@ async function connectThroughNginx(t: TestContext, endpoints: string[]): Promise
     `listen ${address} http2; location / { grpc_pass grpc://members; }`,
     `upstream members { ${endpoints.map((endpoint) => `server ${endpoint};`).join(' ')} }`,
   );
-  t.after(() => nginx.kill());
+  t.after(async () => {
+    await nginx.kill();
+    if (nginx.complaints !== '') t.diagnostic(`nginx's log ends with: ${nginx.complaints.slice(-2_000)}`);
+  });
   return connect(address, PATIENT);
 }
 
