@@ -22,6 +22,8 @@ export interface ChainEntry extends Manifests {
   readonly tail: Omit<Segment, 'commits' | 'leases'> | null;
   /** The highest revision that the chain is known to have seen, and a time at which the store had reached it. */
   readonly head: { readonly revision: number; readonly timeMs: number };
+  /** Whether the destination lost the last segments, and the store then went on in the next chain. */
+  readonly isReplaced: boolean;
 }
 
 /** A chain whose start is missing or damaged, or which cannot be listed. It may be missing altogether. */
@@ -32,9 +34,9 @@ export interface UnreadableChain {
   readonly rest: ChainEntry | null;
   /**
    * Set if the start is missing, and neither a manifest nor the last segment is damaged, as after a lifecycle rule has
-   * deleted the oldest objects. `endMs` is when that segment was written, or 0 if there is none.
+   * deleted the oldest objects. It has that segment's revision and time, which are 0 if there is none.
    */
-  readonly expired: { readonly endMs: number } | null;
+  readonly expired: ChainEntry['head'] | null;
 }
 
 export interface Catalog {
@@ -65,19 +67,31 @@ export async function readCatalog(
   signal: AbortSignal,
   target: Target = { type: 'latest' },
 ): Promise<Catalog> {
-  const chains: ChainEntry[] = [];
+  const readable: ChainEntry[] = [];
   const unreadable: UnreadableChain[] = [];
   const folders = await listChains(destination, signal);
   for (const found of await Promise.all(folders.map((folder) => readChain(folder, target)))) {
     if (found === null) continue;
     if ('error' in found) unreadable.push(found);
-    else chains.push(found);
+    else readable.push(found);
   }
+  const chains = await Promise.all(
+    readable.map(async (entry, index) => ({ ...entry, isReplaced: await isReplacedBy(entry, readable[index + 1]) })),
+  );
   unreadable.push(...findMissingChains(folders, chains));
   if (chains.length + unreadable.length > 0) return { name: destination.name, chains, unreadable };
   const forFile = describeUrl(destination.name) === null ? 'give its path' : `use a pipe: ${DOWNLOAD_EXAMPLE}`;
   const remedy = `Give the destination that the store backs up to. To restore a backup file, ${forFile}`;
   throw new BackupError('backupUnusable', `${destination.name} holds no continuous backup. ${remedy}`);
+}
+
+/** A store that was rolled back starts a chain too, but from a revision below the highest that the earlier one has seen. */
+async function isReplacedBy(entry: ChainEntry, next: ChainEntry | undefined): Promise<boolean> {
+  const { number, lostEnd, damagedBackups, head } = entry;
+  if (!(lostEnd instanceof MissingError) || damagedBackups.length > 0) return false;
+  if (next?.number !== number + 1 || next.chain.start.cause !== 'gap' || outlasts(entry, next)) return false;
+  const first = await orDamage(next.chain.readSegment(1));
+  return !isDamage(first) && first.previousRevision >= head.revision;
 }
 
 /**
@@ -105,7 +119,7 @@ async function readChain(folder: ChainFolder, target: Target): Promise<ChainEntr
   const { backups, damagedBackups } = contents.manifests;
   const { last } = contents;
   const isExpired = chain instanceof MissingError && damagedBackups.length === 0 && !isDamage(last);
-  const expired = isExpired ? { endMs: last?.writtenAtMs ?? 0 } : null;
+  const expired = isExpired ? { revision: last?.position.revision ?? 0, timeMs: last?.writtenAtMs ?? 0 } : null;
   const opened = openWithoutStart(folder, backups);
   if (opened === null) return { number, error: chain, rest: null, expired: backups.length === 0 ? expired : null };
   const message = `${chain.message} (with --chain ${number}, a restore does without it)`;
@@ -139,7 +153,8 @@ async function toEntry(chain: Chain, contents: Contents, lostStart: BackupError 
   ];
   const head = states.reduce((highest, state) => (state.revision > highest.revision ? state : highest));
   const tail = last === null ? null : { ...last, commits: [], leases: [] };
-  return { number: folder.number, chain, lostStart, backups, damagedBackups, lastSegment, lostEnd, tail, head };
+  const { number } = folder;
+  return { number, chain, lostStart, backups, damagedBackups, lastSegment, lostEnd, tail, head, isReplaced: false };
 }
 
 /** The result only describes the chain. A replay reads these segments again, and waits for them as usual. */

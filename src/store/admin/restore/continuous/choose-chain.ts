@@ -1,6 +1,5 @@
 /** Decides which chain a restore means. It never guesses between chains that may hold different data. */
 import type { Manifest } from '../../../backup/format.ts';
-import { firstSegmentOf, MissingError } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import { type Catalog, type ChainEntry, chainsWithoutStart, endMs, outlasts, type UnreadableChain } from './catalog.ts';
 import { compareToTarget, describeTarget, formatTime, isAtOrBefore, LAG_MS_MAX, type Target } from './moment.ts';
@@ -40,9 +39,7 @@ export function findDoubts(catalog: Catalog, chosen: ChainEntry, target: Target)
     ...unreadable
       .filter((lost) => isRival(lost) && !isRuledOut(lost, catalog, chosen, target))
       .map(({ error }) => error),
-    ...chains
-      .filter((entry) => isRival(entry) && !isReplaced(entry, chains, chosen))
-      .flatMap((entry) => findDoubt(entry, target) ?? []),
+    ...chains.filter(isRival).flatMap((entry) => findDoubt(entry, catalog, chosen, target) ?? []),
   ];
 }
 
@@ -52,37 +49,42 @@ export function findDoubts(catalog: Catalog, chosen: ChainEntry, target: Target)
  */
 function isRuledOut(lost: UnreadableChain, catalog: Catalog, chosen: ChainEntry, target: Target): boolean {
   const { number, rest, expired } = lost;
-  const earlier = [...catalog.chains, ...chainsWithoutStart(catalog)].filter((entry) => entry.number < number);
+  const chains = [...catalog.chains, ...chainsWithoutStart(catalog)].sort((a, b) => a.number - b.number);
+  const earlier = chains.filter((entry) => entry.number < number);
   if (expired === null || number > chosen.number || earlier.some(({ backups }) => backups.length > 0)) return false;
-  const later = catalog.chains.filter((entry) => entry.number > number && entry.number <= chosen.number);
-  if (rest === null) return later.every(({ chain }) => expired.endMs <= chain.start.startedAtMs);
+  const later = chains.filter((entry) => entry.number > number && entry.number <= chosen.number);
+  if (rest === null) {
+    const hasEnded = target.type !== 'latest' && !endsAtOrAfter(expired, target);
+    return hasEnded || later.every(({ chain }) => expired.timeMs <= chain.start.startedAtMs);
+  }
   if (rest.lostEnd !== null) return false;
   if (target.type !== 'latest') return backupsBefore(rest, target).length === 0 || !reaches(rest, target);
   return !findRivals([rest, ...later]).includes(rest);
 }
 
-/**
- * Whether the destination lost the last segments of an earlier chain, and its store then started the next chain. A store
- * that was rolled back starts one too, but from a revision below the highest that the earlier chain has seen.
- */
-function isReplaced(entry: ChainEntry, chains: readonly ChainEntry[], chosen: ChainEntry): boolean {
-  const { number, lostEnd, damagedBackups, head } = entry;
-  if (number > chosen.number || !(lostEnd instanceof MissingError) || damagedBackups.length > 0) return false;
-  const next = chains.find((other) => other.number === number + 1);
-  if (next?.chain.start.cause !== 'gap' || outlasts(entry, next)) return false;
-  const [first] = next.backups;
-  if (first === undefined || first.revision < head.revision) return false;
-  return next.damagedBackups.every(({ name }) => firstSegmentOf(name) > first.firstSegment);
+function findDoubt(entry: ChainEntry, { chains }: Catalog, chosen: ChainEntry, target: Target): BackupError | null {
+  const { number, chain, backups, damagedBackups, lastSegment, lostEnd } = entry;
+  if (entry.isReplaced && number < chosen.number) return null;
+  const lostManifest = damagedBackups.at(-1)?.error ?? null;
+  const hasStarted = target.type !== 'time' || chain.start.startedAtMs <= target.timeMs;
+  const mayCover = hasStarted && reaches(entry, target);
+  if (backups.length > 0)
+    return lostEnd ?? (mayCover && backupsBefore(entry, target).length === 0 ? lostManifest : null);
+  if (lostManifest !== null) return lostManifest;
+  // A removed manifest looks like a first full backup that was never finished, which is harmless without a copy.
+  const isRelevant = lastSegment > 0 && (target.type === 'latest' || mayCover) && mayBeCopies(entry, chosen, chains);
+  const found = `chain ${number} in ${chain.folder.destination.name} has changes, but no manifest of a full backup`;
+  return isRelevant ? new BackupError('backupDamaged', found) : null;
 }
 
-function findDoubt(entry: ChainEntry, target: Target): BackupError | null {
-  const { chain, backups, damagedBackups, lostEnd } = entry;
-  const lostManifest = damagedBackups.at(-1)?.error ?? null;
-  // A chain that has no manifest at all holds nothing to restore.
-  if (backups.length === 0) return lostManifest;
-  if (lostEnd !== null) return lostEnd;
-  const hasStarted = target.type !== 'time' || chain.start.startedAtMs <= target.timeMs;
-  return hasStarted && reaches(entry, target) && backupsBefore(entry, target).length === 0 ? lostManifest : null;
+/** Whether a chain after the earlier of two, up to the later, began as a fork or while the earlier one went on. */
+function mayBeCopies(one: ChainEntry, other: ChainEntry, chains: readonly ChainEntry[]): boolean {
+  const [earlier, later] = one.number < other.number ? [one, other] : [other, one];
+  const starts = chains
+    .filter(({ number }) => earlier.number < number && number <= later.number)
+    .map(({ chain }) => chain.start);
+  if (starts.some(({ cause }) => cause === 'takeover')) return false;
+  return starts.some(({ cause, startedAtMs }) => cause === 'fork' || startedAtMs < endMs(earlier));
 }
 
 export function describeDoubt({ message }: BackupError, chosen: ChainEntry): string {
@@ -195,7 +197,11 @@ function describePosition(started: readonly ChainEntry[], chains: readonly Chain
 }
 
 function reaches(entry: ChainEntry, target: Target): boolean {
-  return compareToTarget({ revision: entry.head.revision, timeMs: endMs(entry) + LAG_MS_MAX }, target) >= 0;
+  return endsAtOrAfter({ revision: entry.head.revision, timeMs: endMs(entry) }, target);
+}
+
+function endsAtOrAfter({ revision, timeMs }: ChainEntry['head'], target: Target): boolean {
+  return compareToTarget({ revision, timeMs: timeMs + LAG_MS_MAX }, target) >= 0;
 }
 
 /** Whether the chain had ended when another one began, which has the time as well. */

@@ -336,6 +336,16 @@ describe('damage never decides between chains', () => {
     return { ...first, next };
   }
 
+  /** The destination has lost the last segments of chain 1, and chain 2 has only its start. */
+  async function afterLostEnd(isRolledBack) {
+    const { bucket, writer, folder, backups } = await chainOf(2);
+    for (let number = backups[1].firstSegment - 2; number <= writer.segments; number += 1)
+      bucket.destination.objects.delete(folder.segmentPath(number));
+    const revision = isRolledBack ? backups[1].revision - 1 : writer.revision;
+    const start = { cause: 'gap', startedAtMs: START_MS + 60_000, revision };
+    return { bucket, next: await ChainWriter.start(bucket.destination, start) };
+  }
+
   const OBJECTS = {
     start: ({ folder }) => [folder.startPath],
     'last segment': ({ folder, writer }) => [folder.segmentPath(writer.segments)],
@@ -414,15 +424,7 @@ describe('damage never decides between chains', () => {
 
   test('a chain whose last segments were lost does not count once its store has gone on in the next chain', async () => {
     for (const isRolledBack of [false, true]) {
-      const { bucket, writer, folder, backups } = await chainOf(2);
-      for (let number = backups[1].firstSegment - 2; number <= writer.segments; number += 1)
-        bucket.destination.objects.delete(folder.segmentPath(number));
-      const revision = isRolledBack ? backups[1].revision - 1 : writer.revision;
-      const next = await ChainWriter.start(bucket.destination, {
-        cause: 'gap',
-        startedAtMs: START_MS + 60_000,
-        revision,
-      });
+      const { bucket, next } = await afterLostEnd(isRolledBack);
       const { backup } = await next.backUp();
       await next.follow({ a: '' }, { b: '' });
       await next.backUp();
@@ -437,11 +439,69 @@ describe('damage never decides between chains', () => {
     }
   });
 
+  test('only its first segment shows whether the next chain began with a rolled-back store', async () => {
+    for (const isRolledBack of [false, true]) {
+      const { bucket, next } = await afterLostEnd(isRolledBack);
+      await next.follow({ a: '' }, { b: '' });
+      const { backup } = await next.backUp();
+      await next.backUp();
+      const assertChoice = async () => {
+        if (isRolledBack) await assert.rejects(bucket.restore(), /--list.* --chain/);
+        else assert.equal((await bucket.restore()).chain, 2);
+      };
+      await assertChoice();
+      bucket.refuse((path) => path === next.chain.folder.manifestPath(backup));
+      await assertChoice();
+      bucket.destination.objects.delete(next.chain.folder.manifestPath(backup));
+      await assertChoice();
+      bucket.refuse((path) => path === next.chain.folder.segmentPath(1));
+      await assert.rejects(bucket.restore(), /--list.* --chain/);
+    }
+  });
+
+  test("a chain whose manifests were removed still counts if it may be a copy's, or the original's", async () => {
+    for (const chains of [await twoChains('fork'), await twoChains('gap', { goesOn: true })]) {
+      const { bucket, manifests } = chains;
+      for (const path of manifests) bucket.destination.objects.delete(path);
+      await assert.rejects(bucket.restore(), /chain 1 in memory has changes, but no manifest.*--list.* --chain/);
+      await assert.rejects(bucket.restore(atRevision(3)), /--list.* --chain/);
+      assert.equal((await bucket.restore(atRevision(9))).chain, 2);
+      assert.equal((await bucket.restore(LATEST, 2)).chain, 2);
+    }
+    for (const { bucket, next } of [await twoChains('fork'), await twoChains('gap', { goesOn: true })]) {
+      const { folder } = next.chain;
+      for (const name of await folder.listManifests()) bucket.destination.objects.delete(folder.manifestPath(name));
+      await assert.rejects(bucket.restore(atRevision(6)), /chain 2 in memory has changes, but no manifest/);
+      assert.equal((await bucket.restore({ type: 'time', timeMs: START_MS + 2_500 })).chain, 1);
+    }
+  });
+
+  test('a chain without a manifest does not count if its store went on in the next, or was taken over', async () => {
+    for (const { bucket, manifests } of [await twoChains('gap'), await twoChains('takeover', { goesOn: true })]) {
+      for (const path of manifests) bucket.destination.objects.delete(path);
+      assert.partialDeepStrictEqual(await bucket.restore(), { chain: 2, warnings: '' });
+    }
+  });
+
   test("an expired chain that outlasted a copy's still counts when the copy has started another", async () => {
-    const { bucket, folder, manifests } = await twoChains('gap', { goesOn: true });
+    const { bucket, folder, manifests, next } = await twoChains('gap', { goesOn: true });
     await (await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS + 600_000 })).backUp();
     for (const path of [folder.startPath, ...manifests]) bucket.destination.objects.delete(path);
     await assert.rejects(bucket.restore(), /--list.* --chain/);
+    bucket.destination.objects.delete(next.chain.folder.startPath);
+    await assert.rejects(bucket.restore(), /--list.* --chain/);
+  });
+
+  test('an expired chain does not count for a moment after its end', async () => {
+    const { bucket, folder, manifests, next } = await twoChains('gap', { goesOn: true });
+    next.nowMs += 600_000;
+    await next.upload();
+    await next.backUp();
+    await next.follow({ a: '' }, { b: '' });
+    for (const path of [folder.startPath, ...manifests]) bucket.destination.objects.delete(path);
+    assert.equal((await bucket.restore({ type: 'time', timeMs: next.nowMs - 1_000 })).chain, 2);
+    assert.equal((await bucket.restore(atRevision(8))).chain, 2);
+    await assert.rejects(bucket.restore(atRevision(7)), /--list.* --chain/);
   });
 
   test('a missing start may be that of a fork, if an earlier chain can be restored', async () => {
