@@ -22,8 +22,8 @@ export interface ChainEntry extends Manifests {
   readonly tail: Omit<Segment, 'commits' | 'leases'> | null;
   /** The highest revision that the chain is known to have seen, and a time at which the store had reached it. */
   readonly head: { readonly revision: number; readonly timeMs: number };
-  /** Whether the destination lost the last segments, and the store then went on in the next chain. */
-  readonly isReplaced: boolean;
+  /** The revision at which the chain began, or 0 if its first segment was not read. */
+  readonly startRevision: number;
 }
 
 /** A chain whose start is missing or damaged, or which cannot be listed. It may be missing altogether. */
@@ -75,9 +75,7 @@ export async function readCatalog(
     if ('error' in found) unreadable.push(found);
     else readable.push(found);
   }
-  const chains = await Promise.all(
-    readable.map(async (entry, index) => ({ ...entry, isReplaced: await isReplacedBy(entry, readable[index + 1]) })),
-  );
+  const chains = await Promise.all(readable.map((entry, index) => withStartRevision(entry, readable[index - 1])));
   unreadable.push(...findMissingChains(folders, chains));
   if (chains.length + unreadable.length > 0) return { name: destination.name, chains, unreadable };
   const forFile = describeUrl(destination.name) === null ? 'give its path' : `use a pipe: ${DOWNLOAD_EXAMPLE}`;
@@ -85,13 +83,12 @@ export async function readCatalog(
   throw new BackupError('backupUnusable', `${destination.name} holds no continuous backup. ${remedy}`);
 }
 
-/** A store that was rolled back starts a chain too, but from a revision below the highest that the earlier one has seen. */
-async function isReplacedBy(entry: ChainEntry, next: ChainEntry | undefined): Promise<boolean> {
-  const { number, lostEnd, damagedBackups, head } = entry;
-  if (!(lostEnd instanceof MissingError) || damagedBackups.length > 0) return false;
-  if (next?.number !== number + 1 || next.chain.start.cause !== 'gap' || outlasts(entry, next)) return false;
-  const first = await orDamage(next.chain.readSegment(1));
-  return !isDamage(first) && first.previousRevision >= head.revision;
+/** Reads a chain's first segment only where it can decide between chains. */
+async function withStartRevision(entry: ChainEntry, previous: ChainEntry | undefined): Promise<ChainEntry> {
+  const hasNoManifest = entry.backups.length + entry.damagedBackups.length === 0;
+  if (entry.lastSegment === 0 || !(hasNoManifest || previous?.lostEnd instanceof MissingError)) return entry;
+  const first = await orDamage(entry.chain.readSegment(1));
+  return isDamage(first) ? entry : { ...entry, startRevision: first.previousRevision };
 }
 
 /**
@@ -154,7 +151,7 @@ async function toEntry(chain: Chain, contents: Contents, lostStart: BackupError 
   const head = states.reduce((highest, state) => (state.revision > highest.revision ? state : highest));
   const tail = last === null ? null : { ...last, commits: [], leases: [] };
   const { number } = folder;
-  return { number, chain, lostStart, backups, damagedBackups, lastSegment, lostEnd, tail, head, isReplaced: false };
+  return { number, chain, lostStart, backups, damagedBackups, lastSegment, lostEnd, tail, head, startRevision: 0 };
 }
 
 /** The result only describes the chain. A replay reads these segments again, and waits for them as usual. */

@@ -1,5 +1,6 @@
 /** Decides which chain a restore means. It never guesses between chains that may hold different data. */
 import type { Manifest } from '../../../backup/format.ts';
+import { MissingError } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import { type Catalog, type ChainEntry, chainsWithoutStart, endMs, outlasts, type UnreadableChain } from './catalog.ts';
 import { compareToTarget, describeTarget, formatTime, isAtOrBefore, LAG_MS_MAX, type Target } from './moment.ts';
@@ -63,18 +64,31 @@ function isRuledOut(lost: UnreadableChain, catalog: Catalog, chosen: ChainEntry,
 }
 
 function findDoubt(entry: ChainEntry, { chains }: Catalog, chosen: ChainEntry, target: Target): BackupError | null {
-  const { number, chain, backups, damagedBackups, lastSegment, lostEnd } = entry;
-  if (entry.isReplaced && number < chosen.number) return null;
+  const { number, chain, backups, damagedBackups, lastSegment, lostEnd, startRevision } = entry;
+  if (number < chosen.number && isReplaced(entry, chains)) return null;
   const lostManifest = damagedBackups.at(-1)?.error ?? null;
-  const hasStarted = target.type !== 'time' || chain.start.startedAtMs <= target.timeMs;
-  const mayCover = hasStarted && reaches(entry, target);
+  const start = { revision: startRevision, timeMs: chain.start.startedAtMs };
+  const mayCover = compareToTarget(start, target) <= 0 && reaches(entry, target);
   if (backups.length > 0)
     return lostEnd ?? (mayCover && backupsBefore(entry, target).length === 0 ? lostManifest : null);
   if (lostManifest !== null) return lostManifest;
   // A removed manifest looks like a first full backup that was never finished, which is harmless without a copy.
   const isRelevant = lastSegment > 0 && (target.type === 'latest' || mayCover) && mayBeCopies(entry, chosen, chains);
-  const found = `chain ${number} in ${chain.folder.destination.name} has changes, but no manifest of a full backup`;
+  const found =
+    `chain ${number} in ${chain.folder.destination.name} has changes, but no manifest: ` +
+    'its manifests were removed, or its first full backup was never finished';
   return isRelevant ? new BackupError('backupDamaged', found) : null;
+}
+
+/**
+ * Whether the destination lost the last segments of a chain, and its store then started the next chain. A store that was
+ * rolled back starts one too, which shows only if it is still below the highest revision that the earlier chain has seen.
+ */
+function isReplaced(entry: ChainEntry, chains: readonly ChainEntry[]): boolean {
+  const { number, lostEnd, damagedBackups, head } = entry;
+  if (!(lostEnd instanceof MissingError) || damagedBackups.length > 0) return false;
+  const next = chains.find((other) => other.number === number + 1);
+  return next?.chain.start.cause === 'gap' && !outlasts(entry, next) && next.startRevision >= head.revision;
 }
 
 /** Whether a chain after the earlier of two, up to the later, began as a fork or while the earlier one went on. */

@@ -476,6 +476,22 @@ describe('damage never decides between chains', () => {
     }
   });
 
+  test('a fork whose first full backup is unfinished counts only from the revision at which it began', async () => {
+    const { bucket } = await chainOf(2);
+    const start = { cause: 'fork', startedAtMs: START_MS + 10_000, revision: 5 };
+    await (await ChainWriter.start(bucket.destination, start)).follow({ a: '' }, { b: '' });
+    assert.equal((await bucket.restore(atRevision(4))).chain, 1);
+    await assert.rejects(bucket.restore(atRevision(5)), /chain 2 in memory has changes, but no manifest/);
+  });
+
+  test('an unfinished chain that overlaps the next in time, as with a wrong clock, looks like a copy', async () => {
+    const { bucket, writer } = await chainOf(0);
+    await writer.follow({ a: '' });
+    const next = await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS - 30_000 });
+    await next.backUp();
+    await assert.rejects(bucket.restore(), /chain 1 .* never finished.*--chain/);
+  });
+
   test('a chain without a manifest does not count if its store went on in the next, or was taken over', async () => {
     for (const { bucket, manifests } of [await twoChains('gap'), await twoChains('takeover', { goesOn: true })]) {
       for (const path of manifests) bucket.destination.objects.delete(path);
