@@ -32,6 +32,19 @@ async function connectThroughNginx(t: TestContext, endpoints: string[]): Promise
   return connect(address, PATIENT);
 }
 
+/** On a slow machine, a burst is partly shed or causes an election. Such writes are not executed, so a retry is safe. */
+async function putUntilAdmitted(store: Store, key: string): Promise<void> {
+  for (;;) {
+    try {
+      await store.put(key, '');
+      return;
+    } catch (error) {
+      if (!/^not executed.*(too many requests|no leader was reached in time)/.test(error.message)) throw error;
+      await setTimeout(1_000);
+    }
+  }
+}
+
 /** The history is compacted all the time, so a watch that is cut cannot resume. */
 async function keepsQuietWatch(t: TestContext, endpoints: string[]): Promise<void> {
   await using direct = connect(endpoints, PATIENT);
@@ -81,12 +94,13 @@ describe("behind nginx's gRPC proxy", { skip: skipWithout('nginx') }, () => {
         const key = `written/${randomUUID()}`;
         const unknown: string[] = [];
         const onError = (error) => {
-          // On a busy machine, a member's own timeout can pass, and a burst can lose a connection.
+          // On a busy machine, a member's own timeout can pass. A burst can also last until a keepalive ping is due, at
+          // which grpc-js drops a connection that nginx is draining.
           assert.match(error.message, /the leader did not respond before the timeout|Connection dropped/);
           unknown.push(error.message);
         };
         const write = async () => {
-          for (let count = 0; count < 7_000 / width; count += 1) await store.put(key, '').catch(onError);
+          for (let count = 0; count < 7_000 / width; count += 1) await putUntilAdmitted(store, key).catch(onError);
         };
         await Promise.all(Array.from({ length: width }, write));
         const { version } = await store.get(key);

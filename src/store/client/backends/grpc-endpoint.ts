@@ -205,6 +205,8 @@ export class GrpcEndpoint implements Endpoint {
       'grpc.max_send_message_length': -1,
       'grpc-node.flow_control_window': WINDOW_BYTES,
       // Without keepalive pings, a watch could not tell an idle member from a dead machine. `SilenceDetector` times them.
+      // Node sends no ping after a GOAWAY, and grpc-js then drops the connection. So a write that is still open on a
+      // draining connection when a ping is due ends as `unknownOutcome`. No option of grpc-js prevents that.
       'grpc.keepalive_time_ms': PING_INTERVAL_MS,
       'grpc.keepalive_timeout_ms': PING_TIMEOUT_MS,
       // By default, grpc-js shares one connection (subchannel) between channels to the same address. They would then
