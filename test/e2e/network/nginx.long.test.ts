@@ -34,15 +34,10 @@ async function connectThroughNginx(t: TestContext, endpoints: string[]): Promise
 
 /** On a slow machine, a burst is partly shed or causes an election. Such writes are not executed, so a retry is safe. */
 async function putUntilAdmitted(store: Store, key: string): Promise<void> {
-  for (;;) {
-    try {
-      await store.put(key, '');
-      return;
-    } catch (error) {
-      if (!/^not executed.*(too many requests|no leader was reached in time)/.test(error.message)) throw error;
-      await setTimeout(1_000);
-    }
-  }
+  const ignoreRefusal = (error) => {
+    if (!/^not executed.*(too many requests|no leader was reached in time)/.test(error.message)) throw error;
+  };
+  await eventually(() => store.put(key, '').catch(ignoreRefusal));
 }
 
 /** The history is compacted all the time, so a watch that is cut cannot resume. */
