@@ -59,6 +59,7 @@ const TAIL_SEGMENTS_MAX = 100;
 
 /**
  * Reads everything at once, so that however many objects are unreadable, their retries take the time of one.
+ * Only the first segments that turn out to be needed follow in a second round.
  * @param target  decides which manifests are optional
  * @throws BackupError  if the destination cannot be read, or holds no chain
  */
