@@ -2,10 +2,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
+import { createServer as createLocalServer } from 'node:net';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { NameServer } from '../../../../test/support/name-server.ts';
 import { freePorts, listen } from '../../../../test/support/ports.ts';
 import { Link } from '../../../../test/support/servers/link.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually, PATIENCE_MS } from '../../../../test/support/until.ts';
 import { kvService } from '../../api/kv_pb.ts';
 import { WatchCreate, WatchResponse, watchService } from '../../api/watch_pb.ts';
@@ -15,6 +18,7 @@ import { connect, connectNatively } from '../connect.ts';
 import { localClock } from '../kv/clock.ts';
 import { encodeCall } from './endpoint.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
+import { loadGrpc } from './grpc-library.ts';
 import { RemoteBackend } from './remote.ts';
 
 const KEY = Buffer.from('key');
@@ -201,3 +205,24 @@ test('a channel that has connected in the background does not remember its addre
   await eventually(async () => (await endpoint.send(WRITE, PATIENCE_MS, undefined)).type === 'reply');
   assert.deepEqual([other.puts.length, moved.puts.length], [0, 1]);
 });
+
+for (const kind of ['an IP address', 'a name', 'a local socket'])
+  test(`an endpoint that is closed as it starts connecting never dials ${kind}`, async (t) => {
+    new NameServer(t);
+    const { server, port } = await serve(t);
+    const path = join(temporaryDirectory(t), 'socket');
+    const local = createLocalServer((socket) => server.emit('connection', socket)).listen(path);
+    t.after(() => local.close());
+    const address = { 'an IP address': `127.0.0.1:${port}`, 'a name': `member.test:${port}` }[kind] ?? `unix:${path}`;
+    const options = kind === 'a local socket' ? { onLocalSocket() {} } : {};
+    const [closed, open] = [new GrpcEndpoint(address, null, options), new GrpcEndpoint(address, null, options)];
+    t.after(() => open.close());
+    const onConnection = t.mock.fn();
+    server.on('connection', onConnection);
+    await loadGrpc();
+    const connecting = closed.connected(PATIENCE_MS);
+    closed.close();
+    assert.equal(await connecting, false);
+    assert.equal((await open.send(WRITE, PATIENCE_MS, undefined)).type, 'reply');
+    assert.equal(onConnection.mock.callCount(), 1);
+  });

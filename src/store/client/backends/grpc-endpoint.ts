@@ -15,7 +15,7 @@ import { inBackground } from '../kv/traces.ts';
 import { isStreamRefused } from './call-failure.ts';
 import type { Call, CallOutcome, ClientState, Endpoint, OnWatchOpen } from './endpoint.ts';
 import { GrpcChannel } from './grpc-channel.ts';
-import { grpc, LOOKUP_OPTION, loadGrpc, NAME_SCHEME } from './grpc-library.ts';
+import { grpc, LOOKUP_OPTION, type Lookup, loadGrpc, SCHEME } from './grpc-library.ts';
 import { GrpcRedialer } from './grpc-redialer.ts';
 import { describeProxyFailure, type HttpProxy, openTunnel, proxyFor } from './proxy.ts';
 import { PING_INTERVAL_MS } from './silence-detector.ts';
@@ -33,6 +33,7 @@ const PING_TIMEOUT_MS = 120_000;
 const WATCHES_PER_CHANNEL = 100;
 /** How often a call is sent again after its connection has refused it. In a burst, several connections in a row do. */
 const RESENDS_MAX = 8;
+const LOCAL_PREFIX = 'unix:';
 const MAY_WANT_TLS = 'the server closed the connection immediately: if it uses TLS, set the ca option';
 const PROXY_UNREACHABLE = 'cannot be reached';
 
@@ -187,10 +188,9 @@ export class GrpcEndpoint implements Endpoint {
 
   #createClient(channel: GrpcChannel): Client {
     const address = this.#proxy?.address ?? this.address;
-    const host = parseEndpoint(address)?.host;
-    const isName = this.#onLocalSocket === undefined && host !== undefined && isIP(host) === 0;
-    return new grpc.Client(isName ? `${NAME_SCHEME}:${address}` : address, this.#channelCredentials(channel), {
-      [LOOKUP_OPTION]: channel.lookUp,
+    const lookUp = this.#lookupOf(address, channel);
+    return new grpc.Client(lookUp === null ? address : `${SCHEME}:${address}`, this.#channelCredentials(channel), {
+      [LOOKUP_OPTION]: lookUp,
       // Disable grpc-js's HTTP proxy support in favour of our own. grpc-js would send loopback connections through the
       // proxy too, and would not say why a proxy failed.
       'grpc.enable_http_proxy': 0,
@@ -213,6 +213,15 @@ export class GrpcEndpoint implements Endpoint {
       // also share its failures and reconnect backoff.
       'grpc.use_local_subchannel_pool': 1,
     });
+  }
+
+  /** Returns null for an address that is left to grpc-js, such as a member's URL without a port. */
+  #lookupOf(address: string, channel: GrpcChannel): Lookup | null {
+    if (this.#onLocalSocket !== undefined) return async () => [{ path: address.slice(LOCAL_PREFIX.length) }];
+    const target = parseEndpoint(address);
+    if (target === null) return null;
+    if (isIP(target.host) !== 0) return async () => [target];
+    return async () => (await channel.lookUp(target.host)).map((found) => ({ ...target, host: found.address }));
   }
 
   /**

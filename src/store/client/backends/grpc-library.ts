@@ -1,5 +1,4 @@
 /** Loads grpc-js, and has it share the lookups of the native connections. */
-import type { LookupAddress } from 'node:dns';
 import type { ChannelOptions, experimental } from '@grpc/grpc-js';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { importCommonJs } from '../../../runtimes/host/installation.ts';
@@ -8,30 +7,31 @@ import { localClock } from '../kv/clock.ts';
 /** Loaded on the first connection, because members and most native clients never need it. */
 export let grpc: typeof import('@grpc/grpc-js');
 
-/** The scheme of a target whose host is a name. Its channel needs `LOOKUP_OPTION`. */
-export const NAME_SCHEME = 'coterie-name';
+/** The scheme of a target that we resolve. Its channel needs `LOOKUP_OPTION`. */
+export const SCHEME = 'coterie';
 /** The channel option that holds a `Lookup`. */
 export const LOOKUP_OPTION = 'coterie.lookup';
 /** The interval of grpc-js's own resolver. */
 const RESOLUTION_INTERVAL_MS = 30_000;
 
-export type Lookup = (name: string) => Promise<readonly LookupAddress[]>;
+export type Lookup = () => Promise<readonly experimental.SubchannelAddress[]>;
 
 export async function loadGrpc(): Promise<void> {
   grpc = await importCommonJs(() => import('@grpc/grpc-js'));
-  grpc.experimental.registerResolver(NAME_SCHEME, NameResolver);
+  grpc.experimental.registerResolver(SCHEME, Resolver);
 }
 
-/** Unlike grpc-js's own resolver, it leaves the lookup to the channel, which can share it and knows when it ends. */
-class NameResolver implements experimental.Resolver {
-  readonly #target: experimental.HostPort;
+/**
+ * Unlike grpc-js's own resolvers, it leaves the lookup to the channel, which can share it and knows when it ends.
+ * Those also report an IP address or a path after the channel was closed, which then dials it for ever.
+ */
+class Resolver implements experimental.Resolver {
   readonly #listener: experimental.ResolverListener;
   readonly #lookUp: Lookup;
   /** The last lookup, or null if it has failed or is no longer wanted. */
   #last: { readonly startMs: number; isRunning: boolean } | null = null;
 
-  constructor({ path }: experimental.GrpcUri, listener: experimental.ResolverListener, options: ChannelOptions) {
-    this.#target = grpc.experimental.splitHostPort(path) ?? { host: path };
+  constructor(_target: experimental.GrpcUri, listener: experimental.ResolverListener, options: ChannelOptions) {
     this.#listener = listener;
     this.#lookUp = options[LOOKUP_OPTION];
   }
@@ -58,12 +58,9 @@ class NameResolver implements experimental.Resolver {
   }
 
   async #resolve(): Promise<experimental.StatusOr<experimental.Endpoint[]>> {
-    const { host, port = 0 } = this.#target;
     try {
-      const found = await this.#lookUp(host);
-      return grpc.experimental.statusOrFromValue(
-        found.map(({ address }) => ({ addresses: [{ host: address, port }] })),
-      );
+      const found = await this.#lookUp();
+      return grpc.experimental.statusOrFromValue(found.map((address) => ({ addresses: [address] })));
     } catch (error) {
       return grpc.experimental.statusOrFromError({ code: grpc.status.UNAVAILABLE, details: errorMessage(error) });
     }
