@@ -32,7 +32,7 @@ export function isAlive(pid: number): boolean {
 }
 
 /** Returns the fields of proc_pid_stat(5) that follow the command's name, which may contain spaces. */
-function statOf(pid: number): string[] {
+export function statOf(pid: number | 'thread-self'): string[] {
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
