@@ -17,6 +17,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
       question: 'How many seconds of writes does a continuous backup lack under load, and what does it cost?',
     },
     sqlite: { question: 'How does the embedded store compare with SQLite?' },
+    cold: { question: 'What is slow, and what fails, when the data is larger than the memory?' },
     cost: { question: 'Does the working tree cost more than a commit, in CPU time, calls and allocation?' },
     etcd: { question: "How do speed and memory compare with etcd's?", peer: 'etcd' },
     client: { question: 'How fast are puts and gets from Node, embedded and connected?', peer: 'etcd' },

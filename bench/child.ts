@@ -11,8 +11,10 @@ export class Child<Calls extends Functions<Calls>> implements AsyncDisposable {
   readonly #process: ChildProcess;
   readonly #exited: Promise<Reply>;
 
-  constructor(module: string, nodeFlags: readonly string[] = []) {
-    this.#process = fork(module, { execArgv: [...process.execArgv, ...nodeFlags], serialization: 'advanced' });
+  /** @param launcher  a command that executes the rest of its command line, which is Node's */
+  constructor(module: string, nodeFlags: readonly string[] = [], launcher: readonly string[] = []) {
+    const [execPath, ...execArgv] = [...launcher, process.execPath, ...process.execArgv, ...nodeFlags];
+    this.#process = fork(module, { execPath, execArgv, serialization: 'advanced' });
     this.#exited = once(this.#process, 'exit').then(([code, signal]) => ({
       error: new Error(`${module} ended with ${code ?? signal}`),
     }));

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BENCHMARKS } from '../../bench/benchmarks.ts';
 import { requireTotals } from '../../bench/checkout/shop.ts';
+import { whyNoCgroups } from '../../bench/cold/cgroups.ts';
 import { regressionsIn } from '../../bench/cost/report.ts';
 import { fillCompileCache } from '../../scripts/test/compile-cache.ts';
 import { ROOT } from '../support/paths.ts';
@@ -31,12 +33,17 @@ function rowsOf(output) {
   return rows.map((row) => row.split(/ *\| */).slice(2, -1));
 }
 
+function skipOf(name, peer) {
+  if (process.platform !== 'linux') return 'needs Linux';
+  if (name === 'cold') return whyNoCgroups(tmpdir()) ?? false;
+  return peer !== undefined && skipWithout(peer);
+}
+
 // This file runs as nodes that are killed before they write the cache.
 if (IS_WIDE) before(() => fillCompileCache([join(ROOT, 'bench/groups.ts')]));
 
 for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => each === 'sqlite' || each === 'scale')) {
-  const skip = process.platform !== 'linux' ? 'needs Linux' : peer !== undefined && skipWithout(peer);
-  test(`the benchmark "${name}" prints figures`, { skip }, async (t) => {
+  test(`the benchmark "${name}" prints figures`, { skip: skipOf(name, peer) }, async (t) => {
     const { stdout } = await bench(t, name, '--quick');
     assert.doesNotMatch(stdout, /NaN|Infinity|∞|undefined|FAILED/);
     const rows = rowsOf(stdout.replaceAll(NOT_APPLICABLE, ''));
@@ -78,6 +85,11 @@ test('a wrong name or flag is a usage error', async (t) => {
     stderr: /^unknown benchmark "etdc"; expected one of:\s+checkout /,
   });
   await assert.rejects(bench(t, 'check', '--fast'), { code: 2, stderr: /'--fast'\s+usage: npm run bench -- check/ });
+});
+
+test('the benchmark "cold" says what it needs if it cannot limit a process', async (t) => {
+  const inMemory = process.platform === 'linux' ? '/dev/shm' : tmpdir();
+  await assert.rejects(bench(t, 'cold', '--data', inMemory), { code: 2, stderr: /^this benchmark needs / });
 });
 
 test('the docs name every benchmark, and no other', () => {
