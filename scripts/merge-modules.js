@@ -23,7 +23,11 @@ const INSTALLATION = 'runtimes/host/installation.js';
  * These threads need only a few modules, which get bundles of their own: `common` for those that the client loads too,
  * and `thread` for the others.
  */
-const SMALL_THREADS = ['runtimes/host/lmdb/writer.thread.js', 'runtimes/host/disk-thread/disk.thread.js'];
+const SMALL_THREADS = [
+  'runtimes/host/lmdb/writer.thread.js',
+  'runtimes/host/lmdb/check.thread.js',
+  'runtimes/host/disk-thread/disk.thread.js',
+];
 
 /** The modules of the store that the studio's page may import. Their bundles must not import Node's modules. */
 const PURE_STORE = /^store\/(?:machine\/|sharding\/|api\/[^/]*$)/;

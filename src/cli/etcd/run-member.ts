@@ -15,7 +15,13 @@ import { parseMemory } from '../flags/memory.ts';
 import { parseMonitoredNamespaces } from '../flags/namespace.ts';
 import { AUDIT_LEVELS } from '../flags/request-log.ts';
 import { READ_MODES } from '../flags/timing.ts';
-import { endIfDiskHangs, onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
+import {
+  endIfDiskHangs,
+  onStartError,
+  runUntilStopped,
+  startSignal,
+  tuneGarbageCollector,
+} from '../processes/member-process.ts';
 import { notifySystemd } from '../processes/systemd.ts';
 import type { Terminal } from '../terminal.ts';
 import { createEtcdLog } from './log.ts';
@@ -47,6 +53,7 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
     console,
     audit,
     monitoredNamespaces,
+    signal: startSignal(interrupted),
     onFailed: failed.resolve,
   }).catch(onStartError(onLog, (error) => withRemedy(error, config)));
   if (server === null) return;

@@ -59,14 +59,24 @@ export async function runUntilStopped(
   return cause instanceof Error && !isDrained ? cause : null;
 }
 
+class StartInterruptedError extends Error {}
+
+/** Returns the signal for `startServer`, so that a request to stop does not wait for the check of a large data file. */
+export function startSignal(interrupted: Promise<void>): AbortSignal {
+  const start = new AbortController();
+  void interrupted.then(() => start.abort(new StartInterruptedError('has stopped on request, before it served')));
+  return start.signal;
+}
+
 /**
- * Returns a handler for an error of `startServer`, which throws the error with its remedy. For a drained member, which
- * has not failed, the handler returns null.
+ * Returns a handler for an error of `startServer`, which throws the error with its remedy. For a member that is drained
+ * or was asked to stop, and so has not failed, the handler returns null.
  */
 export function onStartError(onLog: Log, withRemedy: (error: Error) => Error): (error: Error) => null {
   return (error) => {
-    if (!(error instanceof DrainedError)) throw withRemedy(error);
-    onLog(DRAINED, { level: 'info', event: 'drained' });
+    if (error instanceof DrainedError) onLog(DRAINED, { level: 'info', event: 'drained' });
+    else if (error instanceof StartInterruptedError) onLog(error.message, { level: 'info', event: 'stopped' });
+    else throw withRemedy(error);
     return null;
   };
 }

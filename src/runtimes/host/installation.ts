@@ -15,6 +15,7 @@ const THREADS = {
   owner: 'store/client/shared/owner.thread',
   disk: 'runtimes/host/disk-thread/disk.thread',
   lmdbWriter: 'runtimes/host/lmdb/writer.thread',
+  lmdbCheck: 'runtimes/host/lmdb/check.thread',
   bcrypt: 'store/server/services/auth/bcrypt.thread',
   destination: 'store/backup/destinations/destination.thread',
   children: 'lab/external/child/children.thread',

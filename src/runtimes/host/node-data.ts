@@ -8,6 +8,7 @@ import { isOutOfDescriptors, tryRemove } from './disk.ts';
 import { closeToOthers } from './file-modes.ts';
 import type { HostOptions } from './host-options.ts';
 import { LazyEngine } from './lazy-engine.ts';
+import { checkLargeFile } from './lmdb/background-check.ts';
 import { checkDataFileExists, LmdbEngine } from './lmdb/engine.ts';
 import type { LogFields } from './log.ts';
 import { describeDiscardedTail, type UnreadableTail } from './wal/errors.ts';
@@ -80,13 +81,6 @@ export async function openNodeData(
       directory.disk.replace(file, text),
     );
     opened.push(knownPeers);
-    const { guard } = directory;
-    const owner = { guard, onCreated: () => directory.holdStorage(), onFull };
-    const storagePath = directory.file('storage');
-    const storage = new LazyEngine(
-      () => options.openStorage?.(storagePath, onFull) ?? LmdbEngine.openFor(storagePath, owner),
-    );
-    opened.push(storage);
     const { wal, records } = await Wal.open({
       directory: directory.file('wal'),
       owner: `${directory.cluster}/${node}`,
@@ -102,8 +96,10 @@ export async function openNodeData(
     // Check that storage/, if it exists, has its database file. Skip the check only if an earlier start wrote nothing
     // to the log, because that start may have crashed while creating storage/. Before the very first start, storage/
     // can only come from a restore, which includes the file.
+    const storagePath = directory.file('storage');
     const isStorageWritten = wal.batches > 0 || !directory.hasStarted;
     if (isStorageWritten && options.openStorage === undefined) checkDataFileExists(storagePath);
+    const storage = await prepareStorage(directory, options, onFull);
     await directory.beginIncarnation(wal.batches);
     return { data: { directory, knownPeers, wal, storage }, records };
   } catch (error) {
@@ -111,6 +107,23 @@ export async function openNodeData(
     for (const part of opened.reverse()) await part.close();
     throw explained;
   }
+}
+
+/** Returns an engine that has opened nothing yet. */
+async function prepareStorage(
+  directory: DataDirectory,
+  options: HostOptions,
+  onFull: (cause?: unknown) => void,
+): Promise<LazyEngine> {
+  const { openStorage, signal } = options;
+  const path = directory.file('storage');
+  if (openStorage !== undefined) return new LazyEngine(() => openStorage(path, onFull));
+  const { guard } = directory;
+  const onLog = (line: string, fields: LogFields): void =>
+    fields.level === 'info' ? options.onLog?.(line, fields) : warn(line, fields, options);
+  const isChecked = await checkLargeFile(path, { guard, signal, onLog });
+  const owner = { guard, isChecked, onCreated: () => directory.holdStorage(), onFull };
+  return new LazyEngine(() => LmdbEngine.openFor(path, owner));
 }
 
 function describeShortage(name: string, cause: unknown): [string, LogFields] {
@@ -147,7 +160,7 @@ function reportDiscardedTail(tail: UnreadableTail, options: HostOptions): void {
   );
 }
 
-/** Possible data loss must be visible even in a program that has no logger. */
+/** Possible data loss and a long wait must be visible even in a program that has no logger. */
 function warn(line: string, fields: LogFields, { onLog }: HostOptions): void {
   if (onLog === undefined) process.emitWarning(line, { type: 'Coterie', code: fields.event });
   else onLog(line, fields);

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { CHECKING_DATA } from '../../runtimes/host/log.ts';
 import { WITHOUT_TLS } from '../api/security/options.ts';
 import type { ConnectOptions } from '../client/connect.ts';
 import { AdminError } from './errors.ts';
@@ -94,7 +95,8 @@ export class LocalCluster {
   async #log(line: string): Promise<void> {
     await setTimeout(REPORT_DELAY_MS, undefined, { ref: false });
     if (this.#isStopping || line.includes(WITHOUT_TLS.slice(0, WITHOUT_TLS.indexOf("'coterie")))) return;
-    if (this.#startupLog === null) this.#options.onLog(line);
+    const explainsWait = line.includes(CHECKING_DATA);
+    if (this.#startupLog === null || explainsWait) this.#options.onLog(line);
     else this.#startupLog.push(line);
   }
 }

@@ -65,6 +65,7 @@ interface StartOptions {
   readonly console: MemberConsole | undefined;
   readonly audit?: AuditLevel | undefined;
   readonly monitoredNamespaces?: readonly string[] | undefined;
+  readonly signal?: AbortSignal | undefined;
   readonly onFailed: (error: Error) => void;
 }
 
@@ -105,7 +106,7 @@ export async function prepareMember(
 /** Starts the member and its listeners. It is ready for clients once the caller has published `advertised`. */
 export async function startEtcdMember(
   { values, config, directory, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog }: PreparedMember,
-  { memoryBytes, hasDefaultMemory, console, audit, monitoredNamespaces, onFailed }: StartOptions,
+  { memoryBytes, hasDefaultMemory, console, audit, monitoredNamespaces, signal, onFailed }: StartOptions,
 ): Promise<EtcdServer> {
   const { name, peerListeners, metricsListeners } = config;
   const boundPorts = new Map<Url, number>();
@@ -136,6 +137,7 @@ export async function startEtcdMember(
       (parts) => serveClients(parts, config, clientTls, console, open, onLog),
       ...metricsListeners.map((url) => (parts: ServerParts) => serveMetrics(parts, url, open)),
     ],
+    signal,
     onLog,
     onFailed,
   });

@@ -67,8 +67,9 @@ export type CheckMode = 'header' | 'repair';
  * Checks an LMDB file before it is opened. Returns a description of the damage, or null if the file is valid or
  * missing. LMDB memory-maps the file and trusts it, so a truncated or overwritten file would kill the process with a
  * signal.
+ * @param onPage  see `checkTrees`
  */
-export function findDataFileFault(path: string, mode: CheckMode): string | null {
+export function findDataFileFault(path: string, mode: CheckMode, onPage?: () => void): string | null {
   if (!HAS_KNOWN_LAYOUT) return null;
   let file: number;
   try {
@@ -78,7 +79,7 @@ export function findDataFileFault(path: string, mode: CheckMode): string | null 
     throw error;
   }
   try {
-    checkDataFile(file, mode);
+    checkDataFile(file, mode, onPage);
     return null;
   } catch (error) {
     if (error instanceof DataFileFault) return error.message;
@@ -116,14 +117,14 @@ export function checkLockFile(path: string): void {
   if (found !== undefined) accessSync(path, constants.R_OK | constants.W_OK);
 }
 
-function checkDataFile(file: number, mode: CheckMode): void {
+function checkDataFile(file: number, mode: CheckMode, onPage: (() => void) | undefined): void {
   const { size } = fstatSync(file);
   if (size === 0) return; // a crash right after creation: the file never held data
   const latest = readSnapshot(file);
   const contentBytes = (latest.lastPage + 1) * latest.pageBytes;
   const bytesMin = contentBytes - UNWRITTEN_PAGES_MAX * latest.pageBytes;
   if (bytesMin > size) throw new DataFileFault(`the file has ${size} bytes, but its pages need at least ${bytesMin}`);
-  if (mode === 'repair') checkTrees(file, latest, true);
+  if (mode === 'repair') checkTrees(file, latest, true, onPage);
   // Extend the file, because accessing a mapped page beyond its end raises SIGBUS.
   if (contentBytes > size) ftruncateSync(file, contentBytes);
 }

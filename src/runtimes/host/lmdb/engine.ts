@@ -42,6 +42,8 @@ const PIN_POLL_MS = 5;
 /** What an engine needs of the node that it belongs to. */
 interface EngineOwner {
   readonly guard: DirectoryGuard;
+  /** Whether `checkLargeFile` has checked the database file. Default: false. */
+  readonly isChecked?: boolean;
   /** Called once the storage's directory exists. */
   readonly onCreated?: () => void;
   /** Called when a flush starts waiting for disk space or file descriptors. */
@@ -97,13 +99,13 @@ export class LmdbEngine implements StorageEngine {
     }
   }
 
-  private constructor(directory: string, { guard, onCreated, onFull }: EngineOwner) {
+  private constructor(directory: string, { guard, isChecked = false, onCreated, onFull }: EngineOwner) {
     const retries = new ShortageRetries(guard, onFull);
     this.#directory = directory;
     this.#guard = guard;
     this.#retries = retries;
     this.#environment = currentEnvironment(directory);
-    this.#integrity = new Integrity(this.file, directory, guard);
+    this.#integrity = new Integrity(this.file, directory, guard, isChecked);
     this.#writer = new LmdbWriter({
       directory,
       guard,

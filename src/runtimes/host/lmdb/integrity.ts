@@ -8,13 +8,32 @@
  * The death of a process cannot damage the file, but damage can be what kills a process, and such a crash leaves the same
  * stamp as a SIGTERM. That is why the second unclean exit in a row is always followed by a check.
  *
+ * A node has a large file checked on a thread beforehand: see background-check.ts.
+ *
  * Damage that is found later ends all flushes: LMDB would spread it, and the log that could be replayed would be cut.
  */
 import { nameBoot } from '../boot.ts';
 import type { DirectoryGuard } from '../directory/guard.ts';
 import { findDataFileFault } from './check.ts';
-import { CLEAN_CLOSE, consumeStamp, lastFlushStamp, removeStamp, type Stamp, writeStamp } from './stamp.ts';
+import {
+  CLEAN_CLOSE,
+  consumeStamp,
+  lastFlushStamp,
+  matchesStamp,
+  removeStamp,
+  type Stamp,
+  writeStamp,
+} from './stamp.ts';
 import { DataFileFault } from './tree-check.ts';
+
+/** Returns whether a start must check the trees of the file. */
+export function isCheckDue(file: string, directory: string): boolean {
+  return ![CLEAN_CLOSE, lastFlushStamp(nameBoot())].some((stamp) => matchesStamp(directory, stamp, file));
+}
+
+export function damagedFile(file: string, fault: string): DataFileFault {
+  return new DataFileFault(`"${file}" is damaged: ${fault}`);
+}
 
 export class Integrity {
   /** The stamp that each flush must write, or null if this start has skipped the check after an unclean exit. */
@@ -26,16 +45,17 @@ export class Integrity {
 
   /**
    * Checks as much of the file as is needed before LMDB opens it.
+   * @param isChecked  whether this start has already checked the trees
    * @throws DataFileFault
    */
-  constructor(file: string, directory: string, guard: DirectoryGuard) {
+  constructor(file: string, directory: string, guard: DirectoryGuard, isChecked: boolean) {
     this.#directory = directory;
     this.#guard = guard;
     const lastFlush = lastFlushStamp(nameBoot());
     const isClosed = consumeStamp(directory, CLEAN_CLOSE, file);
     const isAsFlushed = consumeStamp(directory, lastFlush, file);
-    const fault = findDataFileFault(file, isClosed || isAsFlushed ? 'header' : 'repair');
-    if (fault !== null) throw new DataFileFault(`"${file}" is damaged: ${fault}`);
+    const fault = findDataFileFault(file, isChecked || isClosed || isAsFlushed ? 'header' : 'repair');
+    if (fault !== null) throw damagedFile(file, fault);
     this.flushStamp = isAsFlushed && !isClosed ? null : lastFlush;
     if (this.flushStamp !== null) writeStamp(directory, this.flushStamp, file); // unless there is no file yet
   }

@@ -66,7 +66,7 @@ export function writeStamp(directory: string, { name, suffix }: Stamp, dataFile:
 
 /** Removes a stamp, and returns whether the database file is unmodified since it was written. */
 export function consumeStamp(directory: string, stamp: Stamp, dataFile: string): boolean {
-  const isValid = matches(directory, stamp, dataFile);
+  const isValid = matchesStamp(directory, stamp, dataFile);
   return removeStamp(directory, stamp) && isValid;
 }
 
@@ -80,7 +80,8 @@ export function removeStamp(directory: string, { name }: Stamp): boolean {
   }
 }
 
-function matches(directory: string, { name, suffix }: Stamp, dataFile: string): boolean {
+/** Returns whether the database file is unmodified since the stamp was written. */
+export function matchesStamp(directory: string, { name, suffix }: Stamp, dataFile: string): boolean {
   const path = join(directory, name);
   try {
     const [stamp, data] = [statSync(path, { bigint: true }), statSync(dataFile, { bigint: true })];

@@ -46,21 +46,26 @@ interface Visit {
   readonly high: Buffer | null;
 }
 
-/** @throws DataFileFault */
-export function checkTrees(file: number, snapshot: Snapshot, correctsKeys: boolean): void {
-  new TreeCheck(file, snapshot, correctsKeys).run();
+/**
+ * @param onPage  called before each page is read. It may throw to end the check
+ * @throws DataFileFault
+ */
+export function checkTrees(file: number, snapshot: Snapshot, correctsKeys: boolean, onPage?: () => void): void {
+  new TreeCheck(file, snapshot, correctsKeys, onPage).run();
 }
 
 class TreeCheck {
   readonly #file: number;
   readonly #snapshot: Snapshot;
   readonly #correctsKeys: boolean;
+  readonly #onPage: (() => void) | undefined;
   readonly #isUsed: Uint8Array;
   readonly #page: Buffer;
   readonly #namedTrees: Buffer[] = [];
   readonly #freeLists: Buffer[] = [];
 
-  constructor(file: number, snapshot: Snapshot, correctsKeys: boolean) {
+  constructor(file: number, snapshot: Snapshot, correctsKeys: boolean, onPage: (() => void) | undefined) {
+    this.#onPage = onPage;
     this.#file = file;
     this.#correctsKeys = correctsKeys;
     this.#snapshot = snapshot;
@@ -255,6 +260,7 @@ class TreeCheck {
   }
 
   #readPage(number: number, type: keyof typeof PAGE_FLAGS, into: Buffer): Buffer {
+    this.#onPage?.();
     this.#read(number, 0, into);
     if (wordAt(into, PAGE.numberAt) !== number || into.readUInt16LE(PAGE.flagsAt) !== PAGE_FLAGS[type]) {
       throw pageFault(number, `is not the ${type} page that belongs there`);

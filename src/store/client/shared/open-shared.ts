@@ -24,7 +24,7 @@ import { openFailure } from '../backends/embedded.ts';
 import { toMemoryBytes } from '../embedded/memory-option.ts';
 import { rejectForCaller } from '../kv/caller-stack.ts';
 import { localClock } from '../kv/clock.ts';
-import { warn } from '../kv/warnings.ts';
+import { warn, warnOnce } from '../kv/warnings.ts';
 import { describeMissingBackup, findOtherUser, requireStore } from './directory-checks.ts';
 import type { Occasion } from './owner.ts';
 import { backoffMsSince, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
@@ -117,7 +117,7 @@ async function waitForOwner(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const startMs = localClock.now();
-  const deadlineMs = startMs + TAKEOVER_MS_MAX;
+  let deadlineMs = startMs + TAKEOVER_MS_MAX;
   let occasion = firstOccasion;
   for (let obstacleMs = 0; ; await pause()) {
     signal?.throwIfAborted();
@@ -125,6 +125,10 @@ async function waitForOwner(
     if (at !== null && (await canJoin(at, firstOccasion !== 'open'))) return;
     const outage = await untilAborted(ownership.claim(occasion), signal);
     if (outage === null) return;
+    if (outage.isChecking) {
+      deadlineMs = localClock.now() + TAKEOVER_MS_MAX;
+      warnOnce('checkingData', directory.path, `waiting for the check of the data file in "${directory.name}"`);
+    }
     obstacleMs = outage.isTakeover ? 0 : obstacleMs + REDIAL_MS;
     if (obstacleMs >= OBSTACLE_MS_MIN || localClock.now() > deadlineMs) throw outage.error;
     // The clients of the owner that is leaving may be of an older version.

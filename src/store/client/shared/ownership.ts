@@ -6,6 +6,7 @@ import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { lockDirectory, readOwner } from '../../../runtimes/host/directory/directory.ts';
 import { DirectoryHeldError, findHolder } from '../../../runtimes/host/directory/lock.ts';
 import { isError, isMissing, isOutOfDescriptors } from '../../../runtimes/host/disk.ts';
+import { isBeingChecked } from '../../../runtimes/host/lmdb/check-marker.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import { needsMigration, ownerAfterMigration } from '../../migrations/index.ts';
 import { localClock } from '../kv/clock.ts';
@@ -29,6 +30,8 @@ export interface OwnershipOptions extends Omit<OwnerOptions, 'occasion'> {
 export interface Outage {
   /** Whether an owner is starting or closing, so that waiting helps. */
   readonly isTakeover: boolean;
+  /** Set while the owner is checking a large data file, which takes as long as it takes to read. */
+  readonly isChecking?: true;
   readonly error: Error;
 }
 
@@ -188,6 +191,10 @@ async function describeHolder(directory: DataPath, held: DirectoryHeldError): Pr
       'If it is a server or part of a cluster, connect to its address instead';
     const error = new InUseError(`${held.problem}. ${remedy}`, { cause: held });
     return { isTakeover: await needsMigration(directory), error }; // another opener may be migrating the directory
+  }
+  if (isBeingChecked(directory.path)) {
+    const why = `process ${held.pid} is checking the data file in "${directory.name}", and serves the store when it has finished`;
+    return { isTakeover: true, isChecking: true, error: notExecuted(why) };
   }
   const why = `process ${held.pid} has locked "${directory.name}", but does not serve it: if it is stopped, resume or kill it`;
   return { isTakeover: true, error: notExecuted(why) };

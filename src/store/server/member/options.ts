@@ -57,7 +57,10 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly isShared?: boolean;
   /** Set for an embedded store without a cluster, whose TTLs run while it is closed. Default: they stand still. */
   readonly occasion?: Occasion | undefined;
-  /** Ends the start's wait for the leases that expired while the store was closed. The start then rejects. */
+  /**
+   * Ends the start's check of a large data file, and its wait for the leases that expired while the store was closed.
+   * The start then rejects.
+   */
   readonly signal?: AbortSignal | undefined;
   /** The peer address to advertise. Default: this member's entry in `cluster`, or else `listen`. */
   readonly peerAddress?: Endpoint;
