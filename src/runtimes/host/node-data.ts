@@ -53,7 +53,7 @@ export type RecoveredRecords = ReadonlyMap<string, readonly Uint8Array[]>;
 export async function openNodeData(
   given: DataPath,
   options: HostOptions,
-  walCallbacks: Pick<WalOptions, 'onDurable' | 'onFailed' | 'onWritten'>,
+  walCallbacks: Pick<WalOptions, 'onDurable' | 'onFailed' | 'onWritten' | 'faultingMsWithin'>,
 ): Promise<{ data: NodeData; records: RecoveredRecords }> {
   const { name } = given;
   const { node, cluster, clusterId = '', initialFormat: format, onLog } = options;

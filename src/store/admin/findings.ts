@@ -35,6 +35,9 @@ import {
   witnesses,
 } from './status.ts';
 
+/** From outside, a member that waits for its own data looks like one behind a slow network or disk. */
+export const PAGE_FAULTS_REMEDY = "If a member's log reports page faults, give its machine more memory instead.";
+
 export interface Finding {
   /** A problem makes the cluster unhealthy. A note does not. */
   readonly level: 'problem' | 'note';
@@ -251,14 +254,14 @@ function* checkReplication(
   if (leaderless.length > 0) {
     const remedy = statuses.every(isDamaged)
       ? 'A member cannot lead until its damaged row is repaired.'
-      : `If this persists, the peer ports are blocked or the network is too slow.\n${doctor}`;
+      : `If this persists, the peer ports are blocked or the network is too slow.\n${PAGE_FAULTS_REMEDY}\n${doctor}`;
     yield problem('noLeader', `no leader is known to ${names(leaderless)}`, remedy);
   }
   const lags = members
     .filter((member) => member.lag > LAG_REVISIONS_MAX && isServing(member) && !isCutOff(member.status))
     .map(({ name, lag }) => `${name} by ${lag} revisions`);
   if (lags.length > 0) {
-    const remedy = `Do not stop another member now. If this persists, the disk or the network is too slow.\n${doctor}`;
+    const remedy = `Do not stop another member now. If this persists, the disk or the network is too slow.\n${PAGE_FAULTS_REMEDY}\n${doctor}`;
     yield problem('lagging', `lagging behind: ${lags.join(', ')}`, remedy);
   }
 }

@@ -11,7 +11,7 @@ import { descriptorsMax } from '../../runtimes/host/net/admission.ts';
 import { parseEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { ConnectOptions } from '../client/connect.ts';
 import { Members } from '../client/members.ts';
-import { type Finding, note, problem } from './findings.ts';
+import { type Finding, note, PAGE_FAULTS_REMEDY, problem } from './findings.ts';
 import type { MemberReport } from './status.ts';
 
 export interface Measurement {
@@ -86,7 +86,7 @@ const LINK = {
 const CALL = {
   ...LINK,
   code: 'slowMember',
-  remedy: 'The network is slow or the member is overloaded: run doctor on its machine.',
+  remedy: `The network is slow or the member is overloaded: run doctor on its machine.\n${PAGE_FAULTS_REMEDY}`,
 } as const;
 
 /**

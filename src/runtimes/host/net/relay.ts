@@ -150,7 +150,7 @@ export class Relay {
       return log(`stopped relaying messages to node "${peer}"`, { level: 'info', event: 'relayEnded', peer });
     const relays = route.slice(1, -1).map((node) => `"${node}"`);
     log(
-      `node "${peer}" does not respond directly, so messages to it go through ${relays.join(' and ')}: check the network between the two nodes`,
+      `node "${peer}" does not respond directly, so messages to it go through ${relays.join(' and ')}: check the network between the two nodes, unless either logs a blocked event loop or page faults`,
       {
         level: 'warn',
         event: 'relayStarted',

@@ -55,6 +55,8 @@ export interface WalOptions {
   readonly onWritten?: (ms: number) => void;
   /** Called when a write took longer than `SLOW_MS`. */
   readonly onSlow?: (ms: number) => void;
+  /** Returns for how much of the last `ms` page faults have blocked the event loop. That time is not the write's. */
+  readonly faultingMsWithin?: (ms: number) => number;
   /** Called if recovery discarded an unreadable batch at the end of the log. */
   readonly onTailDiscarded?: (tail: UnreadableTail) => void;
   /** Called when a write has failed. Nothing more will become durable. */
@@ -307,7 +309,9 @@ export class Wal {
     await this.#retryDuringShortage(() => file.write(encoded, this.#at)); // a write to a sparse segment can run out of space
     const ms = performance.now() - begunAt;
     this.#options.onWritten?.(ms);
-    if (ms > SLOW_MS) this.#options.onSlow?.(Math.round(ms));
+    if (ms <= SLOW_MS) return;
+    const ownMs = ms - (this.#options.faultingMsWithin?.(ms) ?? 0);
+    if (ownMs > SLOW_MS) this.#options.onSlow?.(Math.round(ownMs));
   }
 
   #encodeBatch(kind: BatchKind, batch: readonly NewRecord[], bytes: number): Buffer {
