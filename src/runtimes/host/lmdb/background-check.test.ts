@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
 import { dropFromPageCache, measureDiskReads, skipWithoutColdReads } from '../../../../test/support/cold-reads.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
@@ -93,6 +94,13 @@ test('the check is logged, corrects a key, and is not repeated after a clean clo
   ]);
 });
 
+test('the engine does not repeat the check that the thread has done', async (t) => {
+  const { directory, file } = uncheckedCopy(t);
+  const onLog = (_line, { event }) => event === 'dataChecked' && replaceInFile(file, 'row-35', 'row-05');
+  await (await start(directory, { onLog })).close();
+  assert.equal(readFileSync(file).includes('row-35'), false);
+});
+
 test('a small file is checked without a thread and without a word', async (t) => {
   const directory = temporaryDirectory(t);
   await (await start(directory)).close();
@@ -134,6 +142,9 @@ for (const ending of ['finishes', 'is aborted']) {
     const atExit = [];
     onCheckThread(t, (thread) => {
       if (ending === 'is aborted') thread.once('online', () => abort.abort(reason));
+      // A thread that is slow to end gives a start that does not wait for it the time to unlock.
+      const terminate = thread.terminate.bind(thread);
+      thread.terminate = () => setTimeout(300).then(terminate);
       thread.prependListener('exit', () => atExit.push(stateOf(directory)));
     });
     const starting = start(directory, { signal: abort.signal });
