@@ -58,7 +58,9 @@ export async function measureCluster(setup: Setup, sides: readonly Side[], names
     if (!names.includes(name)) continue;
     for (const side of sides) {
       console.error(`cluster/${name}, ${side.title} ...`);
-      rows.push([`${scenario.title}, ${side.title}`, ...(await run(setup, side, scenario))]);
+      const cells = await run(setup, side, scenario).catch(failedCells);
+      console.error(cells.join(' | '));
+      rows.push([`${scenario.title}, ${side.title}`, ...cells]);
     }
   }
   printTable(
@@ -94,6 +96,13 @@ async function run(setup: Setup, side: Side, { overwrites = 0, work }: Scenario)
     figure(slowestMs),
     figure(outcome.readBytes / 1e6 / outcome.seconds),
   ];
+}
+
+/** A cluster that does not start must not cost the results of the other scenarios. */
+function failedCells(error: unknown): string[] {
+  console.error(error, '\nTo prepare the cluster again, delete its directory in --data.');
+  process.exitCode = 1;
+  return ['FAILED: could not start', '-', '-', '-', '-', '-'];
 }
 
 function getConcurrently({ setup: { keys, limitMs }, cluster }: Context): Promise<void> {
