@@ -36,6 +36,11 @@ export function readThreadUsage(): ThreadUsage | null {
   }
 }
 
+/** Returns the major page faults of all threads, or 0 if they are unknown. It costs far less than `readThreadUsage`. */
+export function processMajorFaults(): number {
+  return process.platform === 'win32' ? 0 : (process.resourceUsage?.().majorPageFault ?? 0);
+}
+
 /** Returns whether the faults can account for most of a delay, and the thread's own work cannot. */
 export function isDueToFaults(delayMs: number, { majorFaults, userMs }: ThreadUsage): boolean {
   return majorFaults * FAULT_MS_MAX >= delayMs / 2 && userMs < delayMs / 2;

@@ -47,6 +47,11 @@ function namesOfCopies(directory: string): string[] {
   return existsSync(directory) ? readdirSync(directory).filter((name) => /^\d+(\.|$)/.test(name)) : [];
 }
 
+export function fileBytesOf(root: RootDatabase<Buffer, string>): number {
+  const { lastPageNumber, pageSize } = root.getStats() as DatabaseStats;
+  return (lastPageNumber + 1) * pageSize;
+}
+
 /** Returns the size of the file's free pages, and whether they are most of a file that is worth compacting. */
 export function measureFreePages(
   root: RootDatabase<Buffer, string>,

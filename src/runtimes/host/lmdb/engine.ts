@@ -11,10 +11,11 @@ import { renameSync } from '../rename.ts';
 import { runBeforeExit } from '../thread.ts';
 import { realSleep } from '../time.ts';
 import { checkLockFile } from './check.ts';
-import { currentEnvironment, measureFreePages, nextEnvironment } from './compaction.ts';
+import { currentEnvironment, fileBytesOf, measureFreePages, nextEnvironment } from './compaction.ts';
 import { dataFileOf, lockFileOf, openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
 import { Integrity } from './integrity.ts';
 import { StorageOpenError } from './open-error.ts';
+import { findOversizedMapping, Readahead } from './readahead.ts';
 import { ShortageRetries } from './shortage.ts';
 import { LmdbStorage } from './storage.ts';
 import { DataFileFault } from './tree-check.ts';
@@ -61,6 +62,7 @@ export class LmdbEngine implements StorageEngine {
   readonly #retries: ShortageRetries;
   readonly #integrity: Integrity;
   readonly #writer: LmdbWriter;
+  readonly #readahead = new Readahead();
   #environment: string;
   #root: RootDatabase<Buffer, string>;
   readonly #storages = new Map<string, LmdbStorage>();
@@ -118,6 +120,7 @@ export class LmdbEngine implements StorageEngine {
     try {
       for (const made of [directory, dirname(directory)]) syncDirectoryNow(made); // LMDB does not sync directories
       onCreated?.();
+      this.#renewReadahead();
     } catch (error) {
       void this.#root.close();
       throw error;
@@ -142,9 +145,8 @@ export class LmdbEngine implements StorageEngine {
       const write = (writes: Iterable<Write>): Promise<void> =>
         number === null ? this.#flush(name, writes) : this.#flushShared(writes);
       const prefix = number === null ? '' : prefixOf(number);
-      storage = new LmdbStorage(this.#database(name), this.file, write, prefix, (error) =>
-        this.#integrity.distrust(error),
-      );
+      const onTreeDamage = (error: unknown): void => this.#integrity.distrust(error);
+      storage = new LmdbStorage(this.#database(name), this.file, write, prefix, onTreeDamage, this.#readahead);
       this.#storages.set(name, storage);
     }
     return storage;
@@ -186,8 +188,14 @@ export class LmdbEngine implements StorageEngine {
       database = openDatabase(this.#root, name);
       this.#databases.set(name, database);
       this.#reusableBytes = null;
+      this.#renewReadahead();
     }
     return database;
+  }
+
+  /** Must follow each write to the file, which may make it larger than the memory, or make LMDB map it again. */
+  #renewReadahead(): void {
+    this.#readahead.control(findOversizedMapping(this.file, fileBytesOf(this.#root)));
   }
 
   #flushShared(writes: Iterable<Write>): Promise<void> {
@@ -206,6 +214,7 @@ export class LmdbEngine implements StorageEngine {
     }
     const { bytes, isMostlyFree } = measureFreePages(this.#root, [...this.#databases.values()]);
     this.#reusableBytes = bytes;
+    this.#renewReadahead();
     if (!isMostlyFree || this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
     this.#compaction = this.#compact().catch(() => undefined); // on failure the old environment stays in use, and a later flush retries
   }
@@ -213,7 +222,7 @@ export class LmdbEngine implements StorageEngine {
   async #write(name: string, writes: Iterable<Write>): Promise<void> {
     this.#integrity.requireTrust();
     try {
-      await this.#writer.write(this.#environment, name, writes);
+      await this.#writer.write(this.#environment, name, writes, this.#readahead.mapping);
     } catch (error) {
       this.#integrity.distrust(error);
       throw error;
@@ -290,6 +299,7 @@ export class LmdbEngine implements StorageEngine {
     this.#root = root;
     this.#environment = environment;
     this.#reusableBytes = 0;
+    this.#renewReadahead();
     for (const [name, storage] of this.#storages) storage.moveTo(this.#database(name), this.file);
   }
 }

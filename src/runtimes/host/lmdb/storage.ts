@@ -6,6 +6,7 @@ import { StagingArea } from '../../../kernel/storage/staging.ts';
 import { afterPrefix, catchDamage, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage/storage.ts';
 import type { DurableStorage } from '../durable-storage.ts';
 import { DAMAGE_REMEDY, explainDamage, isDamage } from './check.ts';
+import { Readahead, ReadPattern } from './readahead.ts';
 import {
   CHECKSUM_BYTES,
   copyVerifiedValue,
@@ -68,6 +69,7 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   readonly #prefix: string;
   readonly #pins = new Map<string, Pin>();
   readonly #keyDamage: KeyDamage;
+  readonly #readahead: Readahead;
   /** Writes not yet in LMDB, oldest first. The last layer takes new writes, and the others are being flushed. */
   #layers: Layer[] = [new SortedMap()];
   #lastFlush: Promise<void> = Promise.resolve();
@@ -83,14 +85,16 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
     write: (writes: Iterable<Write>) => Promise<void>,
     prefix = '',
     onTreeDamage: (error: unknown) => void = () => undefined,
+    readahead: Readahead = new Readahead(),
   ) {
     super();
+    this.#readahead = readahead;
     this.#keyDamage = { storedKeys: new Map(), onTreeDamage };
     this.#prefix = prefix;
     this.#database = database;
     this.#file = file;
     this.#writeDurably = write;
-    this.#flushed = new LmdbView(database, file, null, prefix, this.#keyDamage);
+    this.#flushed = this.#viewOf(null);
   }
 
   get isPinned(): boolean {
@@ -101,7 +105,7 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   moveTo(database: Database<Buffer, string>, file: string): void {
     this.#file = file;
     this.#database = database;
-    this.#flushed = new LmdbView(database, file, null, this.#prefix, this.#keyDamage);
+    this.#flushed = this.#viewOf(null);
   }
 
   get(key: string): Uint8Array | undefined {
@@ -134,10 +138,7 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
     this.unpin(name);
     this.#database.resetReadTxn(); // otherwise lmdb-js may reuse an older read transaction from this event loop turn
     const transaction = this.#database.useReadTransaction();
-    this.#pins.set(name, {
-      transaction,
-      view: new LmdbView(this.#database, this.#file, transaction, this.#prefix, this.#keyDamage),
-    });
+    this.#pins.set(name, { transaction, view: this.#viewOf(transaction) });
   }
 
   pinned(name: string): View | undefined {
@@ -168,6 +169,10 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   async close(): Promise<void> {
     await this.#lastFlush.catch(() => undefined);
     for (const name of [...this.#pins.keys()]) this.unpin(name);
+  }
+
+  #viewOf(transaction: Transaction | null): LmdbView {
+    return new LmdbView(this.#database, this.#file, transaction, this.#prefix, this.#keyDamage, this.#readahead);
   }
 
   get #written(): Layer {
@@ -208,6 +213,8 @@ class LmdbView implements View {
   readonly #keyDamage: KeyDamage;
   /** Keys of large rows that were verified beside a range, so that the next scan need not read their values. */
   readonly #intactKeys = new Set<string>();
+  readonly #lookups: ReadPattern;
+  readonly #scans: ReadPattern;
 
   constructor(
     database: Database<Buffer, string>,
@@ -215,7 +222,10 @@ class LmdbView implements View {
     transaction: Transaction | null,
     prefix: string,
     keyDamage: KeyDamage,
+    readahead: Readahead,
   ) {
+    this.#lookups = new ReadPattern(readahead, 'lookups');
+    this.#scans = new ReadPattern(readahead, 'scans');
     this.#keyDamage = keyDamage;
     this.#file = file;
     this.#prefix = prefix;
@@ -228,7 +238,9 @@ class LmdbView implements View {
     if (key === '' || isLong(row)) return undefined;
     let value: Uint8Array | undefined;
     try {
+      this.#lookups.beforeRead(row);
       value = this.#database.getBinaryFast(row, this.#options);
+      this.#lookups.afterRead(value?.length ?? 0);
       if (value === undefined && !this.#hasSimilarNeighbor(row)) return undefined;
     } catch (error) {
       throw this.#explain(error);
@@ -273,9 +285,12 @@ class LmdbView implements View {
     // A damaged row is reported once the keys on both of its sides are known.
     let damaged: readonly [row: StoredRow, before: string | null] | null = null;
     const isPastEnd = (row: string): boolean => (isAscending ? row >= to : row < from);
+    const start = isAscending ? from : to;
     try {
-      for (const stored of this.#rowsAround(isAscending ? from : to, isAscending, isPastEnd)) {
+      this.#scans.beforeRead(start);
+      for (const stored of this.#rowsAround(start, isAscending, isPastEnd)) {
         const { key: row, value } = stored;
+        this.#scans.afterRead(value.length);
         if (previous !== null && (isAscending ? row <= previous : row >= previous)) throw this.#noteDisorder();
         if (damaged !== null) report(...damaged, row);
         const whole = verifyValue(row, value);
@@ -283,7 +298,10 @@ class LmdbView implements View {
         if (isPastEnd(row) && (whole !== null || (previous !== null && isPastEnd(previous)))) return;
         damaged = whole === null ? [stored, previous] : null;
         previous = row;
-        if (whole !== null && row >= from && row < to) yield [row.slice(prefix.length), whole];
+        if (whole !== null && row >= from && row < to) {
+          yield [row.slice(prefix.length), whole];
+          this.#scans.beforeRead(row);
+        }
       }
       if (damaged !== null) report(...damaged, null);
     } catch (error) {

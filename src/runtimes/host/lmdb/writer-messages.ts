@@ -1,5 +1,6 @@
 /** The messages between `LmdbWriter` and its thread. An environment is named by its path. */
 import type { SharedGuard } from '../directory/guard.ts';
+import type { Mapping } from '../glibc.ts';
 import type { Stamp } from './stamp.ts';
 
 export interface WriterData {
@@ -10,9 +11,17 @@ export interface WriterData {
   readonly stamp: Stamp | null;
 }
 
+export interface CommitRequest {
+  readonly type: 'commit';
+  readonly environment: string;
+  readonly storage: string;
+  /** The file's mapping if readahead is off in it. See readahead.ts. */
+  readonly oversized: Mapping | null;
+}
+
 /** Each request gets one reply, in order. */
 export type WriterRequest =
-  | { readonly type: 'commit'; readonly environment: string; readonly storage: string }
+  | CommitRequest
   | { readonly type: 'copy'; readonly environment: string; readonly into: string }
   /** Syncs the storage directory after a rename, which has made or left this environment the current one. */
   | { readonly type: 'confirm'; readonly environment: string }

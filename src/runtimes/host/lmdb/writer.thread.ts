@@ -20,13 +20,15 @@ import {
   lockFileOf,
   openEnvironment,
   openRawDatabase,
+  PAGE_BYTES,
   PREFIX_BYTES,
   type RawDatabase,
   SHARED,
   withNamedCode,
 } from './environment.ts';
-import { withSafeSplits } from './large-pages.ts';
+import { type RowWriter, withSafeSplits } from './large-pages.ts';
 import { breakPages } from './pages.ts';
+import { Readahead, ReadPattern } from './readahead.ts';
 import { writeStamp } from './stamp.ts';
 import type { WriterData, WriterInput, WriterOutput, WriterRequest } from './writer-messages.ts';
 import { unpackWrites } from './writes.ts';
@@ -50,6 +52,8 @@ const { directory } = data;
 const guard = new DirectoryGuard(data.guard);
 const environments = new Map<string, OpenEnvironment>();
 const pendingSlices = new Map<string, Uint8Array[]>();
+const readahead = new Readahead();
+const removals = new ReadPattern(readahead, 'scans');
 let lastRequest: Promise<void> = Promise.resolve();
 
 loadLmdb(); // a thread cannot load it again after a failure, so that failure must end the thread
@@ -77,6 +81,7 @@ async function handle(request: WriterRequest): Promise<void> {
     case 'commit':
       return runBeforeExit(() => {
         const environment = environmentAt(request.environment);
+        readahead.mapping = request.oversized;
         try {
           commitIfRoom(environment, request.storage);
         } finally {
@@ -168,15 +173,29 @@ function commit({ root, databases }: OpenEnvironment, storage: string): void {
       breakPages(rows, writes);
       for (const { key, value } of writes) {
         stopIfExiting();
-        if (value !== null) rows.putSync(key, value);
+        if (value !== null) put(rows, key, value);
         else if (storage === SHARED && key.length === PREFIX_BYTES) erase(database, key);
-        else rows.removeSync(key);
+        else remove(rows, key);
       }
     }
+    readahead.set(false); // the sync may take long
   });
   // Free the buffers now. This thread rarely collects garbage, and would retain the memory of several flushes.
   for (const { buffer } of slicesOf(storage)) if (buffer instanceof ArrayBuffer) buffer.transfer(0);
   pendingSlices.delete(storage);
+}
+
+function put(rows: RowWriter, key: Uint8Array, value: Uint8Array): void {
+  readahead.set(false);
+  rows.putSync(key, value);
+}
+
+/** LMDB reads the first page of a value that it removes, so a long run of removals needs readahead. */
+function remove(rows: RowWriter, key: Uint8Array): void {
+  if (readahead.mapping === null) return void rows.removeSync(key);
+  removals.beforeRead(Buffer.from(key).toString('latin1'));
+  rows.removeSync(key);
+  removals.afterRead(PAGE_BYTES);
 }
 
 /**
@@ -191,7 +210,7 @@ function erase(database: RawDatabase, start: Uint8Array): void {
     if (keys.length === 0) return;
     for (const key of keys) {
       stopIfExiting();
-      database.removeSync(key);
+      remove(database, key);
     }
   }
 }

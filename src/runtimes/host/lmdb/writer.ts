@@ -1,6 +1,7 @@
 import { isArrayBuffer } from 'node:util/types';
 import { assert } from '../../../kernel/assert.ts';
 import type { DirectoryGuard } from '../directory/guard.ts';
+import type { Mapping } from '../glibc.ts';
 import { startThread, type Thread } from '../thread.ts';
 import { nextTurn } from '../time.ts';
 import { explainDamage } from './check.ts';
@@ -41,7 +42,7 @@ export class LmdbWriter {
   }
 
   /** Commits the writes as one durable transaction. Waits out a shortage of disk space or descriptors. */
-  async write(environment: string, storage: string, writes: Iterable<Write>): Promise<void> {
+  async write(environment: string, storage: string, writes: Iterable<Write>, oversized: Mapping | null): Promise<void> {
     const { retries } = this.#options;
     const connection = await retries.run(() => this.#connect());
     let turnEndMs = performance.now() + TURN_MS;
@@ -51,7 +52,7 @@ export class LmdbWriter {
       await nextTurn();
       turnEndMs = performance.now() + TURN_MS;
     }
-    await retries.run(() => this.#request({ type: 'commit', environment, storage }));
+    await retries.run(() => this.#request({ type: 'commit', environment, storage, oversized }));
   }
 
   /** Writes a compacted copy. It does not wait out a shortage, because flushes that could go on would wait too. */

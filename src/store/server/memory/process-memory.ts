@@ -1,11 +1,11 @@
 /** Measures and frees the memory of this process. It changes V8's settings, so only the CLI may use it. */
-import { readFileSync } from 'node:fs';
 import { PerformanceObserver, performance } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { anonymousMemoryBytes } from '../../../runtimes/host/machine-memory.ts';
 import { nextTurn } from '../../../runtimes/host/time.ts';
-import { releaseDataFilePages, trimMalloc } from './glibc.ts';
 import type { ProcessMemory } from './governor.ts';
+import { releaseDataFilePages, trimMalloc } from './release.ts';
 
 /** Share of the limit for V8's young generation, and its maximum size. V8 alone lets it grow to 128 MiB. */
 const YOUNG_SHARE = 1 / 16;
@@ -47,8 +47,8 @@ export class NodeProcessMemory implements ProcessMemory {
   }
 
   ownBytes(): number {
-    const kibibytes = process.platform === 'linux' ? anonymousKibibytes() : null;
-    if (kibibytes !== null) return kibibytes * 1024;
+    const anonymousBytes = anonymousMemoryBytes();
+    if (anonymousBytes !== null) return anonymousBytes;
     const { total_physical_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
     return heapBytes + bufferBytes;
   }
@@ -115,16 +115,6 @@ export function shrinkHeapAtStart(): void {
 
 function youngBytes(): number {
   return getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.space_size ?? 0;
-}
-
-/** Returns null if /proc is not mounted, or the process is out of file descriptors. */
-function anonymousKibibytes(): number | null {
-  try {
-    const [, kibibytes] = /^RssAnon:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1')) ?? [];
-    return kibibytes === undefined ? null : Number(kibibytes);
-  } catch {
-    return null;
-  }
 }
 
 function exposeCollector(): Collector {
