@@ -1,6 +1,7 @@
 import type { Address, NodeId } from './address.ts';
 import { print } from './data/print.ts';
 import { requireSynchronous } from './determinism/handler.ts';
+import { type DiskWaitDetector, setDiskWaitDetector } from './disk-waits.ts';
 import type { Storage } from './storage/storage.ts';
 
 /**
@@ -47,6 +48,8 @@ export interface StepContext {
    * serves only to describe the choice.
    */
   readonly choose: (count: number, options?: readonly unknown[]) => number;
+  /** Default: the step never waits for the disk. @internal */
+  readonly detectDiskWait?: DiskWaitDetector | undefined;
 }
 
 /** A process of any protocol. */
@@ -158,6 +161,7 @@ export function acting(): Address | null {
 export function step(process: AnyProcess, event: Event, context: StepContext): Effect[] {
   if (frame !== null) throw new Error('step() must not be called while another step is running');
   frame = { context, effects: [] };
+  setDiskWaitDetector(context.detectDiskWait);
   try {
     let returned: unknown;
     switch (event.type) {
@@ -182,6 +186,7 @@ export function step(process: AnyProcess, event: Event, context: StepContext): E
     return frame.effects;
   } finally {
     frame = null;
+    setDiskWaitDetector(undefined);
   }
 }
 

@@ -2,12 +2,13 @@ import { assert } from '../kernel/assert.ts';
 import { equal } from '../kernel/data/equal.ts';
 import { finite, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
+import { hasWaitedForDisk } from '../kernel/disk-waits.ts';
 import { catchDamage, type Storage } from '../kernel/storage/storage.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { isSound, type Membership, membershipOf, quorumSizes } from './membership/membership.ts';
-import type { Command, Execute, Flushed, PaxosMessage } from './messages.ts';
+import type { Command, Execute, Flushed, PaxosMessage, Value } from './messages.ts';
 import type { Limits } from './options.ts';
 import type { Replica, ReplicaOptions } from './replica.ts';
 import { EARLY, Role } from './role.ts';
@@ -219,17 +220,19 @@ export class Learner extends Role {
    */
   executeThrough(through: Slot, ballot: Ballot | null, replica: Replica): void {
     let bytes = 0;
+    let hasExecuted = false;
     while (this.chosen < through && replica.catchUp.receiving === null) {
       const vote = replica.acceptor.log.get(slotAfter(this.chosen));
       if (vote === undefined) return;
       if (ballot !== null && !isSameBallot(vote.ballot, ballot)) return;
-      if (!this.mayStartSlot || bytes >= replica.limits.pageBytesMax) {
+      if (!this.mayStartSlot || bytes >= replica.limits.pageBytesMax || (hasExecuted && hasWaitedForDisk())) {
         if (through > this.lastStartedSlot) this.backlog = { through, ballot };
         if (this.mayStartSlot) this.setTimer('execute', 0);
         return;
       }
       bytes += sizeOf(vote.value);
       this.execute(vote, replica);
+      hasExecuted = true;
     }
   }
 
@@ -265,17 +268,10 @@ export class Learner extends Role {
       case 'tick':
       case 'due':
       case 'packed':
-      case 'commands': {
-        if (this.commandsExecuted === null) this.advanceTime(slot, value.timeMs, replica);
-        if (value.type === 'tick') break;
-        const at = { slot, timeMs: this.timeMs, principal: '', isAlone: replica.isAlone };
-        this.commandsExecuted =
-          value.type === 'due'
-            ? this.executeDue(at, value.commands, replica.isLeader)
-            : this.executeCommands(at, commandsOf(value), replica.isLeader);
+      case 'commands':
+        this.commandsExecuted = this.executeTimed(slot, value, replica);
         if (this.commandsExecuted === null) break;
         return this.setTimer('execute', 0);
-      }
       default:
         value satisfies never;
     }
@@ -298,12 +294,28 @@ export class Learner extends Role {
     this.membership = membership;
   }
 
-  private advanceTime(slot: Slot, timeMs: number, replica: Replica): void {
-    // A value recovered from an earlier leader can follow a later leader's value in the log, and carry an older time.
-    this.timeMs = Math.max(this.timeMs, timeMs);
-    this.sessions.expire(this.timeMs);
-    const at = { slot, timeMs: this.timeMs, principal: '', isAlone: replica.isAlone };
-    if (this.machine.wakeAtMs() <= at.timeMs) this.emitConsequences(this.machine.wake(at), replica.isLeader);
+  /**
+   * Runs one step of a slot: the machine's background work if that is due, and then the commands. Returns null when the
+   * slot is done, or else the index of the first unfinished command.
+   */
+  private executeTimed(slot: Slot, value: TimedValue, { isAlone, isLeader }: Replica): number | null {
+    const { machine } = this;
+    const isFirstStep = this.commandsExecuted === null;
+    if (isFirstStep) {
+      // A value recovered from an earlier leader can follow a later leader's value in the log, and carry an older time.
+      this.timeMs = Math.max(this.timeMs, value.timeMs);
+      this.sessions.expire(this.timeMs);
+    }
+    const at = { slot, timeMs: this.timeMs, principal: '', isAlone };
+    const wakes = isFirstStep ? machine.wakeAtMs() <= at.timeMs : machine.isMidWake;
+    if (wakes) this.emitConsequences(machine.wake(at), isLeader);
+    if (machine.isMidWake) {
+      this.isBetweenCommands = true;
+      return 0;
+    }
+    if (value.type === 'tick') return null;
+    if (value.type === 'due') return this.executeDue(at, value.commands, isLeader);
+    return this.executeCommands(at, commandsOf(value), isLeader);
   }
 
   /**
@@ -314,7 +326,7 @@ export class Learner extends Role {
     for (const [index, command] of commands.entries()) {
       if (index < (this.commandsExecuted ?? 0)) continue;
       const isResumed = this.isResumed(index);
-      if (!isResumed && this.yieldsBeforeCommand()) return index;
+      if (!isResumed && this.yieldsBeforeCommand(index)) return index;
       if (this.step(command, isResumed, at, isLeader) === null) return index;
     }
     return null;
@@ -326,8 +338,9 @@ export class Learner extends Role {
   }
 
   /** Decides whether this step ends before the next command, and records that for `isResumed`. */
-  private yieldsBeforeCommand(): boolean {
-    this.isBetweenCommands = this.machine.shouldYield?.() ?? false;
+  private yieldsBeforeCommand(index: number): boolean {
+    const isFirstOfStep = index === this.commandsExecuted;
+    this.isBetweenCommands = (this.machine.shouldYield?.() ?? false) || (!isFirstOfStep && hasWaitedForDisk());
     return this.isBetweenCommands;
   }
 
@@ -401,7 +414,7 @@ export class Learner extends Role {
       const { principal } = command;
       if (principal !== moment.principal) moment = { ...at, principal };
       const isResumed = this.isResumed(index);
-      if (!isResumed && this.yieldsBeforeCommand()) return index;
+      if (!isResumed && this.yieldsBeforeCommand(index)) return index;
       const run = () => this.step(command.body, isResumed, moment, isLeader);
       const result = isResumed ? this.sessions.resume(command, run) : this.sessions.execute(command, at.timeMs, run);
       if (result.type === 'unfinished') return index;
@@ -514,6 +527,8 @@ export class Learner extends Role {
     this.flush({ type: 'flushed', chosen });
   }
 }
+
+type TimedValue = Extract<Value, { readonly timeMs: number }>;
 
 type Applied = [chosen: Slot, timeMs: number, membership: Membership, ballot: Ballot];
 const appliedRowV4 = tuple<Applied>(slotV4, finite, membershipV4, ballotV4);

@@ -113,6 +113,12 @@ export interface StateMachine {
    */
   wake(at: Moment): Consequences;
 
+  /**
+   * Whether `wake` has paused. It is then called again with the same moment, and nothing else is executed, saved or
+   * reloaded in between. Replicas may differ in this. Default: false. @internal
+   */
+  readonly isMidWake?: boolean;
+
   /** Answers a query from the current state, without changing it. */
   read(query: unknown): unknown;
 

@@ -4,6 +4,7 @@ import { clone } from '../data/clone.ts';
 import { encode } from '../data/encode.ts';
 import { equalBytes } from '../data/equal.ts';
 import { print } from '../data/print.ts';
+import { diskWaitAsChoice } from '../disk-waits.ts';
 import { type AnyProcess, type Effect, type NodeDefinition, processesOf, step } from '../process.ts';
 import { errorMessage } from '../realms.ts';
 import { World } from '../spec.ts';
@@ -196,7 +197,8 @@ export class Replay extends World {
     // Clone a recovered log record, because the process may keep and modify it, which would otherwise alter the trace.
     const given = event.type === 'recover' ? clone(event) : event;
     try {
-      const effects = this.during(() => step(process, given, { self: address, now, choose: choices.next }));
+      const context = { self: address, now, choose: choices.next, detectDiskWait: choices.detectDiskWait };
+      const effects = this.during(() => step(process, given, context));
       return { process, effects, failure: null, choices };
     } catch (thrown) {
       return { process, effects: [], failure: { thrown }, choices };
@@ -349,7 +351,7 @@ class Choices {
   readonly next = (count: number, options?: readonly unknown[]): number => {
     const choice = this.#recorded[this.#drawn];
     this.#drawn += 1;
-    if (choice !== undefined && choice < count) {
+    if (choice !== undefined && choice >= 0 && choice < count) {
       this.values.push(describeChoice(choice, options));
       return choice;
     }
@@ -358,6 +360,12 @@ class Choices {
       found: `choice number ${this.#drawn}, of ${count} options`,
     };
     return 0;
+  };
+
+  readonly detectDiskWait = (check: number): boolean => {
+    const hasWaited = this.#recorded[this.#drawn] === diskWaitAsChoice(check);
+    if (hasWaited) this.#drawn += 1;
+    return hasWaited;
   };
 
   divergence(): Divergence | null {

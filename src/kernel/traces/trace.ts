@@ -59,7 +59,7 @@ export interface ProcessStep {
    * running, so that a replay lacks the storage's earlier content.
    */
   readonly found?: readonly FoundRow[];
-  /** The indexes that `choose` returned, in order. */
+  /** The indexes that `choose` returned, in order. A negative number marks where the step had waited for the disk. */
   readonly choices: readonly number[];
   /** The requested effects, in order. Empty if the handler threw. */
   readonly effects: readonly Effect[];

@@ -25,6 +25,7 @@ import type { Address, NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { encode } from '../../kernel/data/encode.ts';
 import { decodeRow } from '../../kernel/data/stored.ts';
+import { hasWaitedForDisk } from '../../kernel/disk-waits.ts';
 import { entriesWithDamage } from '../../kernel/storage/damaged-entries.ts';
 import { afterPrefix, type DamagedRowError, MAX_KEY, type View } from '../../kernel/storage/storage.ts';
 import { compareBallots } from '../ballot.ts';
@@ -341,7 +342,12 @@ export class CatchUp extends Role {
     for (const entry of next < removedBelow ? learner.storage.entries(next, endOfRows) : []) {
       held.push(entry[0]);
       bytes += sizeOfEntry(entry);
-      if (held.length < limits.comparedRowsMax && bytes < PAGES_COMPARED_MAX * limits.pageBytesMax) continue;
+      if (
+        held.length < limits.comparedRowsMax &&
+        bytes < PAGES_COMPARED_MAX * limits.pageBytesMax &&
+        !hasWaitedForDisk()
+      )
+        continue;
       to = keyAfter(entry[0]);
       break;
     }
@@ -467,7 +473,8 @@ function missingRows(
       entries.push(entry);
       bytesSent += sizeOfEntry(entry);
     }
-    if (bytesSent >= bytesMax || bytesSeen >= PAGES_COMPARED_MAX * bytesMax) return { end: keyAfter(key), entries };
+    const isFull = bytesSent >= bytesMax || bytesSeen >= PAGES_COMPARED_MAX * bytesMax;
+    if (isFull || hasWaitedForDisk()) return { end: keyAfter(key), entries };
   }
   return { end: to, entries };
 }

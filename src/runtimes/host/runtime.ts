@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { type Address, address } from '../../kernel/address.ts';
 import { encodeParts } from '../../kernel/data/encode.ts';
 import { Slab } from '../../kernel/data/unpooled.ts';
+import { diskWaitAsChoice } from '../../kernel/disk-waits.ts';
 import type { Nursery, Resident, Runtime, Writing } from '../../kernel/node.ts';
 import { type Message, step } from '../../kernel/process.ts';
 import { Random } from '../../kernel/random.ts';
@@ -14,6 +15,7 @@ import { errorMessage } from '../../kernel/realms.ts';
 import { HeldStorage } from '../../kernel/storage/own-storage.ts';
 import { type PendingTimer, Timers } from '../../kernel/timers.ts';
 import type { Alarm } from './alarm.ts';
+import { detectDiskWait } from './disk-wait-detector.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { Histogram } from './histogram.ts';
 import type { HostOptions } from './host-options.ts';
@@ -57,8 +59,18 @@ export function createRuntime(parts: RuntimeParts): Runtime<PendingTimer> {
     recorder?.onChoice(choice);
     return choice;
   };
+  const detectAndRecordDiskWait = (check: number): boolean => {
+    const hasWaited = detectDiskWait(check);
+    if (hasWaited) recorder?.onChoice(diskWaitAsChoice(check));
+    return hasWaited;
+  };
   // Steps run one at a time, so they share one context.
-  const context = { self: address(options.node), now: 0, choose };
+  const context = {
+    self: address(options.node),
+    now: 0,
+    choose,
+    detectDiskWait: wal === null ? undefined : detectAndRecordDiskWait,
+  };
   return {
     handle: (resident, event) => {
       context.self = resident.address;

@@ -4,6 +4,7 @@ import { corruptionsOf } from '../../kernel/data/corruption.ts';
 import { equalInOrder } from '../../kernel/data/equal.ts';
 import { print } from '../../kernel/data/print.ts';
 import { NondeterminismError } from '../../kernel/determinism/error.ts';
+import { diskWaitAsChoice } from '../../kernel/disk-waits.ts';
 import { EventQueue } from '../../kernel/event-queue.ts';
 import type { Resident, SentMessage } from '../../kernel/node.ts';
 import type { AnyProcess, Effect, Event, Message, StepContext } from '../../kernel/process.ts';
@@ -125,6 +126,13 @@ export class Engine {
     const choice = this.#choices.integer(count);
     this.recorder?.onChoice(choice);
     return choice;
+  };
+
+  readonly detectDiskWait = (check: number): boolean => {
+    const { waitChance = 0 } = this.disk;
+    const hasWaited = waitChance > 0 && this.#choices.chance(waitChance);
+    if (hasWaited) this.recorder?.onChoice(diskWaitAsChoice(check));
+    return hasWaited;
   };
 
   note(text: () => string): void {

@@ -78,7 +78,7 @@ export class Machine implements Runtime<PendingTimer> {
     this.#engine = engine;
     this.node = new Node(id, this, this.#createSpawner());
     this.#timers = new Timers(timeOf(clock, engine), (armed) => this.#onTimerDue(armed));
-    this.#context = { self: address(id), now: 0, choose: engine.choose };
+    this.#context = { self: address(id), now: 0, choose: engine.choose, detectDiskWait: engine.detectDiskWait };
   }
 
   get isPaused(): boolean {

@@ -81,6 +81,8 @@ export interface DiskOptions {
   readonly survival: number;
   /** Probability that the first record lost in a crash leaves a torn write in the log. Default: 0.5. */
   readonly tornWrites: number;
+  /** Probability that a call of `hasWaitedForDisk` is the first of its step to return true. Default: 0. @internal */
+  readonly waitChance?: number;
 }
 
 /** Bounds for the random offset and drift of each node's clock. */

@@ -92,6 +92,8 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   alarms: readonly bigint[] = [];
   /** The partly executed transaction, or null between commands. */
   transaction: Transaction | null = null;
+  /** The step of a command that is executed, but whose share of the sweep has paused. */
+  private pausedStep: ExecutedStep | null = null;
   private readonly watches: Watches = new Watches();
   private readonly repair: IndexRepair = new IndexRepair();
   private readonly defersLongResponses: boolean;
@@ -108,7 +110,12 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
 
   /** @internal */
   get isMidCommand(): boolean {
-    return this.transaction !== null;
+    return this.transaction !== null || this.pausedStep !== null;
+  }
+
+  /** @internal */
+  get isMidWake(): boolean {
+    return this.compaction.isMidStep && this.pausedStep === null;
   }
 
   stats(): StoreStats {
@@ -129,6 +136,21 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
    * @param executor  a wrapping machine passes itself to intercept commands. It may call `execute`, `executeAt` or `commitAt`.
    */
   apply(command: Uint8Array, at: Moment, executor: CommandExecutor = this): Executed | null {
+    const step = this.pausedStep ?? this.executeStep(command, at, executor);
+    this.pausedStep = null;
+    this.sweep(this.limits.sweepRowsPerCommand + SWEEP_ROWS_PER_WRITE * step.writes, at, command.length);
+    if (this.compaction.isMidStep) this.pausedStep = step;
+    const { result } = step;
+    if (result === null || this.pausedStep !== null) return null;
+    const outcome = 'type' in result ? refusedOutcome(result.code) : result;
+    // Usually there is no damaged row to report. That case avoids the object spread, which costs as much as looking up
+    // a key.
+    return this.repair.unreportedRow === null
+      ? { outcome, messages: NO_MESSAGES }
+      : { outcome, ...this.consequences() };
+  }
+
+  private executeStep(command: Uint8Array, at: Moment, executor: CommandExecutor): ExecutedStep {
     const changes: Change[] = [];
     let result: StepResult;
     try {
@@ -140,14 +162,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     this.leases.onLogged(at.timeMs);
     this.auth.onChanges(changes, at.principal);
     this.watches.onChanges(changes, result !== null, this.limits);
-    this.sweep(this.limits.sweepRowsPerCommand + SWEEP_ROWS_PER_WRITE * changes.length, at, command.length);
-    if (result === null) return null;
-    const outcome = 'type' in result ? refusedOutcome(result.code) : result;
-    // Usually there is no damaged row to report. That case avoids the object spread, which costs as much as looking up
-    // a key.
-    return this.repair.unreportedRow === null
-      ? { outcome, messages: NO_MESSAGES }
-      : { outcome, ...this.consequences() };
+    return { result, writes: changes.length };
   }
 
   execute(command: Uint8Array, changes: Change[], at: Moment): StepResult {
@@ -370,7 +385,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   }
 
   wake(at: Moment): Consequences {
-    this.auth.tokens.expire(at.timeMs, this.versions.storage);
+    if (!this.compaction.isMidStep) this.auth.tokens.expire(at.timeMs, this.versions.storage);
     this.compaction.wakeAtMs = at.timeMs + this.limits.sweepPauseMs;
     this.sweep(this.limits.sweepRowsPerStep, at);
     return this.consequences();
@@ -386,7 +401,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     this.compaction.isPaused = isPaused;
   }
 
-  /** Runs one step of the compaction, which removes compacted history. */
+  /** Runs one step of the compaction, which removes compacted history, or continues a step that has paused. */
   private sweep(rows: number, at: Moment, writtenBytes = 0): void {
     if (!this.compaction.isSweeping) return;
     const budget = { rows, bytes: this.limits.sweepBytesPerRow * rows + SWEEP_BYTES_PER_BYTE * writtenBytes };
@@ -446,6 +461,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   reload(): boolean {
     if (!this.versions.reload()) return false;
     this.transaction = null;
+    this.pausedStep = null;
     this.compaction.reload(this.versions.storage);
     this.auth.reload(this.versions.storage);
     this.leases.reload(this.versions.storage);
@@ -485,7 +501,13 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   }
 }
 
+interface ExecutedStep {
+  readonly result: StepResult;
+  readonly writes: number;
+}
+
 const NO_MESSAGES: Consequences['messages'] = [];
+export const NO_CONSEQUENCES: Consequences = { messages: NO_MESSAGES };
 
 /**
  * Rows that the compaction processes for each row that a command writes. It is above 1, so that the compaction catches

@@ -1,4 +1,5 @@
 /** Reads and adapts the state machine's data independently of a cluster, for backups and restores. */
+import { hasWaitedForDisk } from '../../kernel/disk-waits.ts';
 import { afterPrefix, type Storage, type View } from '../../kernel/storage/storage.ts';
 import { ALARMS } from './alarms.ts';
 import { Tokens } from './auth/tokens.ts';
@@ -18,7 +19,7 @@ export const PAGE_BYTES: number = 128 * 1024;
 export function* statePages(view: () => View, prefixes: readonly string[] = [ROWS, METADATA]): Generator<Page> {
   for (const prefix of prefixes) {
     for (let from = prefix; ; ) {
-      const page = takePage(view().entries(from, afterPrefix(prefix)));
+      const page = takePage(untilDiskWait(view().entries(from, afterPrefix(prefix))));
       const last = page.at(-1);
       if (last === undefined) break;
       yield page;
@@ -54,6 +55,14 @@ export function takePage(
     if (page.push(entry) === rowsMax || bytes >= bytesMax) break;
   }
   return page;
+}
+
+/** Ends after an entry for which the step has waited for the disk. */
+export function* untilDiskWait(entries: Iterable<Page[number]>): Iterable<Page[number]> {
+  for (const entry of entries) {
+    yield entry;
+    if (hasWaitedForDisk()) return;
+  }
 }
 
 export function revisionIn(view: View): number {

@@ -15,6 +15,8 @@ export interface Environment {
   sleep(delayMs: number): Promise<void>;
   /** Resolves after pending I/O has been handled, like `setImmediate`. */
   yieldToEventLoop(): Promise<void>;
+  /** Runs one slice of a long read, in which `hasWaitedForDisk` may become true. */
+  runSlice<Result>(work: () => Result): Result;
   /**
    * Resolves once the node has finished handling its current event (a message or a timer), and before it handles the
    * next event.

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { runSlice } from '../../runtimes/host/disk-wait-detector.ts';
 import { keepProcess, monotonicNow, nextTurn, realSleep, repeat, Timeout } from '../../runtimes/host/time.ts';
 import type { Environment } from './environment.ts';
 
@@ -15,6 +16,7 @@ export const realEnvironment: Environment = {
   repeat,
   sleep: realSleep,
   yieldToEventLoop: nextTurn,
+  runSlice,
   afterStep: () => RESOLVED,
   keepProcess,
   randomBytes: (count) => randomBytes(count),

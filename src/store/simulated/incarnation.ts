@@ -117,6 +117,7 @@ export class Incarnation implements HostedCode {
       repeat: (intervalMs, callback) => this.#repeat(intervalMs, callback),
       sleep: (delayMs) => new Promise((resolve) => this.#setTimer(delayMs, resolve)),
       yieldToEventLoop: () => this.environment.sleep(0),
+      runSlice: (work) => work(),
       afterStep: async () => wake(),
       keepProcess,
       randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => random.integer(256))),

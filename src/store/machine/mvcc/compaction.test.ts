@@ -2,14 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { bytes } from '../../../../test/support/values.ts';
+import { setDiskWaitDetector } from '../../../kernel/disk-waits.ts';
 import { Random } from '../../../kernel/random.ts';
 import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
-import { read, rowsExceptIndex, execute as run } from '../execute.fixture.ts';
+import { AT, apply, read, rowsExceptIndex, execute as run } from '../execute.fixture.ts';
 import { StoreMachine } from '../machine.ts';
 import { compact, put, range, remove, txn } from '../requests.ts';
+import { toCommand } from '../validate.ts';
 import { COMPACTION } from './compaction.ts';
 import { ROWS, rowKey } from './row.ts';
 
@@ -288,4 +290,36 @@ test('a restored history that lacks a tombstone leaves old rows behind, but neve
     run(machine, set('a', value));
     assert.equal(valueAt(machine, 'a', 0), value);
   }
+});
+
+test('a sweep that pauses for the disk stands at the same row after each command and each wake-up', (t) => {
+  t.after(() => setDiskWaitDetector(undefined));
+  const random = new Random('paused sweep');
+  const limits = { sweepRowsPerCommand: 1, sweepRowsPerStep: 30, sweepBytesPerRow: 600 };
+  const [cached, cold] = [0, 1].map(() => new StoreMachine(new MemoryStorage(), { limits }));
+  const pauses = { commands: 0, wakeUps: 0 };
+  const beginStep = () => setDiskWaitDetector(() => random.chance(0.3));
+  for (let step = 1; step <= 1_500; step += 1) {
+    const key = `key ${random.integer(100)}`;
+    const write = step % 7 === 0 ? drop(key) : set(key, 'x'.repeat(random.integer(2 ** (4 + random.integer(9)))));
+    const command = toCommand(step % 150 === 0 ? compact(cached.versions.revision) : write);
+    const wakes = random.chance(0.1);
+    setDiskWaitDetector(undefined);
+    if (wakes) cached.wake(AT);
+    const outcome = apply(cached, command);
+    beginStep();
+    for (wakes && cold.wake(AT); cold.isMidWake; cold.wake(AT)) {
+      pauses.wakeUps += 1;
+      beginStep();
+    }
+    const onPause = () => {
+      pauses.commands += 1;
+      beginStep();
+    };
+    assert.deepEqual(apply(cold, command, onPause), outcome);
+    assert.deepEqual(cold.versions.storage.get(COMPACTION), cached.versions.storage.get(COMPACTION));
+    assert.deepEqual(cold.stats(), cached.stats());
+  }
+  assert.deepEqual(rowsExceptIndex(cold), rowsExceptIndex(cached));
+  assert.ok(pauses.commands > 50 && pauses.wakeUps > 50, JSON.stringify(pauses));
 });

@@ -1,4 +1,5 @@
 import { assert } from '../../../kernel/assert.ts';
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import { entriesWithDamage, type UnverifiedEntry } from '../../../kernel/storage/damaged-entries.ts';
 import { afterPrefix, type View } from '../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
@@ -9,6 +10,23 @@ import type { Versions } from './versions.ts';
 interface SweepBudget {
   readonly rows: number;
   readonly bytes: number;
+}
+
+/** The progress within one step of the sweep. It is not replicated. */
+interface SweepStep {
+  bytesLeft: number;
+  rowsLeft: number;
+  cursor: string;
+  batch: Batch | null;
+}
+
+/** Rows that a step reads together, before it visits any of them. */
+interface Batch {
+  readonly rows: UnverifiedEntry[];
+  bytes: number;
+  /** `full`: the batch has used its budget. `last`: it has reached the end of the sweep. */
+  state: 'reading' | 'full' | 'last';
+  visited: number;
 }
 
 /** Share of a step's remaining bytes that it reads at once. Removing the versions that those rows replaced takes the rest. */
@@ -25,6 +43,9 @@ const READ_SHARE = 0.55;
  *
  * The sweep is deterministic and its progress is replicated state, so it continues after a crash or on a snapshot's
  * receiver. A damaged row does not change its course: the index has the row's key, and the storage has its size.
+ *
+ * A step's lookups are scattered, and may each wait for the disk. A replica then pauses within the step, and executes
+ * nothing else until it has finished it. So the step's result is the same on every replica.
  */
 export class Compaction {
   /**
@@ -44,12 +65,15 @@ export class Compaction {
    * budgets of the following steps.
    */
   private owedBytes = 0;
+  /** Null between two steps. */
+  private step: SweepStep | null = null;
 
   /**
    * Starts a compaction. Moves the sweep's cursor back to the previous compaction revision, because the tombstones at
    * that revision were kept and can now be removed.
    */
   begin(revision: number, versions: Versions): void {
+    assert(this.step === null, 'a compaction must not begin within a step of the sweep');
     assert(
       revision >= this.revision,
       () => `the compaction revision must not decrease (got ${revision} after ${this.revision})`,
@@ -73,51 +97,71 @@ export class Compaction {
     return this.cursor < this.end && !this.isPaused;
   }
 
-  /** Continues the sweep for at most `budget.rows` rows, or until it has read and removed `budget.bytes`. */
+  /** Whether a step has paused, and `sweep` must be called again before anything else is executed. */
+  get isMidStep(): boolean {
+    return this.step !== null;
+  }
+
+  /**
+   * Continues the sweep for at most `budget.rows` rows, or until it has read and removed `budget.bytes`. A step that has
+   * paused keeps its own budget. If it throws, the next call begins a new step.
+   */
   sweep(versions: Versions, budget: SweepBudget): void {
-    if (!this.isSweeping) return;
-    let bytesLeft = budget.bytes - this.owedBytes;
-    let rowsLeft = budget.rows;
-    let cursor = this.cursor;
-    const last = firstRowOf(this);
-    while (bytesLeft > 0 && rowsLeft > 0 && cursor < this.end) {
-      const { rows, isAll } = this.nextRows(versions.storage, cursor, {
-        rows: rowsLeft,
-        bytes: READ_SHARE * bytesLeft,
-      });
-      for (const row of rows) {
-        const [key, bytes] = row;
-        const before = versions.bytes;
-        // A watch may start at the compaction revision, and must see that revision's deletes.
-        versions.compactAt(row, key >= last);
-        cursor = rowAfter(key);
-        bytesLeft -= bytes.length + before - versions.bytes;
-        if (bytesLeft <= 0) break;
+    if (this.step === null && !this.isSweeping) return;
+    const bytesLeft = budget.bytes - this.owedBytes;
+    const step = this.step ?? { bytesLeft, rowsLeft: budget.rows, cursor: this.cursor, batch: null };
+    this.step = null;
+    while (step.batch !== null || (step.bytesLeft > 0 && step.rowsLeft > 0 && step.cursor < this.end)) {
+      step.batch ??= { rows: [], bytes: 0, state: 'reading', visited: 0 };
+      if (!this.readBatch(step.batch, step, versions.storage) || !this.visitBatch(step.batch, step, versions)) {
+        this.step = step;
+        return;
       }
-      rowsLeft -= rows.length;
-      if (isAll && bytesLeft > 0) cursor = this.end;
+      step.batch = null;
     }
-    this.cursor = cursor;
-    this.owedBytes = Math.max(0, -bytesLeft);
+    this.cursor = step.cursor;
+    this.owedBytes = Math.max(0, -step.bytesLeft);
     this.save(versions);
   }
 
-  private nextRows(
-    storage: View,
-    cursor: string,
-    budget: SweepBudget,
-  ): { readonly rows: readonly UnverifiedEntry[]; readonly isAll: boolean } {
-    const rows: UnverifiedEntry[] = [];
-    let bytes = 0;
-    for (const row of entriesWithDamage(storage, cursor, this.end)) {
-      rows.push(row);
-      bytes += row[1].length;
-      if (rows.length === budget.rows || bytes >= budget.bytes) return { rows, isAll: false };
+  /** Returns false if it has paused. */
+  private readBatch(batch: Batch, { cursor, rowsLeft, bytesLeft }: SweepStep, storage: View): boolean {
+    if (batch.state !== 'reading') return true;
+    const lastRead = batch.rows.at(-1);
+    for (const row of entriesWithDamage(storage, lastRead === undefined ? cursor : rowAfter(lastRead[0]), this.end)) {
+      batch.rows.push(row);
+      batch.bytes += row[1].length;
+      if (batch.rows.length === rowsLeft || batch.bytes >= READ_SHARE * bytesLeft) {
+        batch.state = 'full';
+        return true;
+      }
+      if (hasWaitedForDisk()) return false;
     }
-    return { rows, isAll: true };
+    batch.state = 'last';
+    return true;
+  }
+
+  /** Returns false if it has paused. */
+  private visitBatch(batch: Batch, step: SweepStep, versions: Versions): boolean {
+    const last = firstRowOf(this);
+    for (let row = batch.rows[batch.visited]; row !== undefined; row = batch.rows[batch.visited]) {
+      const [key, bytes] = row;
+      const before = versions.bytes;
+      // A watch may start at the compaction revision, and must see that revision's deletes.
+      versions.compactAt(row, key >= last);
+      batch.visited += 1;
+      step.cursor = rowAfter(key);
+      step.bytesLeft -= bytes.length + before - versions.bytes;
+      if (step.bytesLeft <= 0) break;
+      if (batch.visited < batch.rows.length && hasWaitedForDisk()) return false;
+    }
+    step.rowsLeft -= batch.rows.length;
+    if (batch.state === 'last' && step.bytesLeft > 0) step.cursor = this.end;
+    return true;
   }
 
   reload(storage: View): void {
+    this.step = null;
     const saved = storage.get(COMPACTION);
     if (saved === undefined) {
       this.revision = -1;

@@ -2,6 +2,7 @@
  * Evaluates a read-only transaction outside the log. If its compares need more than one step, the replica only fixes the
  * revision to read. The member that received the request then evaluates them from history, while commands go on.
  */
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { Compare, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
@@ -62,7 +63,10 @@ export function* evaluateReadOnly(
 
 function* chooseBranches({ compares, success, failure }: TxnRequest, evaluation: Evaluation): Slices<void> {
   let succeeded = true;
-  for (const compare of compares) succeeded &&= yield* holds(compare, evaluation);
+  for (const compare of compares) {
+    if (evaluation.budget.keysLeft < evaluation.versions.limits.keysPerStep && hasWaitedForDisk()) yield 0;
+    succeeded &&= yield* holds(compare, evaluation);
+  }
   evaluation.outcome.push(Number(succeeded));
   for (const operation of succeeded ? success : failure) {
     if (operation.type === 'range') evaluation.ranges.push(operation);

@@ -14,6 +14,7 @@
  */
 
 import { unpooled } from '../../../kernel/data/unpooled.ts';
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import type { KeyValue } from '../../api/kv_pb.ts';
 import { type Span, spanOf } from '../../api/span.ts';
@@ -213,6 +214,7 @@ class HistoryScan {
       const { revision, sub } = rowPosition(at);
       if (this.endsBefore(revision)) return advance(watch, revision - 1, found);
       if (rowsRead === readRowsPerStep || bytesRead > readBytesPerStep) return 'paused';
+      if (rowsRead > 0 && hasWaitedForDisk()) return 'paused';
       this.from = rowAfter(at);
       this.lastRevision = revision;
       rowsRead += 1;

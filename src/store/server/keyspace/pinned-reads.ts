@@ -1,4 +1,5 @@
 /** Reads a pinned copy of a single group's storage, which no compaction changes. */
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import type { Storage, View } from '../../../kernel/storage/storage.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import { KeyValue, type RangeRequest, type TxnRequest } from '../../api/kv_pb.ts';
@@ -56,7 +57,7 @@ export class PinnedReads {
         page.push([rowKey(version.modRevision, version.sub), row]);
         bytes += row.length;
       }
-      if (scanned < PAGE_ROWS && bytes < PAGE_BYTES) continue;
+      if (scanned < PAGE_ROWS && bytes < PAGE_BYTES && !hasWaitedForDisk()) continue;
       yield page;
       this.#checkPin();
       [page, scanned, bytes] = [[], 0, 0];

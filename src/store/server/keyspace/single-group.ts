@@ -240,11 +240,14 @@ export class SingleGroupKeyspace implements Keyspace {
     }
   }
 
-  async *#yieldBetween(pages: Iterable<Page>): AsyncGenerator<Page> {
+  async *#yieldBetween(pages: Iterator<Page>): AsyncGenerator<Page> {
+    const { environment } = this.#context;
     try {
-      for (const page of pages) {
-        await this.#context.environment.yieldToEventLoop();
-        yield page;
+      for (;;) {
+        const { done, value } = environment.runSlice(() => pages.next());
+        if (done) return;
+        await environment.yieldToEventLoop();
+        yield value;
       }
     } catch (error) {
       throw repairIfDamaged(error, this.#context);

@@ -178,7 +178,7 @@ export class TimeSlicer {
       signal?.throwIfAborted();
       const endMs = environment.realNow() + TURN_MS;
       do {
-        const { done, value } = slices.next();
+        const { done, value } = environment.runSlice(() => slices.next());
         if (done) return value;
         this.#resize(reservation, reservation.bytes + value);
         if (reservation.bytes > this.#taskBytesMax) throw exceedsHalfOfSetting(this.#taskBytesMax);

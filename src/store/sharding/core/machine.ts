@@ -5,7 +5,7 @@ import { refuse } from '../../api/refusal.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { changesUsers } from '../../machine/auth/users.ts';
 import { decodeCommand } from '../../machine/decode.ts';
-import { StoreMachine, type StoreMachineOptions } from '../../machine/machine.ts';
+import { NO_CONSEQUENCES, StoreMachine, type StoreMachineOptions } from '../../machine/machine.ts';
 import { readsKeys, refusalIn, type StoreResult, type Unfinished } from '../../machine/outcome.ts';
 import type { Change } from '../../machine/txn/transaction.ts';
 import { executeCoreRecovery } from '../disaster-recovery/commands.ts';
@@ -244,9 +244,13 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
     return Math.min(super.wakeAtMs(), this.splitState.wakeAtMs);
   }
 
+  override get isMidWake(): boolean {
+    return this.splitState.pausedPurge !== null || super.isMidWake;
+  }
+
   override wake(at: Moment): Consequences {
-    this.withIndexRepair(() => purgePage(this.splitState, this, at));
-    return super.wake(at);
+    if (!super.isMidWake) this.withIndexRepair(() => purgePage(this.splitState, this, at));
+    return this.splitState.pausedPurge === null ? super.wake(at) : NO_CONSEQUENCES;
   }
 
   override save(): boolean {

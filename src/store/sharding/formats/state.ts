@@ -37,7 +37,7 @@ import { attemptV6, outcomesV6, PREPARE_FIELDS_V6, spanV6, voteV6 } from './tran
 /** Key of the row that holds a group's sharding state. All sharding rows have the prefix `g`, which backups omit. */
 export const STATE_ROW = 'gparts';
 
-type SavedSplitState = StateOf<SplitState, 'blocksCompaction' | 'wakeAtMs'>;
+type SavedSplitState = StateOf<SplitState, 'blocksCompaction' | 'wakeAtMs' | 'pausedPurge'>;
 
 const splitStateV6 = record<SavedSplitState>({
   shard: ['shard', shardV6],
@@ -189,6 +189,7 @@ function restoreSplitState(splitState: SplitState, saved: SavedSplitState): void
   splitState.phase = saved.phase;
   splitState.cursor = saved.cursor;
   splitState.purgeAtMs = saved.purgeAtMs;
+  splitState.pausedPurge = null;
   if (saved.purgeBound === undefined) delete splitState.purgeBound;
   else splitState.purgeBound = saved.purgeBound;
 }

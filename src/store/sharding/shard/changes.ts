@@ -2,8 +2,10 @@
  * The group's side of sharded watches: reads changes from history, and holds long polls. See `watch/watches.ts` for the
  * protocol.
  */
+
 import type { Address } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import { Part } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { EARLY, refusalOfQuery } from '../../../replication/role.ts';
@@ -58,8 +60,8 @@ export function readChanges(machine: GroupMachine, query: ChangesQuery): Changes
   const { pageRowsMax, historyPageBytesMax } = machine.shardingLimits;
   let [rows, readBytes, foundBytes] = [0, 0, 0];
   for (const [at, row, kv] of rowsFor(query, end, versions)) {
-    if (rows === pageRowsMax || readBytes >= historyPageBytesMax || foundBytes >= query.bytesMax)
-      return { ...page, to: at, isLast: false };
+    const isFull = rows === pageRowsMax || readBytes >= historyPageBytesMax || foundBytes >= query.bytesMax;
+    if (isFull || (rows > 0 && hasWaitedForDisk())) return { ...page, to: at, isLast: false };
     rows += 1;
     readBytes += row.length;
     if (kv === null) continue;

@@ -2,7 +2,9 @@
  * Queries that may visit all keys of a shard: the compares of a read-only transaction, and counts. They read history at
  * a fixed revision, so they run in steps, and commands are executed in between.
  */
+
 import type { Address } from '../../../kernel/address.ts';
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import type { Span } from '../../api/span.ts';
 import type { Version } from '../../machine/mvcc/index-nodes.ts';
 import { KEYS_PER_LEAF, stepBudget } from '../../machine/txn/compare-scan.ts';
@@ -47,6 +49,7 @@ function continueCount(progress: CountProgress, revision: number, { versions }: 
     const found: Version[] = [];
     progress.rest = versions.index.findSome(progress.rest, revision, false, found);
     progress.count += found.length;
+    if (hasWaitedForDisk()) break;
   }
   return progress.rest === null ? progress.count : null;
 }

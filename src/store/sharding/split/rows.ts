@@ -1,5 +1,6 @@
 /** Moves rows in a split: the source reads them, a new group loads them, and the source purges them. */
 
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage/storage.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
 import { toByteString } from '../../api/byte-string.ts';
@@ -11,7 +12,7 @@ import { noteOutOfOrderChange } from '../../machine/mvcc/compaction.ts';
 import { LATEST } from '../../machine/mvcc/index-nodes.ts';
 import { ROWS, rowAfter, rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
-import { takePage } from '../../machine/portable-state.ts';
+import { takePage, untilDiskWait } from '../../machine/portable-state.ts';
 import type { ShardingLimits } from '../limits.ts';
 import type { GroupCommand, QueryReplies } from '../messages.ts';
 import type { SplitState } from './split-state.ts';
@@ -19,13 +20,19 @@ import type { SplitState } from './split-state.ts';
 /** The parts of a shard's or the core's state machine that hold rows. */
 type RowSource = Pick<StoreMachine<unknown>, 'versions' | 'compaction'> & { readonly shardingLimits: ShardingLimits };
 
+const PURGED_AT_ONCE = 16;
+
 /** Reads one page of history: the rows of `span`, from the row key `from` up to and including `revision`. */
 export function readHistoryPage(
   { versions: { storage }, compaction, shardingLimits }: RowSource,
   { span, from, revision }: { readonly span: Span; readonly from: string; readonly revision: number },
 ): Exclude<QueryReplies['rows'], 'outdated'> {
   const end = rowKey(revision + 1, 0);
-  const page = takePage(storage.entries(from, end), shardingLimits.pageRowsMax, shardingLimits.historyPageBytesMax);
+  const page = takePage(
+    untilDiskWait(storage.entries(from, end)),
+    shardingLimits.pageRowsMax,
+    shardingLimits.historyPageBytesMax,
+  );
   const [last] = page.at(-1) ?? [];
   const to = last === undefined || isEmpty(storage, rowAfter(last), end) ? end : rowAfter(last);
   return { rows: page.filter(([, row]) => includes(span, decodeRowKey(row))), to, compacted: compaction.revision };
@@ -56,17 +63,28 @@ export function loadPage(
 /**
  * Deletes the next page of rows whose keys a split has moved to another group, if the pause since the last page has
  * elapsed. Rows are visited oldest first, because the key index can only remove a key's oldest version.
+ * If it waits for the disk, it sets `pausedPurge`, and must be called again before anything else is executed.
  */
 export function purgePage(split: SplitState, { versions, shardingLimits }: RowSource, { slot, timeMs }: Moment): void {
   if (timeMs < split.wakeAtMs) return;
   const { pageRowsMax, historyPageBytesMax, purgePauseMs } = shardingLimits;
   const { purgeBound } = split;
   const end = purgeBound?.epoch === split.shard.epoch ? rowKey(purgeBound.revision + 1, 0) : afterPrefix(ROWS);
-  const page = takePage(versions.storage.entries(split.cursor, end), pageRowsMax, historyPageBytesMax);
-  for (const [at, row] of page) {
-    const key = decodeRowKey(row);
-    if (!owns(split.shard, key)) versions.purgeOldest(key);
-    split.cursor = rowAfter(at);
+  const left = split.pausedPurge ?? { rows: pageRowsMax, bytes: historyPageBytesMax };
+  split.pausedPurge = null;
+  for (;;) {
+    const rows = takePage(versions.storage.entries(split.cursor, end), Math.min(left.rows, PURGED_AT_ONCE), left.bytes);
+    for (const [at, row] of rows) {
+      const key = decodeRowKey(row);
+      if (!owns(split.shard, key)) versions.purgeOldest(key);
+      split.cursor = rowAfter(at);
+      left.rows -= 1;
+      left.bytes -= row.length;
+    }
+    if (rows.length < PURGED_AT_ONCE || left.rows === 0 || left.bytes <= 0) break;
+    if (!hasWaitedForDisk()) continue;
+    split.pausedPurge = left;
+    return;
   }
   noteOutOfOrderChange(versions, slot);
   split.purgeAtMs = timeMs + purgePauseMs;

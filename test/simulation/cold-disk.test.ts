@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { replayTrace } from '../../src/exports/kernel.ts';
+import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
+import { storeProtocol, storeTrial } from '../../src/store/verification/scenarios/system.ts';
+import { assertHoldsWithColdDisk, withColdDisk } from './cold-disk.ts';
+import { scenarioOf } from './shipped.ts';
+
+for (const name of ['everything', 'shards'])
+  test(`replicas that pause at different places hold the same rows and lose nothing, in ${name}`, () =>
+    assertHoldsWithColdDisk(name, [1, 2]));
+
+test('a trace replays the places at which its steps have waited for the disk', () => {
+  const trial = storeTrial({ ...scenarioOf('shards'), swarm: null, durationMs: 1_500, healsWithinMs: 10_000 });
+  const plan = withColdDisk(trial.plan(1), 1);
+  const { trace } = trial.run(plan, { record: true });
+  assert(trace !== null);
+  assert.ok(trace.steps.some((step) => 'choices' in step && step.choices.some((choice) => choice < 0)));
+  const nodes = nodesInTrace(storeProtocol(plan.system));
+  assert.equal(replayTrace(trace, nodes).type, 'same');
+  const steps = trace.steps.map((step) =>
+    'choices' in step ? { ...step, choices: step.choices.filter((choice) => choice >= 0) } : step,
+  );
+  assert.notEqual(replayTrace({ ...trace, steps }, nodes).type, 'same');
+});
