@@ -2,7 +2,7 @@ import { accessSync, closeSync, constants, fstatSync, ftruncateSync, openSync, r
 import { isError } from '../../../kernel/realms.ts';
 import { isMissing } from '../disk.ts';
 import { HAS_KNOWN_LAYOUT, META_PAGES, NO_PAGE, PAGE, setWord, TREE, wordAt } from './layout.ts';
-import { checkTrees, DataFileFault, type Snapshot } from './tree-check.ts';
+import { checkTrees, DataFileFault, readFreePages, type Snapshot } from './tree-check.ts';
 
 // Offsets in LMDB's two meta pages (MDB_meta in mdb.c, as bundled with lmdb-js, where a page header has 24 bytes).
 const PAGE_FLAGS_AT = 18;
@@ -31,10 +31,12 @@ const PAGE_SIZES: readonly number[] = [4096, 8192, 16_384, 32_768, 65_536];
 const PAGE_BYTES_MAX = 65_536;
 const MAP_BYTES_MAX = 2 ** 44;
 /**
- * Maximum number of pages by which a healthy file may be shorter than its meta page says. A transaction can allocate
- * pages at the end of the file and free them before it commits, and LMDB counts those pages but never writes them.
+ * A healthy file may be shorter than its meta page says. A transaction can allocate pages at the end of the file and free
+ * them before it commits, and LMDB counts those pages but never writes them. Beyond this many, the free list must show it.
  */
-const UNWRITTEN_PAGES_MAX = 64;
+const FEW_UNWRITTEN_PAGES = 64;
+/** Far more than a transaction changes. It bounds the memory that a damaged meta page makes the check take. */
+const UNWRITTEN_PAGES_MAX = 2 ** 24;
 
 /** MDB_PANIC and MDB_PAGE_FULL are not among these: they follow a failed write, and a bug (large-pages.ts). */
 const DAMAGE_REPORT = /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID|CURSOR_FULL|PROBLEM|BAD_TXN)/;
@@ -122,11 +124,26 @@ function checkDataFile(file: number, mode: CheckMode, onPage: (() => void) | und
   if (size === 0) return; // a crash right after creation: the file never held data
   const latest = readSnapshot(file);
   const contentBytes = (latest.lastPage + 1) * latest.pageBytes;
-  const bytesMin = contentBytes - UNWRITTEN_PAGES_MAX * latest.pageBytes;
-  if (bytesMin > size) throw new DataFileFault(`the file has ${size} bytes, but its pages need at least ${bytesMin}`);
+  const bytesMin = contentBytes - FEW_UNWRITTEN_PAGES * latest.pageBytes;
+  if (bytesMin > size && !lacksOnlyFreePages(file, latest, size))
+    throw new DataFileFault(`the file has ${size} bytes, but its pages need at least ${bytesMin}`);
   if (mode === 'repair') checkTrees(file, latest, true, onPage);
   // Extend the file, because accessing a mapped page beyond its end raises SIGBUS.
   if (contentBytes > size) ftruncateSync(file, contentBytes);
+}
+
+function lacksOnlyFreePages(file: number, snapshot: Snapshot, size: number): boolean {
+  const firstMissing = Math.floor(size / snapshot.pageBytes);
+  if (snapshot.lastPage - firstMissing >= UNWRITTEN_PAGES_MAX) return false;
+  try {
+    const isFree = new Uint8Array(snapshot.lastPage + 1 - firstMissing);
+    for (const [first, count] of readFreePages(file, snapshot))
+      isFree.fill(1, Math.max(0, first - firstMissing), Math.max(0, first + count - firstMissing));
+    return !isFree.includes(0);
+  } catch (error) {
+    if (error instanceof DataFileFault) return false; // the free list may be among the missing pages
+    throw error;
+  }
 }
 
 /**

@@ -54,6 +54,16 @@ export function checkTrees(file: number, snapshot: Snapshot, correctsKeys: boole
   new TreeCheck(file, snapshot, correctsKeys, onPage).run();
 }
 
+/**
+ * Reads only the free list, which is small.
+ * @throws DataFileFault
+ */
+export function readFreePages(file: number, snapshot: Snapshot): Iterable<PageRun> {
+  return new TreeCheck(file, snapshot, false, undefined).freePages();
+}
+
+type PageRun = readonly [first: number, count: number];
+
 class TreeCheck {
   readonly #file: number;
   readonly #snapshot: Snapshot;
@@ -76,8 +86,15 @@ class TreeCheck {
   run(): void {
     this.#checkTree(this.#snapshot.mainTree, 'main');
     for (const tree of this.#namedTrees) this.#checkTree(tree, 'named');
+    for (const [first, count] of this.freePages()) {
+      const used = this.#isUsed.subarray(first, first + count).indexOf(1);
+      if (used !== -1) throw pageFault(first + used, 'is in use, and also listed as free');
+    }
+  }
+
+  *freePages(): Iterable<PageRun> {
     this.#checkTree(this.#snapshot.freeTree, 'free');
-    for (const list of this.#freeLists) this.#checkFreeList(list);
+    for (const list of this.#freeLists) yield* this.#readFreeList(list);
   }
 
   #checkTree(tree: Buffer, kind: TreeKind): void {
@@ -223,10 +240,10 @@ class TreeCheck {
   }
 
   /**
-   * Checks one of LMDB's lists of free pages. It holds its own length, followed by page numbers. An entry of zero is
+   * Reads one of LMDB's lists of free pages. It holds its own length, followed by page numbers. An entry of zero is
    * padding, and an entry of -n means n consecutive pages, starting at the page number in the next entry.
    */
-  #checkFreeList(list: Buffer): void {
+  *#readFreeList(list: Buffer): Iterable<PageRun> {
     const words = Math.floor(list.length / WORD_BYTES);
     const length = words === 0 ? -1 : wordAt(list, 0);
     if (length < 0 || length >= words) throw new DataFileFault('the list of free pages has an invalid length');
@@ -239,8 +256,7 @@ class TreeCheck {
         first = index < words ? wordAt(list, index * WORD_BYTES) : NO_PAGE;
       }
       this.#checkRange(first, count);
-      const used = this.#isUsed.subarray(first, first + count).indexOf(1);
-      if (used !== -1) throw pageFault(first + used, 'is in use, and also listed as free');
+      yield [first, count];
     }
   }
 
