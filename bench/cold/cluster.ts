@@ -79,7 +79,7 @@ async function run(setup: Setup, side: Side, { overwrites = 0, work }: Scenario)
   const elections = (): number => [...cluster.members, member].reduce((sum, each) => sum + each.electionsWon, 0);
 
   await cluster.connect(setup.limitMs).put('started', ''); // waits for a leader
-  const probe = await Probe.start(cluster.connect(PROBE_TIMEOUT_MS));
+  const probe = await Probe.start(cluster.connect(PROBE_TIMEOUT_MS), setup.limitMs);
   const electionsBefore = elections();
   const outcome = await timed(setup.limitMs, [...cluster.cgroups, cgroups], () =>
     work({ setup, cluster, spare: { member, cgroups } }),
@@ -100,7 +100,7 @@ async function run(setup: Setup, side: Side, { overwrites = 0, work }: Scenario)
 
 /** A cluster that does not start must not cost the results of the other scenarios. */
 function failedCells(error: unknown): string[] {
-  console.error(error, '\nTo prepare the cluster again, delete its directory in --data.');
+  console.error(error, '\nIf a member cannot use its data, delete the cluster in --data to have it prepared again.');
   process.exitCode = 1;
   return ['FAILED: could not start', '-', '-', '-', '-', '-'];
 }

@@ -1,4 +1,5 @@
 /** A client that holds a lock, and reads and writes a small key at a fixed rate, whether or not earlier calls are done. */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Held, Store } from '../../src/exports/coterie.ts';
 
 export const LOCK_TTL_SECONDS = 3;
@@ -27,8 +28,18 @@ export class Probe {
     this.#tick();
   }
 
-  static async start(store: Store): Promise<Probe> {
-    return new Probe(store, await acquire(store));
+  /** A cold cluster may stall as it starts. That is reported, but is not part of the scenario. */
+  static async start(store: Store, limitMs: number): Promise<Probe> {
+    const deadlineMs = performance.now() + limitMs;
+    for (;;) {
+      try {
+        return new Probe(store, await acquire(store));
+      } catch (error) {
+        if (performance.now() > deadlineMs) throw error;
+        console.error(`before the scenario: ${error}`);
+        await delay(PROBE_INTERVAL_MS);
+      }
+    }
   }
 
   /** Waits for the probes in flight. */

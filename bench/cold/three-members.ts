@@ -1,4 +1,5 @@
 /** Prepares and runs the cluster. Its data is too large to copy for each scenario, so the scenarios share it. */
+import { randomInt } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect, type Store } from '../../src/exports/coterie.ts';
@@ -14,7 +15,7 @@ import type { Setup, Side } from './setup.ts';
 
 const NAMES = ['a', 'b', 'c'];
 /** Members store their peer addresses. These ports are above those of tests, and below those that the system assigns. */
-const PEER_PORT_MIN = 32_100;
+const PEER_PORTS = { first: 32_100, end: 32_700 };
 const PORTS_FILE = 'peer-ports.json';
 /** For the calls that prepare a scenario. */
 const TIMEOUT_MS = 120_000;
@@ -100,7 +101,9 @@ async function start(setup: Setup, side: Side, directory: string, isLimited: boo
 /** Returns a port for each member, and a spare one. */
 async function choosePeerPorts(): Promise<number[]> {
   const ports: number[] = [];
-  for (let port = PEER_PORT_MIN; ports.length <= NAMES.length; port += 1) if (await isFree(port)) ports.push(port);
+  // A random start keeps clear of another prepared cluster, whose ports are free between its scenarios.
+  for (let port = randomInt(PEER_PORTS.first, PEER_PORTS.end); ports.length <= NAMES.length; port += 1)
+    if (await isFree(port)) ports.push(port);
   return ports;
 }
 
