@@ -11,7 +11,6 @@
 import { realpathSync } from 'node:fs';
 import { dataFileMappings, loadGlibc, MADV_NORMAL, MADV_RANDOM, type Mapping } from '../glibc.ts';
 import { pageCacheBytesMax } from '../machine-memory.ts';
-import { processMajorFaults } from '../page-faults.ts';
 import { realNow } from '../time.ts';
 
 /** We test koffi only on Node. */
@@ -36,10 +35,14 @@ export function findOversizedMapping(file: string, fileBytes: number): Mapping |
 export class Readahead {
   /** Null while readahead is left to the kernel. */
   mapping: Mapping | null = null;
-  /** Identifies the current synchronous work, if that has turned readahead on. */
+  /** Number of slices of synchronous work that have turned readahead on, and have ended. */
   slice = 0;
   #isOn = false;
   #isEndScheduled = false;
+
+  get isOn(): boolean {
+    return this.#isOn;
+  }
 
   /** Turns readahead off in this mapping, or leaves it to the kernel again. A new mapping starts with it on. */
   control(mapping: Mapping | null): void {
@@ -74,32 +77,17 @@ const SEQUENTIAL_SCORE = 8;
 const SCORE_MAX = 16;
 /** Without readahead, each page of a value is a wait. A value of this size counts as a sequential read by itself. */
 const LARGE_VALUE_BYTES = 128 * 1024;
-/** A shorter read has not waited for the disk, which saves asking the kernel. */
-const WAIT_MS_MIN = 0.05;
-/** Readahead is useful if it delivers this much for each wait. A disk reads about as much at random in the same time. */
-const BYTES_PER_WAIT = 32 * 1024;
-const CREDIT_BYTES_MAX = 4 * BYTES_PER_WAIT;
-/** What is read without readahead after it has failed, before it is tried again. */
-const BACKOFF_BYTES = 2 * 2 ** 20;
 
-/**
- * Turns readahead on for a series of reads while two things hold:
- *   1. Its keys keep one direction, or its values are large.
- *   2. It rarely waits for the disk. LMDB reuses free pages, so rows that follow each other may lie anywhere in the file.
- */
+/** Turns readahead on for a series of reads whose keys keep one direction, or whose values are large. */
 export class ReadPattern {
   readonly #readahead: Readahead;
   readonly #resumedScoreMax: number;
+  readonly #waste = new WasteMeter();
   #lastKey = '';
   #isAscending = true;
   #score = 0;
   #wasLarge = false;
   #slice = 0;
-  /** Bytes delivered beyond `BYTES_PER_WAIT` for each wait. While it is negative, readahead stays off. */
-  #creditBytes = CREDIT_BYTES_MAX;
-  /** When the running read began, if it has readahead. */
-  #startMs: number | null = null;
-  #faults = 0;
 
   /** @param kind  lookups of different callers interleave, so they must show their direction again in each slice */
   constructor(readahead: Readahead, kind: 'lookups' | 'scans') {
@@ -116,26 +104,69 @@ export class ReadPattern {
     const isAscending = key > this.#lastKey;
     const isSequential = isAscending === this.#isAscending && key !== this.#lastKey;
     this.#score = isSequential ? Math.min(SCORE_MAX, this.#score + 1) : Math.max(0, this.#score - 2);
-    [this.#lastKey, this.#isAscending] = [key, isAscending];
-    const isOn = this.#score >= SEQUENTIAL_SCORE && this.#creditBytes >= 0;
+    this.#lastKey = key;
+    this.#isAscending = isAscending;
+    const isOn = this.#score >= SEQUENTIAL_SCORE && !this.#waste.isBackingOff;
+    if (isOn) this.#waste.beforeRead(!readahead.isOn);
     readahead.set(isOn);
-    this.#startMs = isOn ? realNow() : null;
   }
 
   afterRead(bytes: number): void {
     if (this.#readahead.mapping === null) return;
     this.#wasLarge = bytes >= LARGE_VALUE_BYTES;
     if (this.#wasLarge) this.#score = SCORE_MAX;
-    const hasWaited = this.#hasWaited();
-    const creditBytes = Math.min(CREDIT_BYTES_MAX, this.#creditBytes + bytes) - (hasWaited ? BYTES_PER_WAIT : 0);
-    this.#creditBytes = hasWaited && creditBytes < 0 ? -BACKOFF_BYTES : creditBytes;
+    this.#waste.afterRead(bytes);
+  }
+}
+
+/** A shorter read has not gone to the disk, which saves asking the kernel. */
+const DISK_READ_MS_MIN = 0.05;
+/** Readahead is judged after this many reads from the disk. */
+const JUDGED_READS = 8;
+/** A cloud volume reads about this many times as much in sequence as at random. */
+const DISK_BYTES_PER_BYTE_MAX = 16;
+/** What is read without readahead after it has failed, before it is tried again. */
+const BACKOFF_BYTES = 2 ** 20;
+const BLOCK_BYTES = 512;
+
+/**
+ * Finds out whether readahead reads mostly pages that nobody wants. LMDB reuses free pages, so rows that follow each
+ * other may lie anywhere in the file.
+ */
+class WasteMeter {
+  #backoffBytes = 0;
+  /** When the running read began, or null if it has no readahead. */
+  #startMs: number | null = null;
+  #processBytes = 0;
+  #window = { reads: 0, diskBytes: 0, usedBytes: 0 };
+
+  get isBackingOff(): boolean {
+    return this.#backoffBytes > 0;
   }
 
-  #hasWaited(): boolean {
-    const [startMs, faultsBefore] = [this.#startMs, this.#faults];
-    this.#startMs = null;
-    if (startMs === null || realNow() - startMs < WAIT_MS_MIN) return false;
-    this.#faults = processMajorFaults();
-    return this.#faults > faultsBefore;
+  /** @param isFirst  whether readahead was off, so that the process may have read for other reasons */
+  beforeRead(isFirst: boolean): void {
+    if (isFirst) this.#processBytes = processReadBytes();
+    this.#startMs = realNow();
   }
+
+  afterRead(bytes: number): void {
+    const [startMs, window] = [this.#startMs, this.#window];
+    this.#startMs = null;
+    if (this.isBackingOff) this.#backoffBytes -= bytes;
+    if (startMs === null) return;
+    window.usedBytes += bytes;
+    const diskBytes = realNow() - startMs < DISK_READ_MS_MIN ? 0 : processReadBytes() - this.#processBytes;
+    if (diskBytes === 0) return;
+    this.#processBytes += diskBytes;
+    window.diskBytes += diskBytes;
+    window.reads += 1;
+    if (window.reads < JUDGED_READS) return;
+    if (window.diskBytes > DISK_BYTES_PER_BYTE_MAX * window.usedBytes) this.#backoffBytes = BACKOFF_BYTES;
+    this.#window = { reads: 0, diskBytes: 0, usedBytes: 0 };
+  }
+}
+
+function processReadBytes(): number {
+  return process.resourceUsage().fsRead * BLOCK_BYTES;
 }
