@@ -98,6 +98,6 @@ describe('readahead', { skip }, () => {
     const { storage } = await openCold(t, (storage) => fill(storage, 4 * ROWS, 3_000));
     const reads = await readsOf(() => indexes(200, 200).map((index) => storage.get(keyOf(index))));
     // A device that reads megabytes ahead finds many of these rows at once, and rightly goes on.
-    assert.ok(reads.bytes < 200 * 64_000 || reads.faults < 50, JSON.stringify(reads));
+    assert.ok(reads.bytes < 200 * 150_000 || reads.faults < 50, JSON.stringify(reads));
   });
 });

@@ -125,8 +125,9 @@ const DISK_READ_MS_MIN = 0.05;
 const JUDGED_READS = 8;
 /** A cloud volume reads about this many times as much in sequence as at random. */
 const DISK_BYTES_PER_BYTE_MAX = 16;
-/** What is read without readahead after it has failed, before it is tried again. */
-const BACKOFF_BYTES = 2 ** 20;
+/** What is read without readahead after it has failed. It doubles with each failure in a row. */
+const BACKOFF_BYTES_MIN = 128 * 1024;
+const BACKOFF_BYTES_MAX = 4 * 2 ** 20;
 const BLOCK_BYTES = 512;
 
 /**
@@ -135,6 +136,7 @@ const BLOCK_BYTES = 512;
  */
 class WasteMeter {
   #backoffBytes = 0;
+  #nextBackoffBytes = BACKOFF_BYTES_MIN;
   /** When the running read began, or null if it has no readahead. */
   #startMs: number | null = null;
   #processBytes = 0;
@@ -162,7 +164,9 @@ class WasteMeter {
     window.diskBytes += diskBytes;
     window.reads += 1;
     if (window.reads < JUDGED_READS) return;
-    if (window.diskBytes > DISK_BYTES_PER_BYTE_MAX * window.usedBytes) this.#backoffBytes = BACKOFF_BYTES;
+    const isWasted = window.diskBytes > DISK_BYTES_PER_BYTE_MAX * window.usedBytes;
+    this.#backoffBytes = isWasted ? this.#nextBackoffBytes : 0;
+    this.#nextBackoffBytes = isWasted ? Math.min(2 * this.#nextBackoffBytes, BACKOFF_BYTES_MAX) : BACKOFF_BYTES_MIN;
     this.#window = { reads: 0, diskBytes: 0, usedBytes: 0 };
   }
 }
