@@ -114,7 +114,7 @@ export class EmbeddedBackend implements Backend {
         },
       });
       await member.applyRetention(); // the process may exit before the first periodic check
-      monitor.checkWarnings();
+      await monitor.checkWarnings();
       const calls = listeners.length > 0 ? monitor.calls : undefined;
       const stopUploading = uploading?.uploadInBackground(member, uploading.backup, warn);
       const closeAll = stopUploading ? () => stopUploading().finally(close) : close;
@@ -157,7 +157,7 @@ export class EmbeddedBackend implements Backend {
   }
 
   async status(): Promise<StoreStatus> {
-    await this.#pacer.pace(this.#member.refresh());
+    await this.#pacer.pace(Promise.all([this.#member.refresh(), this.#member.estimateHistory()]));
     if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
     return { ...this.#member.status() }; // copying the status evaluates its getters now, so the result is a snapshot
   }

@@ -103,7 +103,7 @@ async function handle(command: ThreadRequest): Promise<unknown> {
       watches.delete(command.watch);
       return null;
     case 'status':
-      await member.refresh();
+      await Promise.all([member.refresh(), member.estimateHistory()]);
       return { ...member.status() }; // copying the status evaluates its getters now, so the result is a snapshot
     case 'close':
       return close();

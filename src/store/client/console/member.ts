@@ -55,7 +55,10 @@ function backendFor(member: Member, principal: string, track?: Track): Backend {
       track?.(request, pending);
       return pending;
     },
-    status: async () => ({ ...member.status() }),
+    async status() {
+      await member.estimateHistory();
+      return { ...member.status() };
+    },
     watch() {
       throw new Error("the console must not watch: a member's own watches are not checked against permissions");
     },

@@ -45,7 +45,7 @@ async function run(): Promise<void> {
   try {
     if (occasion === 'open') {
       await member.applyRetention(); // the process may exit before the first periodic check
-      monitor.checkWarnings();
+      await monitor.checkWarnings();
     }
     post({ type: 'started', consoleUrl });
     const failure = await Promise.race([failed.promise, closeRequested.then(() => null)]);

@@ -1,5 +1,6 @@
 import { DamagedRowError } from '../../../kernel/storage/storage.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
+import type { Slices } from '../../machine/mvcc/history-reader.ts';
 import { estimateHistoryBytes, estimateHistoryBytesMax } from '../../machine/mvcc/history-size.ts';
 import type { KeyspaceStats, MemberContext } from '../keyspace/keyspace.ts';
 
@@ -14,6 +15,8 @@ const CHANGE_MAX = 1 / 32;
 const ROWS_CHECK_MS = 60_000;
 /** A client counts as compacting regularly if it compacted twice in this time. Kubernetes does every five minutes. */
 const REGULAR_COMPACTION_MS = 15 * 60_000;
+/** Time for which a sample may read in one turn of the event loop. Even a fast disk serves few reads in it. */
+const SLICE_MS = 0.5;
 
 interface Parts extends Pick<MemberContext, 'environment'> {
   readonly keyspace: KeyspaceStats;
@@ -24,20 +27,29 @@ interface Parts extends Pick<MemberContext, 'environment'> {
 type Precision = 'upperBound' | 'full';
 
 interface Estimate {
-  readonly precision: Precision;
+  /** The keys, bytes and rows when the sample began. */
   readonly counts: readonly number[];
   readonly share: number;
   readonly atMs: number;
 }
 
+type Store = StoreMachine<unknown>;
+
 /**
  * Tracks how much of the store is history. Only this member's replicas are sampled: a member of a sharded store assumes
  * that the other shards have the same share of history.
+ *
+ * The getters read no rows, and report the last estimates. `refresh` and `check` renew those, one sample at a time.
  */
 export class HistoryUsage {
   readonly #parts: Parts;
   readonly #hasRetention: boolean;
-  readonly #estimates = new WeakMap<StoreMachine<unknown>, Estimate>();
+  readonly #estimates = { upperBound: new WeakMap<Store, Estimate>(), full: new WeakMap<Store, Estimate>() };
+  /** Resolves when all requested samples have ended. */
+  #sampled: Promise<unknown> = Promise.resolve();
+  /** The refresh that has not begun yet, which further callers share. */
+  #nextRefresh: Promise<void> | null = null;
+  #isChecking = false;
   #compactRevision: number | null = null;
   /** When the last two compactions were noticed, oldest first. */
   #compactedAtMs: readonly number[] = [];
@@ -49,28 +61,58 @@ export class HistoryUsage {
 
   /** Estimated size of the history in bytes. */
   get bytes(): number {
-    return this.#estimateBytes('full', 0);
+    return this.#scale((store) => this.#estimates.full.get(store));
   }
 
-  /** @param reuseMs  age up to which an estimate is reused although the number of rows has changed */
-  #estimateBytes(precision: Precision, reuseMs: number): number {
-    const { stores } = this.#parts.replicas;
-    const localHistoryBytes = stores.reduce(
-      (sum, store) => sum + this.#shareOf(store, precision, reuseMs) * store.versions.bytes,
-      0,
-    );
+  /** Whether history is most of a store of some size, and nothing compacts it. */
+  get isExcessive(): boolean {
+    return this.#mayBeExcessive() && this.bytes >= this.#excessiveBytes;
+  }
+
+  /** Resolves once the estimates are as of this call or later, or their replicas can no longer be read. */
+  refresh(): Promise<void> {
+    if (this.#parts.replicas.stores.every((store) => this.#isKnown(store, 'full', 0))) return Promise.resolve();
+    this.#nextRefresh ??= this.#afterOtherSamples(() => {
+      this.#nextRefresh = null;
+      return this.#sampleStores('full', 0);
+    });
+    return this.#nextRefresh;
+  }
+
+  /**
+   * Returns `isExcessive` after the least sampling that decides it, or false while an earlier check runs. Call it
+   * regularly, to notice compactions.
+   */
+  async check(): Promise<boolean> {
+    if (!this.#mayBeExcessive() || this.#isChecking) return false;
+    this.#isChecking = true;
+    try {
+      return await this.#afterOtherSamples(async () => {
+        await this.#sampleStores('upperBound', ROWS_CHECK_MS);
+        if (this.#scale((store) => this.#latest(store)) < this.#excessiveBytes) return false;
+        await this.#sampleStores('full', ROWS_CHECK_MS);
+        return this.isExcessive;
+      });
+    } finally {
+      this.#isChecking = false;
+    }
+  }
+
+  #mayBeExcessive(): boolean {
+    if (this.#hasRetention || this.#isCompactedRegularly() || this.#totalBytes < HISTORY_BYTES_MIN) return false;
+    return !this.#parts.replicas.stores.some(({ compaction }) => compaction.isSweeping);
+  }
+
+  /** Returns the size of the whole store's history, if the local replicas have these estimates. */
+  #scale(estimateOf: (store: Store) => Estimate | undefined): number {
+    const localHistoryBytes = this.#parts.replicas.stores
+      .filter(hasHistory)
+      .reduce((sum, store) => sum + (estimateOf(store)?.share ?? 0) * store.versions.bytes, 0);
     return Math.round((localHistoryBytes / Math.max(1, this.#localBytes)) * this.#totalBytes);
   }
 
-  /** Whether history is most of a store of some size, and nothing compacts it. Read it regularly, to notice compactions. */
-  get isExcessive(): boolean {
-    if (this.#hasRetention || this.#isCompactedRegularly()) return false;
-    const totalBytes = this.#totalBytes;
-    if (totalBytes < HISTORY_BYTES_MIN) return false;
-    if (this.#parts.replicas.stores.some(({ compaction }) => compaction.isSweeping)) return false;
-    const excessiveBytes = Math.max(HISTORY_BYTES_MIN, totalBytes / 2);
-    if (this.#estimateBytes('upperBound', ROWS_CHECK_MS) < excessiveBytes) return false;
-    return this.#estimateBytes('full', ROWS_CHECK_MS) >= excessiveBytes;
+  get #excessiveBytes(): number {
+    return Math.max(HISTORY_BYTES_MIN, this.#totalBytes / 2);
   }
 
   get #localBytes(): number {
@@ -92,25 +134,67 @@ export class HistoryUsage {
     return this.#compactedAtMs.filter((atMs) => nowMs - atMs < REGULAR_COMPACTION_MS).length === 2;
   }
 
-  #shareOf(store: StoreMachine<unknown>, precision: Precision, reuseMs: number): number {
-    const { rows, keys, bytes, compactRevision } = store.stats();
-    const counts = [keys, bytes, rows];
-    const atMs = this.#parts.environment.now();
-    const known = this.#estimates.get(store);
-    const last = known?.precision === 'full' || precision === 'upperBound' ? known : undefined;
+  /** A full estimate removes the upper bound, so an upper bound is the later of the two. */
+  #latest(store: Store): Estimate | undefined {
+    return this.#estimates.upperBound.get(store) ?? this.#estimates.full.get(store);
+  }
+
+  /** @param reuseMs  age up to which an estimate is reused although the number of rows has changed */
+  #isKnown(store: Store, precision: Precision, reuseMs: number): boolean {
+    if (!hasHistory(store)) return true;
+    const last = precision === 'full' ? this.#estimates.full.get(store) : this.#latest(store);
+    if (last === undefined) return false;
+    const counts = countsOf(store);
     const isClose = (count: number, at: number): boolean => Math.abs(count - (counts[at] ?? 0)) <= count * CHANGE_MAX;
-    if (rows <= keys) return 0;
-    const isRecent = last !== undefined && atMs - last.atMs < reuseMs;
-    if (last?.counts.slice(0, isRecent ? -1 : undefined).every(isClose)) return last.share;
+    const isRecent = this.#parts.environment.now() - last.atMs < reuseMs;
+    return last.counts.slice(0, isRecent ? -1 : undefined).every(isClose);
+  }
+
+  #afterOtherSamples<T>(sample: () => Promise<T>): Promise<T> {
+    const result = this.#sampled.then(sample);
+    this.#sampled = result.catch(() => {}); // the caller gets the error
+    return result;
+  }
+
+  async #sampleStores(precision: Precision, reuseMs: number): Promise<void> {
+    const { environment, replicas } = this.#parts;
+    const estimate = precision === 'full' ? estimateHistoryBytes : estimateHistoryBytesMax;
+    for (const store of replicas.stores) {
+      if (this.#isKnown(store, precision, reuseMs)) continue;
+      const { bytes, compactRevision } = store.stats();
+      const [counts, atMs] = [countsOf(store), environment.now()];
+      const historyBytes = await this.#runInSlices(store, estimate(store.versions, compactRevision));
+      if (historyBytes === null) continue;
+      this.#estimates.upperBound.delete(store);
+      this.#estimates[precision].set(store, { counts, share: Math.min(1, historyBytes / Math.max(1, bytes)), atMs });
+    }
+  }
+
+  /** Returns null if the member closes, the replica is removed or receives a snapshot, or a row is damaged. */
+  async #runInSlices(store: Store, steps: Slices<number>): Promise<number | null> {
+    const { environment, replicas } = this.#parts;
     try {
-      const estimate = precision === 'full' ? estimateHistoryBytes : estimateHistoryBytesMax;
-      const share = estimate(store.versions, compactRevision) / Math.max(1, bytes);
-      this.#estimates.set(store, { precision, counts, share, atMs });
-      return share;
+      for (;;) {
+        await environment.yieldToEventLoop();
+        if (!replicas.stores.includes(store)) return null;
+        const endMs = environment.realNow() + SLICE_MS;
+        do {
+          const { done, value } = steps.next();
+          if (done) return value;
+        } while (environment.realNow() < endMs);
+      }
     } catch (error) {
       // A damaged row must not make the status fail. It is repaired when a request reads it.
-      if (error instanceof DamagedRowError) return last?.share ?? 0;
+      if (error instanceof DamagedRowError) return null;
       throw error;
     }
   }
+}
+
+function hasHistory({ versions }: Store): boolean {
+  return versions.rows > versions.index.size;
+}
+
+function countsOf({ versions }: Store): number[] {
+  return [versions.index.size, versions.bytes, versions.rows];
 }

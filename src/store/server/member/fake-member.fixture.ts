@@ -135,6 +135,8 @@ export class FakeMember implements Member {
 
   async refresh(): Promise<void> {}
 
+  async estimateHistory(): Promise<void> {}
+
   async transferLeadership(): Promise<void> {}
 
   async holdForReads(): Promise<null> {

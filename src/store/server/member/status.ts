@@ -99,7 +99,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
     ...(keepHistory !== undefined && { keepHistory }),
     ...(lastBackupServedAtMs !== null && { lastBackupServedAtMs }),
     ...(backup !== undefined && { backup }),
-    // These read files, rows or all replicas, and are getters for the same reason as `storageBytes`.
+    // These read files or all replicas, and are getters for the same reason as `storageBytes`.
     get certificates() {
       return certificatesOf(options, Boolean(membership.addresses.get(name)?.peer));
     },

@@ -41,7 +41,6 @@ export class WarningLog {
   check(status: MemberStatus): void {
     this.#checkCorruption(status);
     this.#checkPeerDisks(status);
-    this.#checkHistory(status);
     this.#checkLeases(status);
     this.#checkCertificates(status);
   }
@@ -70,7 +69,7 @@ export class WarningLog {
   }
 
   /** Only the leader warns, because only its retention setting applies. A single member need not wait to be elected. */
-  #checkHistory(status: MemberStatus): void {
+  checkHistory(status: MemberStatus): void {
     const isInCharge = status.leader === status.name || status.members.length === 1;
     if (!status.isMostlyHistory || this.#isHistoryLogged || !isInCharge) return;
     this.#isHistoryLogged = true;

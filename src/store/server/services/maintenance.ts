@@ -79,7 +79,7 @@ export function serveMaintenance(
   const versionHeader = [['coterie-version', VERSION]] as const;
   registry.unary(maintenanceService.status, async (_request, caller) => {
     caller.sendHeaders(versionHeader);
-    await member.refresh();
+    await Promise.all([member.refresh(), member.estimateHistory()]);
     const status = member.status();
     const embedded = caller.origin.principal === TRUSTED ? embeddedStatus(status) : null;
     // etcd's tools compare `dbSize` with the quota, which does not count the files' overhead. They take its difference

@@ -134,7 +134,7 @@ export class EmbeddedMember implements Backend {
   }
 
   async status(): Promise<StoreStatus> {
-    await this.member.refresh();
+    await Promise.all([this.member.refresh(), this.member.estimateHistory()]);
     return { ...this.member.status() };
   }
 

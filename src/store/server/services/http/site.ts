@@ -61,7 +61,7 @@ export function publicSite(member: Member | null, monitor?: Monitoring): Site {
   return async ({ url }) => {
     if (url.pathname !== '/metrics' || member === null || monitor === undefined) return probe(member, url);
     if (monitor.hasFailed) return STOPPED;
-    await member.refresh();
+    await Promise.all([member.refresh(), member.estimateHistory()]);
     return { status: 200, body: await monitor.renderMetrics(member.status()), headers: PROMETHEUS_TEXT };
   };
 }
@@ -107,7 +107,7 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
     }
     if (url.pathname !== '/' || monitor === undefined) return publicPages(request);
     return asUser(request, checkHost(host), async (principal) => {
-      const [data] = await Promise.all([findProblems(principal, request), member.refresh()]);
+      const [data] = await Promise.all([findProblems(principal, request), member.refresh(), member.estimateHistory()]);
       return monitor.renderPage(member.status(), console, data);
     });
   };
