@@ -280,6 +280,8 @@ export class Learner extends Role {
     this.noteWritten(Math.max(sizeOf(value), this.machine.takeWrittenBytes?.() ?? 0), replica);
     this.isFlushWaiting ||= this.isFlushOverdue(replica.limits);
     if (value.type === 'due') this.requestMoreDue(replica);
+    // A lagging follower executes many slots in a row, and the next may hold a write that was sent after these reads.
+    if (replica.reader.awaiting.length > 0) replica.reader.answerExecuted(replica);
   }
 
   /** Keeps a backlog of the state machine's own commands moving, one slot at a time so that clients get the others. */

@@ -407,6 +407,7 @@ export type ReplicaTimer =
   | 'fetch'
   | 'repair' // asks the peers for damaged rows
   | 'askIndex' // a follower requests a read index, or the leader starts a round of confirmation
+  | 'answer' // continues to answer a batch of reads
   | 'flush';
 
 /** Acceptor state that must survive a crash. It is stored in the node's write-ahead log. */

@@ -291,6 +291,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         return this.repair.onRepairTimer(this);
       case 'askIndex':
         return this.reader.onReadIndexTimer(this);
+      case 'answer':
+        return this.reader.onAnswerTimer(this);
       case 'flush':
         this.learner.onFlushTimer(this);
         this.catchUp.onFlushTimer(this);

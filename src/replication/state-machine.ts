@@ -123,6 +123,12 @@ export interface StateMachine {
   read(query: unknown): unknown;
 
   /**
+   * Returns a query that `read` answers from the present state, even after further commands. The replica can then answer
+   * a batch of reads in several steps. Default: it answers them in one. @internal
+   */
+  pinRead?(query: unknown): unknown;
+
+  /**
    * Called when this replica becomes the leader. `due` and `consult` are called only on the leader, with its local
    * clock. They may keep unreplicated state in memory, which must be reset here.
    *

@@ -22,12 +22,16 @@
  * while it executes a long command in several steps, so a follower that finished first would show a write that the
  * leader then hides.
  *
+ * A batch of reads becomes ready at once, and their rows may not be in memory. So it is answered in steps. The reads that
+ * must wait are pinned to the present state, or they would see the writes that their clients sent after them.
+ *
  * If the leader steps down or a message is lost, the read is refused or dropped, and the client retries. Stale reads
  * skip all of these steps.
  */
 
 import { type Address, type NodeId, nodeOf } from '../../kernel/address.ts';
 import { renewedOften } from '../../kernel/data/renewed.ts';
+import { hasWaitedForDisk } from '../../kernel/disk-waits.ts';
 import { type Ballot, isSameBallot } from '../ballot.ts';
 import type { Term } from '../leader/leader.ts';
 import { NO_SLOT, type Slot } from '../log.ts';
@@ -43,11 +47,19 @@ export type PendingRead =
   | Consult
   | { readonly type: 'index'; readonly follower: Address; readonly id: number };
 
+type ClientRead = Extract<PendingRead, { readonly type: 'query' }>;
+
 export const READ_INDEX_IDS_PER_BOOT: number = 2 ** 32;
 
 /** Returns the fields with which a `consult` or `readIndex` message asks the leader for a read mode. */
 export function readModeFields(mode: ReadMode): Pick<Consult, 'needsQuorum'> {
   return mode === 'quorum' ? { needsQuorum: true } : {};
+}
+
+/** Returns a read that does not see the commands that are executed while it waits, if the state machine supports that. */
+function pin(reading: ClientRead, { learner: { machine } }: Replica): ClientRead {
+  const { type, client, id, query } = reading;
+  return machine.pinRead === undefined ? reading : { type, client, id, query: machine.pinRead(query) };
 }
 
 export class Reader extends Role {
@@ -62,6 +74,8 @@ export class Reader extends Role {
   requested: Map<number, PendingRead[]> = new Map();
   /** At a follower: reads that wait for `chosen >= index`. @internal */
   awaiting: { readonly index: Slot; readonly readings: readonly PendingRead[] }[] = [];
+  /** Pinned reads that wait only for a step of their own, oldest first. @internal */
+  ready: ClientRead[] = [];
   /** Ids are unique across restarts, so that a late reply from before a crash cannot match a new request. @internal */
   nextReadIndexId: number;
   /** @internal */
@@ -120,11 +134,16 @@ export class Reader extends Role {
     if (term === null) return this.refuseRead(reading);
     const { lastStartedSlot: begun } = replica.learner;
     const index = Math.max(begun, term.recoveredThrough) as Slot;
-    if (this.canAnswer(reading, index, term, replica) && (isConfirmed || this.isConfirmedByLease(replica)))
-      return this.answer(reading, index, replica);
+    const isCurrent = this.canAnswer(reading, index, term, replica);
+    if (isCurrent && (isConfirmed || this.isConfirmedByLease(replica))) return this.answer(reading, index, replica);
     const beat = this.confirmingBeat(term);
     const previous = this.unconfirmed.at(-1);
-    this.unconfirmed.push({ index, beat, reading });
+    // The confirmation will prove that this replica led when the read arrived, so the present state is recent enough.
+    this.unconfirmed.push({
+      index,
+      beat,
+      reading: isCurrent && reading.type === 'query' ? pin(reading, replica) : reading,
+    });
     if (previous?.beat !== beat && this.needsRounds(replica)) this.scheduleRound(replica);
     else if (previous === undefined) this.setTimer('heartbeat', 0);
   }
@@ -191,7 +210,7 @@ export class Reader extends Role {
     this.unconfirmed = this.unconfirmed.filter(({ index, beat, reading }) => {
       const isConfirmed = isConfirmedByLease || this.isConfirmedByQuorum(beat, replica);
       if (!isConfirmed || !this.canAnswer(reading, index, term, replica)) return true;
-      this.answer(reading, index, replica);
+      this.answerInBatch(reading, index, replica);
       return false;
     });
     this.scheduleRound(replica);
@@ -203,6 +222,34 @@ export class Reader extends Role {
     this.unconfirmed = [];
     this.isQuorumRequested = false;
     this.roundBeat = 0;
+  }
+
+  /** Answers a read of a batch, or leaves it to a later step if this one has waited for the disk. */
+  private answerInBatch(reading: PendingRead, index: Slot, replica: Replica): void {
+    const mayWait = reading.type === 'query' && replica.learner.machine.pinRead !== undefined;
+    if (!mayWait || (this.ready.length === 0 && !hasWaitedForDisk())) return this.answer(reading, index, replica);
+    if (this.ready.push(pin(reading, replica)) === 1) this.setTimer('answer', 0);
+  }
+
+  onAnswerTimer(replica: Replica): void {
+    if (replica.catchUp.receiving !== null) return this.refuseReady();
+    let count = 0;
+    try {
+      for (const reading of this.ready) {
+        count += 1;
+        this.answer(reading, replica.learner.chosen, replica);
+        if (hasWaitedForDisk()) break;
+      }
+    } finally {
+      // A damaged index abandons the step.
+      this.ready.splice(0, count);
+      if (this.ready.length > 0) this.setTimer('answer', 0);
+    }
+  }
+
+  /** Refuses the pinned reads, because the state that they would read is not valid. @internal */
+  refuseReady(): void {
+    for (const reading of this.ready.splice(0)) this.refuseRead(reading);
   }
 
   private answer(reading: PendingRead, index: Slot, replica: Replica): void {
@@ -295,6 +342,7 @@ export class Reader extends Role {
     if (!this.awaiting.some(({ index }) => index <= chosen)) return;
     const ready = this.awaiting.filter(({ index }) => index <= chosen);
     this.awaiting = this.awaiting.filter(({ index }) => index > chosen);
-    for (const { index, readings } of ready) for (const reading of readings) this.answer(reading, index, replica);
+    for (const { index, readings } of ready)
+      for (const reading of readings) this.answerInBatch(reading, index, replica);
   }
 }

@@ -2,15 +2,8 @@ import type { Resident } from '../../kernel/node.ts';
 import type { Event } from '../../kernel/process.ts';
 import { asError } from '../../kernel/realms.ts';
 import type { PendingTimer } from '../../kernel/timers.ts';
-import { defer } from './time.ts';
-
-export interface QueuedEvent {
-  /** The process instance that receives the event. */
-  readonly resident: Resident<PendingTimer>;
-  readonly event: Event;
-  /** The timer that fired, or null if this is not a timer event. */
-  readonly armed: PendingTimer | null;
-}
+import { type Lane, PacedEvents, type QueuedEvent } from './pacing.ts';
+import { defer, fakeNow } from './time.ts';
 
 export interface DispatcherCallbacks {
   /** Called before an event is queued. Events that it queues are handled first. */
@@ -26,15 +19,29 @@ export interface DispatcherCallbacks {
 
 /** Length of a time slice. After it, the dispatcher yields so that sockets and timers are served. */
 const SLICE_MS_MAX = 5;
-const EVENTS_PER_CLOCK_READ = 32;
+const EVENTS_PER_CLOCK_READ = 4;
+/** A request may follow up on its first read this often, before it takes its turn behind the waiting calls. */
+const READ_DEPTH_MAX = 2;
 /** `SETTLED.then` queues a microtask without the async resource that `queueMicrotask` allocates on every call. */
 const SETTLED = Promise.resolve();
 
-/** The single event queue of a node. Handles the events of all its processes one at a time, in arrival order. */
+/**
+ * The single event queue of a node. Handles the events of all its processes one at a time, in arrival order. Paced events
+ * enter the queue only while it is empty (`pacing.ts`).
+ */
 export class Dispatcher {
   readonly #callbacks: DispatcherCallbacks;
   #queue: QueuedEvent[] = [];
+  /** Number of events at the start of `#queue` that the running slice has handled. */
+  #handled = 0;
+  #hasHandledTimer = false;
+  readonly #paced = new PacedEvents();
+  /** The lane of the paced event whose consequences are being handled. Null after a call has caused its first read. */
+  #cause: Lane | null = null;
+  /** The `depth` of that event. */
+  #depth = 0;
   #isScheduled = false;
+  #isRefillScheduled = false;
   #state: 'starting' | 'running' | 'stopped' = 'starting';
 
   constructor(callbacks: DispatcherCallbacks) {
@@ -43,6 +50,10 @@ export class Dispatcher {
 
   get queuedEvents(): number {
     return this.#queue.length;
+  }
+
+  get pacedRequests(): number {
+    return this.#paced.size;
   }
 
   /** Starts handling events, in a microtask. Until this call, events are only queued. */
@@ -55,6 +66,7 @@ export class Dispatcher {
   stop(): void {
     this.#state = 'stopped';
     this.#queue = [];
+    this.#paced.clear();
   }
 
   enqueue(resident: Resident<PendingTimer>, event: Event, armed: PendingTimer | null = null): void {
@@ -62,6 +74,35 @@ export class Dispatcher {
     this.#callbacks.onEnqueue();
     this.#queue.push({ resident, event, armed });
     this.#schedule();
+  }
+
+  enqueuePaced(lane: Lane, queued: QueuedEvent): void {
+    if (this.#state === 'stopped') return;
+    this.#callbacks.onEnqueue();
+    const chosen = this.#chooseLane(lane, queued);
+    if (chosen === null) this.#queue.push(queued);
+    else
+      this.#paced.add(
+        chosen,
+        chosen === 'read' && this.#cause === 'read' && queued.armed === null
+          ? { ...queued, depth: this.#depth + 1 }
+          : queued,
+      );
+    this.#schedule();
+  }
+
+  /** Returns the lane in which an event of the kind `lane` waits, or null if it need not wait. */
+  #chooseLane(lane: Lane, { event }: QueuedEvent): Lane | null {
+    // A test relies on all work being done before its next fake timer fires.
+    if (fakeNow() !== null && this.#paced.size === 0) return null;
+    if (lane === 'timeout') return this.#paced.hasReads ? lane : null;
+    if (lane !== 'read' || event.type === 'timer') return lane;
+    // The pages of a scan follow each other, and would keep all calls waiting.
+    if (this.#cause === 'read') return this.#depth < READ_DEPTH_MAX ? lane : 'call';
+    if (this.#cause !== 'call') return lane;
+    // A call's first read follows at once, so that nothing comes between the two.
+    this.#cause = null;
+    return null;
   }
 
   /** Handles events synchronously until the queue is empty. */
@@ -77,24 +118,66 @@ export class Dispatcher {
 
   /** Handles queued events, including those added meanwhile, until none is left or the time slice ends. */
   #runSlice(): void {
-    const { onSliceStart, handle, onSliceEnd, onError } = this.#callbacks;
-    const endMs = performance.now() + SLICE_MS_MAX;
-    let handled = 0;
-    let hasTimer = false;
+    const { onSliceStart, onError } = this.#callbacks;
     try {
       if (this.#state === 'running') onSliceStart();
-      for (; handled < this.#queue.length && this.#state === 'running'; handled += 1) {
-        if (handled % EVENTS_PER_CLOCK_READ === EVENTS_PER_CLOCK_READ - 1 && performance.now() > endMs) break;
-        const queued = this.#queue[handled] as QueuedEvent;
-        handle(queued);
-        hasTimer ||= queued.armed !== null;
-      }
-      onSliceEnd(hasTimer);
+      if (this.#queue.length === 0 || this.#handleQueue(performance.now())) this.#handlePaced();
+      this.#endSlice();
     } catch (error) {
       onError(asError(error));
     }
-    this.#queue = handled >= this.#queue.length ? [] : this.#queue.slice(handled);
+    this.#queue = this.#handled >= this.#queue.length ? [] : this.#queue.slice(this.#handled);
+    this.#handled = 0;
     this.#isScheduled = this.#queue.length > 0 && this.#state === 'running';
     if (this.#isScheduled) defer(() => this.#runSlice());
+    if (this.#paced.isBudgetUsed) this.#scheduleRefill();
+  }
+
+  #endSlice(): void {
+    const hasTimer = this.#hasHandledTimer;
+    this.#hasHandledTimer = false;
+    this.#callbacks.onSliceEnd(hasTimer);
+  }
+
+  /** Returns whether the queue has become empty within a time slice. */
+  #handleQueue(startMs: number): boolean {
+    const { handle } = this.#callbacks;
+    for (let count = 1; this.#handled < this.#queue.length && this.#state === 'running'; count += 1) {
+      if (count % EVENTS_PER_CLOCK_READ === 0 && performance.now() > startMs + SLICE_MS_MAX) return false;
+      const queued = this.#queue[this.#handled] as QueuedEvent;
+      handle(queued);
+      this.#handled += 1;
+      this.#hasHandledTimer ||= queued.armed !== null;
+    }
+    return true;
+  }
+
+  #handlePaced(): void {
+    const paced = this.#paced;
+    let lane = paced.nextLane;
+    if (lane === null) return;
+    for (let startMs = performance.now(); lane !== null; ) {
+      // What a timer has sent leaves at once. A write must not leave with it, ahead of the batch of earlier reads.
+      if (lane === 'call' && this.#hasHandledTimer) this.#endSlice();
+      paced.move(lane, this.#queue);
+      this.#cause = lane;
+      this.#depth = this.#queue[this.#handled]?.depth ?? 0;
+      const isDrained = this.#handleQueue(startMs);
+      this.#cause = null;
+      const endMs = performance.now();
+      paced.spentMs += endMs - startMs;
+      startMs = endMs;
+      lane = isDrained ? paced.nextLane : null;
+    }
+  }
+
+  #scheduleRefill(): void {
+    if (this.#isRefillScheduled || this.#state !== 'running') return;
+    this.#isRefillScheduled = true;
+    defer(() => {
+      this.#isRefillScheduled = false;
+      this.#paced.spentMs = 0;
+      if (this.#paced.size > 0) this.#schedule();
+    });
   }
 }

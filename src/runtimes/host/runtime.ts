@@ -13,7 +13,7 @@ import { type Message, step } from '../../kernel/process.ts';
 import { Random } from '../../kernel/random.ts';
 import { errorMessage } from '../../kernel/realms.ts';
 import { HeldStorage } from '../../kernel/storage/own-storage.ts';
-import { type PendingTimer, Timers } from '../../kernel/timers.ts';
+import { PendingTimer, Timers } from '../../kernel/timers.ts';
 import type { Alarm } from './alarm.ts';
 import { detectDiskWait } from './disk-wait-detector.ts';
 import type { Dispatcher } from './dispatcher.ts';
@@ -50,9 +50,12 @@ export function now(): number {
 
 export function createRuntime(parts: RuntimeParts): Runtime<PendingTimer> {
   const { options, alarm, dispatcher, wal, recorder, send } = parts;
-  const timers = new Timers(alarm, (armed) =>
-    dispatcher.enqueue(armed.resident, { type: 'timer', timer: armed.timer }, armed),
-  );
+  const timers = new Timers(alarm, (armed) => {
+    const { resident, timer } = armed;
+    const event = { type: 'timer', timer } as const;
+    if (options.pacing?.hasOnlyTimeouts(resident.name)) dispatcher.enqueuePaced('timeout', { resident, event, armed });
+    else dispatcher.enqueue(resident, event, armed);
+  });
   const random = new Random(randomBytes(16).toString('hex'));
   const choose = (count: number): number => {
     const choice = random.integer(count);
@@ -79,7 +82,15 @@ export function createRuntime(parts: RuntimeParts): Runtime<PendingTimer> {
     },
     write: ({ name }, entry) => (wal === null ? 0 : writeToLog(wal, name, entry)),
     flush: (resident, done) => flushStorage(parts, resident, done),
-    arm: (resident, key, setting, before) => timers.arm(resident, key, setting, before, context.now),
+    arm: (resident, key, setting, before) => {
+      const { timer, maxMs } = setting;
+      if (maxMs > 0 || !options.pacing?.continuesReads(timer))
+        return timers.arm(resident, key, setting, before, context.now);
+      if (before !== undefined) timers.disarm(before);
+      const armed = new PendingTimer(timers, resident, key, timer);
+      dispatcher.enqueuePaced('read', { resident, event: { type: 'timer', timer }, armed });
+      return armed;
+    },
     disarm: (armed) => timers.disarm(armed),
     send: (resident, to, message) => send(resident.address, to, message),
     output: (resident, output) => options.onOutput(resident.name, output),

@@ -50,6 +50,15 @@ export interface AuthenticatedQuery {
   readonly request: StoreRequest;
 }
 
+/** A read that is answered at `revision`, unless that has been compacted. It never leaves its replica. */
+interface PinnedQuery {
+  readonly type: 'pinned';
+  readonly revision: number;
+  readonly query: StoreRequest | AuthenticatedQuery;
+}
+
+type Query = StoreRequest | AuthenticatedQuery | PinnedQuery;
+
 /**
  * Lets a state machine that wraps a `StoreMachine`, such as a shard's, intercept the execution of commands. It is
  * passed to `StoreMachine.apply`.
@@ -243,16 +252,28 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   }
 
   read(query: unknown): StoreResult | Unfinished {
-    const request = query as StoreRequest | AuthenticatedQuery;
+    return this.readAt(query as Query, this.versions.revision);
+  }
+
+  /** @internal */
+  pinRead(query: unknown): unknown {
+    return { type: 'pinned', revision: this.versions.revision, query };
+  }
+
+  private readAt(request: Query, revision: number): StoreResult | Unfinished {
+    if (request.type === 'pinned') {
+      const isReadable = request.revision >= this.compaction.revision && request.revision <= revision;
+      return this.readAt(request.query, isReadable ? request.revision : revision);
+    }
     if (request.type === 'askedBy')
-      return this.auth.authorize(request.principal, request.request) ?? this.read(request.request);
+      return this.auth.authorize(request.principal, request.request) ?? this.readAt(request.request, revision);
     if (!isReadOnly(request)) return refuse('malformedRequest');
     const outcome = catchDamage(
-      () => this.evaluateRead(request),
+      () => this.evaluateRead(request, revision),
       // A read changes nothing, so it may fail. A member evaluates it again, and then starts the repair.
       (error) =>
         this.defersLongResponses && !isIndexDamage(error)
-          ? unevaluatedOutcome(this.versions.revision)
+          ? unevaluatedOutcome(revision)
           : refuseIfAlone(error, { isAlone: true }),
     );
     if ('type' in outcome) return outcome;
@@ -260,8 +281,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   }
 
   /** With `defersLongResponses`, leaves compares that take more than one step to `buildResponse`. */
-  private evaluateRead(request: RangeRequest | TxnRequest): Outcome | StoreRefusal {
-    const { revision } = this.versions;
+  private evaluateRead(request: RangeRequest | TxnRequest, revision: number): Outcome | StoreRefusal {
     if (request.type === 'range') return checkRange(request, revision, this.compaction.revision) ?? [revision, 0];
     const steps = evaluateReadOnly(request, revision, this);
     if (!this.defersLongResponses) return finish(steps);

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { freePorts } from '../../../test/support/ports.ts';
 import { until } from '../../../test/support/until.ts';
 import { memberConsole } from '../client/console/member.ts';
@@ -32,12 +33,26 @@ export async function serveMember(options: Partial<ServerOptions> = {}, at = 0):
   return { ...parts, ...listening, [Symbol.asyncDispose]: close };
 }
 
-export async function serveMembers(names: readonly string[], options: Partial<ServerOptions> = {}): Promise<Served[]> {
+/** @param parent  the directory that holds the members' data directories. Default: they have none */
+export async function serveMembers(
+  names: readonly string[],
+  options: Partial<ServerOptions> = {},
+  parent?: string,
+): Promise<Served[]> {
   const ports = await freePorts(2 * names.length);
   const cluster = new Map(names.map((name) => [name, { host, port: ports.pop() ?? 0 }]));
   return Promise.all(
     names.map((name, at) =>
-      serveMember({ ...options, name, cluster, clientAddress: `${host}:${ports[at]}` }, ports[at]),
+      serveMember(
+        {
+          ...options,
+          ...(parent && { directory: join(parent, name) }),
+          name,
+          cluster,
+          clientAddress: `${host}:${ports[at]}`,
+        },
+        ports[at],
+      ),
     ),
   );
 }

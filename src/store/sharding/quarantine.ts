@@ -36,6 +36,7 @@ export class Quarantine extends Part<PaxosMessage, 'flush', never, QuarantineCha
     replica.quiescence?.wake(replica);
     if (!isActive) return replica.election.awaitLeader(replica);
     replica.leader.handOver(replica);
+    replica.reader.refuseReady();
     replica.election.withdraw();
     replica.election.leader = null;
     replica.quiescence?.subscribe({});

@@ -10,13 +10,20 @@ import type { Job } from '../../sharding/router/jobs.ts';
 import type { RouterOutput } from '../../sharding/router/router.ts';
 import type { CallOptions } from '../api.ts';
 import type { Lifecycle } from '../lifecycle.ts';
-import type { MemberNode } from '../node.ts';
+import { deliverRequest, type MemberNode } from '../node.ts';
 import type { Execution, MemberContext } from './keyspace.ts';
 
 export const TIMEOUT_DEFAULT_MS = 5_000;
 
 /** A linearizable read whose result is ignored. Once it returns, the local core replica has applied every earlier write. */
 const READ_BARRIER = { type: 'query', query: range(EVERYTHING.key), consistency: 'linearizable' } as const;
+
+/**
+ * The router receives all waiting requests together. Its reads then share a revision, which precedes those of the writes
+ * behind them. A sole member assigns revisions in order anyway, and its exempt calls must not time out behind each other.
+ */
+const ROUTED = { batchMax: Number.POSITIVE_INFINITY };
+const ROUTED_EXEMPT = { batchMax: 256 };
 
 interface DispatcherHooks {
   readonly onFailedWrite: () => void;
@@ -61,11 +68,15 @@ export class Dispatcher {
 
   sendToCore(message: GatewayMessage, options: CallOptions): Promise<Execution> {
     const { signal, timeoutMs = TIMEOUT_DEFAULT_MS, client } = options;
-    const isExempt = message.isExempt || this.isExempt(client);
+    const isRenewal = message.type === 'question' && message.isExempt === true;
+    const pacing = isRenewal || message === READ_BARRIER ? null : { signal };
+    // Pacing already bounds the reads of the member's own program. Holding them too would let its writes overtake them.
+    const isPacedRead = message.type === 'query' && client === OWN_PROCESS && this.#node.deliverCall !== undefined;
+    const isExempt = message.isExempt || isPacedRead || this.isExempt(client);
     return this.#calls.start(
       message.type !== 'call',
       signal,
-      (id) => this.#node.deliver(GATEWAY, { ...message, id, timeoutMs, client, isExempt }),
+      (id) => deliverRequest(this.#node, GATEWAY, { ...message, id, timeoutMs, client, isExempt }, pacing),
       (id) => this.#node.deliver(GATEWAY, { type: 'cancel', id }),
     );
   }
@@ -89,17 +100,19 @@ export class Dispatcher {
   ): Promise<Reply> {
     this.#lifecycle.throwIfStopped();
     signal?.throwIfAborted();
+    const isPaced = job.type === 'request' && job.request.type !== 'leaseKeepAlive';
+    const pacing = isPaced ? (job.isExempt ? ROUTED_EXEMPT : ROUTED) : null;
     return this.#calls.start(
       job.type === 'request' ? isIdempotent(job.request) : job.type !== 'order',
       signal,
       (id) => {
         if (onBlocked !== undefined) this.#blockedListeners = renewed(this.#blockedListeners, id).set(id, onBlocked);
         if (onReleased !== undefined) this.#releaseListeners = renewed(this.#releaseListeners, id).set(id, onReleased);
-        this.#node.deliver(ROUTER, { type: 'route', id, job, timeoutMs });
+        deliverRequest(this.#node, ROUTER, { type: 'route', id, job, timeoutMs }, pacing);
       },
       (id) => {
         this.#blockedListeners.delete(id);
-        this.#node.deliver(ROUTER, { type: 'cancel', id });
+        deliverRequest(this.#node, ROUTER, { type: 'cancel', id }, pacing);
       },
     ) as Promise<Reply>;
   }

@@ -9,7 +9,7 @@
  *
  * - at once, if it is alone, or if the group's leader has not announced that it accepts batches;
  * - at once, while large values arrive slowly from the group. Their gets would wait in the link's queue twice;
- * - if the shard leaves out its key, which is locked, large or damaged;
+ * - if the shard leaves out its key, which is locked, large or damaged, or because it has waited for the disk;
  * - if the batch reaches a follower that cannot answer it, which replies with null;
  * - if the batch is due to be resent to a node that accepts no batches;
  * - if the reply is malformed.

@@ -1,7 +1,9 @@
 /**
  * Answers a batch of gets (`router/get-batches.ts`) in one step. It leaves out every key that would hold up the others: one
- * that is locked, large, damaged, or beyond one page. That key's own query then waits for the lock, or starts the repair.
+ * that is locked, large, damaged, beyond one page, or behind a wait for the disk. That key's own query then waits for the
+ * lock, or starts the repair.
  */
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import { DamagedRowError } from '../../../kernel/storage/storage.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { NO_BYTES } from '../../api/wire.ts';
@@ -15,6 +17,7 @@ export function readGets({ keys, revision, bytesMax }: GetsQuery, machine: Group
   let bytesLeft = rangePageBytesMax;
   return keys.map((key, index) => {
     if (index >= pageRowsMax || bytesLeft <= 0) return 'long';
+    if (index > 0 && hasWaitedForDisk()) return null;
     const rowBytesMax = Math.min(bytesMax, bytesLeft);
     const row = tryReadRow(toByteString(key), revision, rowBytesMax, machine);
     if (row === null || row === 'long') return row;

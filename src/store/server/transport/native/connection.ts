@@ -16,8 +16,8 @@ const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
  */
 const IN_FLIGHT_MAX = 10_000;
 /**
- * Reading from all clients pauses at this many pending reads in total, because a follower executes all waiting reads in
- * one event-loop step.
+ * Reading from all clients pauses at this many pending reads in total, because a follower's reads all become ready at
+ * once, and new calls then wait for them.
  */
 const READS_MAX = 2_048;
 /**

@@ -1,0 +1,139 @@
+/**
+ * Holds back the events that may read many rows. A row that is not in memory takes a millisecond, so a burst of them
+ * would block the event loop, and delay the heartbeats behind it in the node's queue.
+ *
+ * These events wait in lanes, each in order. The dispatcher takes one only while its own queue is empty, and
+ * charges the time of that event and of its consequences to a budget. A used-up budget is refilled in the next turn of
+ * the event loop.
+ *
+ *   read     a read whose call has been admitted.
+ *   timeout  a timer that resends or fails calls. It waits for all reads, which are slow but not lost.
+ *   call     a request that the node has not seen yet, so its timeout has not started. It waits for the other two.
+ */
+import type { Resident } from '../../kernel/node.ts';
+import type { Event, Message, Timer } from '../../kernel/process.ts';
+import type { PendingTimer } from '../../kernel/timers.ts';
+
+/** Time per turn for all lanes together. The last event may overrun it. */
+const BUDGET_MS = 3;
+/** A lane frees the places of the events that it has handed out once there are this many. */
+const TAKEN_EVENTS_MIN = 1_024;
+
+export type Lane = 'read' | 'timeout' | 'call';
+
+/** Tells a host which events to pace. They may be overtaken by any event that is not paced. */
+export interface Pacing {
+  isRead(process: string, message: Message): boolean;
+  /** Whether a timer without a delay continues to answer reads. It waits in their lane, and not for the next turn. */
+  continuesReads(timer: Timer): boolean;
+  /** Whether the timers of this process only resend and fail calls. */
+  hasOnlyTimeouts(process: string): boolean;
+}
+
+export interface CallPacing {
+  /** The call is dropped if this has aborted by its turn. */
+  readonly signal?: { readonly aborted: boolean } | undefined;
+  /** For a process that reads nothing itself: how many consecutive calls with this field it receives together. */
+  readonly batchMax?: number | undefined;
+}
+
+export interface QueuedEvent extends CallPacing {
+  /** The process instance that receives the event. */
+  readonly resident: Resident<PendingTimer>;
+  readonly event: Event;
+  /** The timer that fired, or null if this is not a timer event. */
+  readonly armed: PendingTimer | null;
+  /** For a read: the number of reads in a row that have led to it. Default: 0. */
+  readonly depth?: number;
+}
+
+export class PacedEvents {
+  readonly #lanes = { read: new Fifo(), timeout: new Fifo(), call: new Fifo() };
+  /** The part of the budget that is used. */
+  spentMs = 0;
+
+  get size(): number {
+    const { read, timeout, call } = this.#lanes;
+    return read.size + timeout.size + call.size;
+  }
+
+  get hasReads(): boolean {
+    return this.#lanes.read.size > 0;
+  }
+
+  get isBudgetUsed(): boolean {
+    return this.spentMs >= BUDGET_MS;
+  }
+
+  /** The lane to serve now, or null if all are empty or the budget is used up. */
+  get nextLane(): Lane | null {
+    if (this.isBudgetUsed) return null;
+    const { read, timeout, call } = this.#lanes;
+    if (read.size > 0) return 'read';
+    if (timeout.size > 0) return 'timeout';
+    return call.size > 0 ? 'call' : null;
+  }
+
+  add(lane: Lane, queued: QueuedEvent): void {
+    this.#fifoOf(lane).push(queued);
+  }
+
+  /** Moves the lane's first event to `queue`, or its first batch of calls. */
+  move(lane: Lane, queue: QueuedEvent[]): void {
+    const fifo = this.#fifoOf(lane);
+    const first = fifo.shift();
+    if (first === undefined || first.signal?.aborted) return;
+    queue.push(first);
+    for (let count = 1; count < (first.batchMax ?? 1); count += 1) {
+      const next = fifo.first?.batchMax === undefined ? undefined : fifo.shift();
+      if (next === undefined) return;
+      if (!next.signal?.aborted) queue.push(next);
+    }
+  }
+
+  clear(): void {
+    for (const fifo of Object.values(this.#lanes)) fifo.clear();
+  }
+
+  /** Faster than an access by a variable key. */
+  #fifoOf(lane: Lane): Fifo {
+    const { read, timeout, call } = this.#lanes;
+    if (lane === 'call') return call;
+    return lane === 'read' ? read : timeout;
+  }
+}
+
+/** `Array.shift` copies a long array, and a burst can have 100,000 calls. */
+class Fifo {
+  #events: (QueuedEvent | undefined)[] = [];
+  #head = 0;
+
+  get size(): number {
+    return this.#events.length - this.#head;
+  }
+
+  get first(): QueuedEvent | undefined {
+    return this.#events[this.#head];
+  }
+
+  push(queued: QueuedEvent): void {
+    this.#events.push(queued);
+  }
+
+  shift(): QueuedEvent | undefined {
+    const { first } = this;
+    if (first === undefined) return undefined;
+    this.#events[this.#head] = undefined;
+    this.#head += 1;
+    if (this.#head >= TAKEN_EVENTS_MIN && this.#head >= this.size) {
+      this.#events = this.#events.slice(this.#head);
+      this.#head = 0;
+    }
+    return first;
+  }
+
+  clear(): void {
+    this.#events = [];
+    this.#head = 0;
+  }
+}
