@@ -19,7 +19,7 @@ export interface DispatcherCallbacks {
 
 /** Length of a time slice. After it, the dispatcher yields so that sockets and timers are served. */
 const SLICE_MS_MAX = 5;
-const EVENTS_PER_CLOCK_READ = 4;
+const EVENTS_PER_CLOCK_READ = 32;
 /** A request may follow up on its first read this often, before it takes its turn behind the waiting calls. */
 const READ_DEPTH_MAX = 2;
 /** `SETTLED.then` queues a microtask without the async resource that `queueMicrotask` allocates on every call. */

@@ -84,7 +84,7 @@ for (const [setup, { reads, shards }] of Object.entries(SETUPS)) {
     await t.test('are spread over many turns, for native and gRPC clients', async () => {
       for (const [protocol, connectWith] of Object.entries(CLIENTS)) {
         await using store = connectWith(served.map(({ address }) => address));
-        await store.get('k/0');
+        await eventually(() => store.get('k/0').catch(() => null)); // connecting has a short timeout of its own
         await assertSpread(`${protocol} gets`, (key) => store.get(key));
         await assertSpread(`${protocol} stale gets`, (key) => store.get(key, { consistency: 'stale' }));
         await assertSpread(`${protocol} ranges`, (key) => Array.fromAsync(store.range({ prefix: key }, { limit: 2 })));
