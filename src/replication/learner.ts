@@ -53,6 +53,8 @@ export class Learner extends Role {
   commandsExecuted: number | null = null;
   /** Whether the command at `commandsExecuted` has not begun. Otherwise the next step resumes it. @internal */
   isBetweenCommands = false;
+  /** The last slot whose execution has paused after a wait for the disk. */
+  private slowSlot: Slot | null = null;
   /** Slots that are known to be chosen and are being executed a page at a time, or null if there are none. */
   backlog: { readonly through: Slot; readonly ballot: Ballot | null } | null = null;
   /** Membership after slot `chosen`. A change takes effect from the slot after its own. */
@@ -124,6 +126,11 @@ export class Learner extends Role {
   /** Whether chosen slots wait for a further step of execution. @internal */
   get isExecuting(): boolean {
     return this.commandsExecuted !== null || this.backlog !== null;
+  }
+
+  /** Whether a slot is partly executed, and its rows are not in memory. @internal */
+  get isWaitingForDisk(): boolean {
+    return this.commandsExecuted !== null && this.slowSlot === this.lastStartedSlot;
   }
 
   /** Whether the next slot can be executed now. If not, the `execute` timer will fire when it can. @internal */
@@ -271,6 +278,7 @@ export class Learner extends Role {
       case 'commands':
         this.commandsExecuted = this.executeTimed(slot, value, replica);
         if (this.commandsExecuted === null) break;
+        if (hasWaitedForDisk()) this.slowSlot = slot;
         return this.setTimer('execute', 0);
       default:
         value satisfies never;

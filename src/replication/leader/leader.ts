@@ -331,8 +331,8 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null || term.contact.isCutOff) return;
     const { learner, limits, reconfiguration } = replica;
-    // Background work that waits for the disk outlasts its own pause, so every slot proposed meanwhile would add a step.
-    if (learner.machine.isMidWake) return;
+    // A slot proposed now could only queue. Each would also add a step of background work, which may be what waits.
+    if (learner.isWaitingForDisk) return;
     if (term.isDueAwaited && !term.isWaiting) this.collectDue(term, replica);
     const hasCapacity = () =>
       term.proposals.size < limits.pipelineSlotsMax && term.proposedBytes < limits.pipelineBytesMax;
