@@ -73,11 +73,11 @@ for (const ending of ['is aborted', 'times out', 'loses its connection'])
     await using store = connect(served.address, LONG_TIMEOUT);
     await store.put('first', '');
     const { node } = served.member;
-    const deliver = node.deliver.bind(node);
+    const deliver = node.deliverCall.bind(node);
     const waiting = new Map<number, () => void>();
-    t.mock.method(node, 'deliver', (to, message, from) => {
-      if (message.job?.requestId !== undefined) waiting.set(message.id, () => deliver(to, message, from));
-      else if (message.type !== 'cancel' || !waiting.delete(message.id)) deliver(to, message, from);
+    t.mock.method(node, 'deliverCall', (to, message, ...rest) => {
+      if (message.job?.requestId !== undefined) waiting.set(message.id, () => deliver(to, message, ...rest));
+      else if (message.type !== 'cancel' || !waiting.delete(message.id)) deliver(to, message, ...rest);
     });
     const caller = new AbortController();
     const options = { signal: caller.signal };
