@@ -226,7 +226,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
     const stallLeader = async () => {
       const leader = await cluster.leader();
-      leader.pause();
+      await leader.pause();
       await cluster.leader([leader]).finally(() => leader.resume());
     };
     await using stalls = whileDoing(stallLeader, 3_000);

@@ -72,9 +72,9 @@ export const FAULTS: Readonly<Record<string, Step>> = {
   async pause({ cluster, overview, random, log }) {
     const node = random.chance(0.5) ? cluster.node(coreLeader(overview)) : pick(cluster.nodes, random);
     log(`pause ${node.name}`);
-    node.signal('SIGSTOP');
+    await node.pause();
     await hold(random);
-    node.signal('SIGCONT');
+    node.resume();
   },
 
   async fillDisk({ cluster, random, log }) {

@@ -83,8 +83,8 @@ export class Deployment {
   }
 
   async pause(names: readonly string[], durationMs: number): Promise<void> {
-    for (const name of names) this.hosts[name].instance?.signal('SIGSTOP');
+    await Promise.all(names.map((name) => this.hosts[name].instance?.pause()));
     await setTimeout(durationMs);
-    for (const name of names) this.hosts[name].instance?.signal('SIGCONT');
+    for (const name of names) this.hosts[name].instance?.resume();
   }
 }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { isAlive } from './process-usage.ts';
 import { Subprocess } from './subprocess.ts';
@@ -38,4 +39,19 @@ test('a process is killed when its parent exits', async () => {
     process.exit();`);
   const pid = Number(await parent.line(/^\d+$/));
   await eventually(() => !isAlive(pid));
+});
+
+test('a pause resolves only once every thread has stopped', { skip: process.platform !== 'linux' }, async () => {
+  const spin = `new (require('node:worker_threads').Worker)('for (;;);', { eval: true })`;
+  await using server = node(`${spin}; ${spin}.on('online', () => console.log('up'))`);
+  await server.line(/up/);
+  const threads = `/proc/${server.pid}/task`;
+  for (let round = 0; round < 20; round += 1) {
+    await server.pause();
+    for (const thread of readdirSync(threads))
+      assert.match(readFileSync(`${threads}/${thread}/status`, 'utf8'), /^State:\s+T/m);
+    server.resume();
+  }
+  await server.kill();
+  await server.pause();
 });

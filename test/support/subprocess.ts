@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, type ForkOptions, fork, type SpawnOptions, spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { suspend } from './suspend.ts';
 import { PATIENCE_MS, until } from './until.ts';
 
 /** One run of a process, from its start to its exit. */
@@ -130,6 +131,19 @@ export class Subprocess implements AsyncDisposable {
   /** Does nothing unless the process is running. */
   signal(signal: NodeJS.Signals): void {
     this.#run?.child.kill(signal);
+  }
+
+  /** Resolves once every thread of the process has stopped. Does nothing unless the process is running. */
+  async pause(): Promise<void> {
+    try {
+      if (this.isRunning) await suspend(this.pid);
+    } catch (error) {
+      if (this.isRunning) throw error;
+    }
+  }
+
+  resume(): void {
+    this.signal('SIGCONT');
   }
 
   /** Sends a signal, and waits for the exit code. Kills the process if it is still running after `graceMs`. */

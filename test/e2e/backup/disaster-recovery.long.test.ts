@@ -72,7 +72,7 @@ test('three of five nodes recover with authentication on, and the lost two stop 
     async () => (await holder.get('b', { consistency: 'stale' })) ?? undefined,
     () => 'the write of "b" does not reach its survivor',
   );
-  lost[0].pause();
+  await lost[0].pause();
   await lost[1].kill();
   reachable = survivors.slice(0, 1);
   assert.match((await run('recover --confirm')).stderr, new RegExp(`${lost[0].name} (is|may) not (be )?lost`));

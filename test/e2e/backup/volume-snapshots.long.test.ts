@@ -24,9 +24,9 @@ async function takeSnapshots(cluster: Machine[]): Promise<void> {
     await store.put(machine.name, 'x'.repeat(500_000)); // enough for a flush, so that joiners need a snapshot
     // A close makes every peer a witness at once, whichever member leads, and saves what c has seen.
     if (machine === newest) await machine.stop();
-    machine.signal('SIGSTOP');
+    await machine.pause();
     execFileSync('cp', ['-a', machine.directory, `${machine.directory}-snapshot`]);
-    machine.signal('SIGCONT');
+    machine.resume();
     if (machine === newest) return;
     await machine.stop();
     await machine.start(cluster);

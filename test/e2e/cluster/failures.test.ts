@@ -98,7 +98,7 @@ describe('a cluster of three under load', () => {
       await using through = connect(paused.client, { discover: false });
       await through.put('k', `before ${round}`);
 
-      paused.pause();
+      await paused.pause();
       try {
         // When it goes on, it does not hear of its successor at once, as the network is still slow then.
         cluster.isolate(paused);

@@ -11,6 +11,7 @@ import { freePorts } from '../../support/ports.ts';
 import { TestNode } from '../../support/servers/cluster.ts';
 import { Load } from '../../support/servers/load.ts';
 import { pace, starting } from '../../support/servers/pace.ts';
+import { suspend } from '../../support/suspend.ts';
 import { skipWithout } from '../../support/tools.ts';
 import { until } from '../../support/until.ts';
 
@@ -145,7 +146,7 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
     await load.progress(50);
     const left = nodes.filter(({ isRunning }) => isRunning);
     // etcdctl gives up if it reconnects to a member that has no leader yet, so it waits until all have one.
-    watch.kill('SIGSTOP');
+    await suspend(watch.pid);
     await Promise.all(left.map((one) => one.kill()));
     assert.match(
       (await runRecorded(['member', 'force-new-cluster', node('a').directory])).stderr,

@@ -72,9 +72,9 @@ for (const [command, flagsOf] of everyNth(2, Object.entries(COMMANDS))) {
     assert(leader !== undefined);
     const followers = members.filter((member) => member !== leader);
 
-    void leader.program.end('SIGSTOP');
+    await leader.program.pause();
     await setTimeout(STALL_MS);
-    void leader.program.end('SIGCONT');
+    leader.program.resume();
     await awaitReads();
     assert.deepEqual(await findLeader(), { leader, term });
 

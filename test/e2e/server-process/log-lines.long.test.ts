@@ -14,7 +14,7 @@ describe('the log of a member says', () => {
     t.after(() => cluster.close());
     const first = await cluster.leader();
     await first.complaint(/ was elected leader in round \d+$/);
-    first.pause();
+    await first.pause();
     const second = await cluster.leader([first]);
     await second.complaint(new RegExp(` follows "${first.name}"$`));
     await second.complaint(/ was elected leader in round \d+$/);

@@ -39,14 +39,6 @@ export class TestNode extends Subprocess {
     return starting(this.fork(this.program, this.flags).ready());
   }
 
-  pause(): void {
-    process.kill(this.pid, 'SIGSTOP');
-  }
-
-  resume(): void {
-    process.kill(this.pid, 'SIGCONT');
-  }
-
   /** Reads the format of its data directory. */
   async format(): Promise<number> {
     return JSON.parse(await readFile(join(this.directory, 'identity.json'), 'utf8')).format;

@@ -89,8 +89,8 @@ export class Etcd {
 
   /** Suspends the process until `during` has settled. */
   async pause<R>(during: () => Promise<R>): Promise<R> {
-    this.#process.signal('SIGSTOP');
-    return await during().finally(() => this.#process.signal('SIGCONT'));
+    await this.#process.pause();
+    return await during().finally(() => this.#process.resume());
   }
 
   async stop(): Promise<void> {

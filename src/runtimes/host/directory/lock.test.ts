@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
+import { suspend } from '../../../../test/support/suspend.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipUnless } from '../../../../test/support/tools.ts';
 import { LmdbEngine } from '../lmdb/engine.ts';
@@ -27,7 +28,7 @@ const NO_CONTAINERS = skipUnless(
 
 interface Holder {
   take(): Promise<string>;
-  stop(): void;
+  stop(): Promise<void>;
   kill(): Promise<void>;
   /** Lets it run out of work without releasing the lock. Node then deletes the socket, and the claim stays. */
   end(): Promise<unknown>;
@@ -49,7 +50,7 @@ async function start(t: TestContext, directory: string, { version = 'new', prefi
     return (await lines.next()).value ?? assert.fail('the holder has ended');
   };
   const end = () => Promise.all([closed, child.stdin.end()]);
-  return { take, kill, end, stop: () => child.kill('SIGSTOP') };
+  return { take, kill, end, stop: () => suspend(child.pid) };
 }
 
 async function assertFree(directory: string): Promise<void> {
@@ -155,7 +156,7 @@ test('a stopped holder keeps the lock, however often it is probed, and a copy of
   const [directory, copy] = [temporaryDirectory(t), temporaryDirectory(t)];
   const holder = await start(t, directory);
   assert.equal(await holder.take(), 'held');
-  holder.stop();
+  await holder.stop();
   const socket = (await readdir(directory)).find((name) => name.endsWith('.sock')) ?? assert.fail();
   for (let probe = 0; probe < 600; probe += 1) await probeSocket({ path: directory, id: '' }, socket);
   await assert.rejects(DirectoryLock.take(directory), HELD);
