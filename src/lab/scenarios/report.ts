@@ -29,7 +29,9 @@ export function describeTotals(trial: Trial, tally: SeedTotals, seconds: number)
   ];
   if (tally.faults > 0) {
     const aimed = tally.aimedFaults === 0 ? '' : ` (${grouped(tally.aimedFaults)} aimed at a step or message)`;
-    lines.push(`  ${counted(tally.faults, 'fault')}${aimed}, of which ${grouped(tally.liveFaults)} hit a live run`);
+    // A fault can start in a live run and still do nothing, like a memory limit that no node reaches.
+    const hits = tally.scope.hasEffects ? `${grouped(tally.liveFaults)} hit a live run` : 'none had an effect';
+    lines.push(`  ${counted(tally.faults, 'fault')}${aimed}, of which ${hits}`);
   }
   const described = FAULT_COUNTERS.flatMap(([counter, one, several]) => {
     const count = tally.counts.get(counter) ?? 0;

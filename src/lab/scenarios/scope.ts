@@ -27,11 +27,11 @@ export class SeedScope {
 
   /** Whether a seed had a fault, even one without an effect, such as a memory limit that no node reached. */
   get hasFaults(): boolean {
-    return this.#hasPlannedFaults || this.#hasEffects();
+    return this.#hasPlannedFaults || this.hasEffects;
   }
 
-  /** Reordering does not count, because a network without faults reorders messages too. */
-  #hasEffects(): boolean {
+  /** Whether any fault had an effect. Reordering does not count, because a network without faults reorders messages too. */
+  get hasEffects(): boolean {
     return this.#tried().some((kind) => kind !== 'reordering');
   }
 
@@ -70,7 +70,7 @@ export class SeedScope {
   }
 
   #describeFaults(): string[] {
-    if (!this.#hasEffects()) {
+    if (!this.hasEffects) {
       const reordering = this.#seedsByKind.has('reordering') ? ', other than reordered messages' : '';
       return [`${this.#hasPlannedFaults ? 'no fault had an effect' : 'no faults were tried'}${reordering}`];
     }

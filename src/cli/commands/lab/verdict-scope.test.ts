@@ -93,7 +93,7 @@ test('a simulation without faults says so, and shows a command that adds them', 
 
 test('a seed whose faults all had no effect says so, and does not ask for faults to be added', async () => {
   const stdout = await printed('sim', 'bully', '--seed', '1');
-  assert.match(stdout, /\n {2}no fault had an effect\n.*\n {2}\d+ faults, of which/s);
+  assert.match(stdout, /\n {2}no fault had an effect\n.*\n {2}\d+ faults, of which none had an effect\n/s);
   assert.doesNotMatch(stdout, /to add faults/);
 });
 
