@@ -1,5 +1,4 @@
 import { ANY_DURATION } from '../../../kernel/duration.ts';
-import { formatBytes } from '../../../kernel/size.ts';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { describeKey } from '../../../store/api/calls/describe-key.ts';
@@ -13,6 +12,7 @@ import { type Command, CommandFailure, UsageError } from '../../command.ts';
 import { withShards } from '../../flags/shards-access.ts';
 import { ENDPOINT_FLAGS, HEX_FLAG, parseBytes } from '../../flags/store-access.ts';
 import { printResult } from '../../output/json.ts';
+import { describeCopy } from '../../output/shards-progress.ts';
 import { describeOverview, describeSettings, overviewToJson } from '../../output/shards-report.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import { parseDuration } from '../../values/duration.ts';
@@ -153,7 +153,8 @@ Example:
       await store.change({ type: 'split', at });
       const overview = await store.waitFor((now) => {
         if (newGroupIn(now) !== undefined) return null;
-        if (now.splits.some(({ kept }) => kept.to === at)) return copied(now);
+        const heirs = now.splits.find(({ kept }) => kept.to === at)?.heirs.map(({ group }) => group);
+        if (heirs !== undefined) return describeCopy(now, heirs);
         throw new CommandFailure(`the split at ${describeKey(at)} was canceled by an operator`);
       }, obstaclesToCopying);
       const { group, replicas = [] } = newGroupIn(overview) ?? {};
@@ -351,7 +352,7 @@ function describeMerge(overview: Overview, at: string): string | null {
   const merge = overview.merges?.findLast(({ right }) => right.from === at);
   if (merge === undefined) return null;
   const target = overview.groups.find(({ group }) => group === merge.merged.group);
-  return merge.isWidened || target?.shard ? 'deleting the old groups' : `${formatBytes(target?.bytes ?? 0)} copied`;
+  return merge.isWidened || target?.shard ? 'deleting the old groups' : describeCopy(overview, [merge.merged.group]);
 }
 
 /**
@@ -360,12 +361,12 @@ function describeMerge(overview: Overview, at: string): string | null {
  */
 function describeGrowth(overview: Overview): string | null {
   const serving = overview.groups.filter(({ shard }) => shard !== null);
-  if (serving.length === 0) return copied(overview);
+  if (serving.length === 0)
+    return describeCopy(
+      overview,
+      overview.groups.map(({ group }) => group),
+    );
   return serving.every(({ isFilled }) => isFilled) ? null : 'waiting for the groups to count their keys';
-}
-
-function copied({ groups }: Overview): string {
-  return `${formatBytes(groups.reduce((sum, { shard, bytes }) => sum + (shard === null ? bytes : 0), 0))} copied`;
 }
 
 function parseShardSettings(given: Arguments): Partial<Settings> {
