@@ -228,6 +228,5 @@ const HINTS: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
 const DIRECTORY_HINTS: ReadonlyMap<string, string> = new Map([
   ...HINTS,
   ['futureRevision', 'use an earlier revision'],
-  ['requestTooLarge', "split the request; --max-request-bytes is a flag of 'coterie serve', and not of this command"],
   ['noSpace', "free some disk space, or delete keys and run 'coterie compact REVISION'"],
 ]);

@@ -11,6 +11,10 @@ export const REQUEST_BYTES_HIGHEST: number = 16 * MIB;
 /** A lower setting is probably a number without its unit. `coterie etcd` takes any, as etcd does. */
 const REQUEST_BYTES_LOWEST = 64 * KIB;
 
+/** How the limit of a command with `--data` can be raised. The command has no flag for that. */
+export const DIRECTORY_LIMIT_ADVICE =
+  'With --data, only a program that shares the directory can raise the limit, with maxRequestBytes of open()';
+
 /**
  * Parses the setting of `open()` or `coterie serve`.
  * @param what  names the option or flag in the error
@@ -25,8 +29,13 @@ export function readRequestBytesMax(given: string, what: string, Failure: new (m
 /**
  * Names the limit and its setting, for a `requestTooLarge` error.
  * @param bytesMax  undefined if the server does not announce its limit
+ * @param isCommand  whether the caller is a command that has opened a data directory
  */
-export function describeRequestLimit(bytesMax: number | undefined): string {
+export function describeRequestLimit(bytesMax: number | undefined, isCommand: boolean = false): string {
+  if (isCommand) {
+    const limit = `the limit is ${formatLimit(bytesMax ?? REQUEST_BYTES_DEFAULT)}`;
+    return bytesMax === REQUEST_BYTES_HIGHEST ? limit : `${limit}. ${DIRECTORY_LIMIT_ADVICE}`;
+  }
   if (bytesMax === undefined)
     return `the limit is ${formatLimit(REQUEST_BYTES_DEFAULT)} unless the server sets another with --max-request-bytes`;
   const limit = `the limit is ${formatLimit(bytesMax)}`;

@@ -1,6 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { untilAborted } from '../../../store/api/calls/until-aborted.ts';
+import { DIRECTORY_LIMIT_ADVICE } from '../../../store/api/request-size.ts';
 import { isCoterieError } from '../../../store/client/kv/is-coterie-error.ts';
 import { metadataPrefix } from '../../../store/client/recipes/collection/indexes/layout.ts';
 import {
@@ -204,11 +205,18 @@ async function* readChunks(
 }
 
 function printProblem(given: Arguments, terminal: Terminal, { name }: Input, problem: ImportProblem): void {
-  const advice = problem.code === 'exists' ? ': to replace it, pass --overwrite' : '';
+  const advice = adviceFor(given, problem);
   const element = problem.element === undefined ? '' : `, document ${problem.element}`;
   const message = `line ${problem.line} of ${name}${element}: ${problem.message}${advice}`;
   terminal.progress(null);
   terminal.warn(given.has('json') ? JSON.stringify({ ...problem, message }) : `coterie: ${message}`);
+}
+
+function adviceFor(given: Arguments, { code }: ImportProblem): string {
+  if (code === 'exists') return ': to replace it, pass --overwrite';
+  if (code !== 'tooLarge') return '';
+  if (given.has('data')) return `. ${DIRECTORY_LIMIT_ADVICE}`;
+  return '. You can raise the limit with maxRequestBytes of open(), or --max-request-bytes on every member';
 }
 
 function summary({ imported, overwritten, unchanged, expired, refused }: ImportCounts, { unit }: ImportFormat): string {

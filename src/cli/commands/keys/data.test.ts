@@ -237,3 +237,29 @@ test('a store that keeps two revisions compacts the others by itself', async () 
   );
   assert.equal((await store.get('k', { revision: 7 }))?.valueText, '7');
 });
+
+test('with --data, the error for a large value offers no flag, and says what can raise the limit', async () => {
+  const directory = newPath();
+  await (await open(directory)).close();
+  const large = 'x'.repeat(3_000_000);
+  const line = JSON.stringify({ key: 'k', value: large });
+  const expectRefusals = async (limit: RegExp) => {
+    for (const typed of [
+      ['put', 'k', large],
+      ['put', 'k', large, '--namespace', 't/', '--json'],
+      ['queue', 'add', 'q', JSON.stringify(large)],
+      ['collection', 'import', 'users/'],
+    ]) {
+      const inputChunks = () => Readable.from([Buffer.from(line)]);
+      const { code, stderr } = await runRecorded([...typed, '--data', directory], { inputChunks });
+      assert.equal(code, 1, stderr);
+      assert.match(stderr, /only a program that shares the directory can raise .*maxRequestBytes/);
+      assert.doesNotMatch(stderr, /--max-request-bytes/);
+      if (typed[0] !== 'collection') assert.match(stderr, limit);
+    }
+  };
+  await expectRefusals(/the limit is 1\.5 MiB/);
+  await using owner = await open(directory, { shared: true, maxRequestBytes: '2MiB' });
+  await expectRefusals(/the limit is 2 MiB/);
+  await assert.rejects(owner.put('k', large), /You can raise it/);
+});

@@ -31,6 +31,8 @@ export interface Backend {
   readonly isEmbedded?: boolean;
   /** Whether `open()` runs the store without a cluster, in this process or in another that shares the directory. */
   readonly isStandalone?: boolean;
+  /** Whether it serves a command with `--data`, which cannot set the store's limits. */
+  readonly isCommand?: boolean;
   /** The store's limit on the size of a request. Undefined if it is not known, as for etcd. */
   readonly requestBytesMax?: number | undefined;
   call<Request extends ClientRequest>(

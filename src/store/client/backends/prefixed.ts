@@ -35,6 +35,10 @@ export class PrefixedBackend implements Backend {
     assert(!isUnbounded(prefixEnd(prefix)), 'a prefix must have an end');
   }
 
+  get isCommand(): boolean {
+    return this.#backend.isCommand ?? false;
+  }
+
   get requestBytesMax(): number | undefined {
     return this.#backend.requestBytesMax;
   }

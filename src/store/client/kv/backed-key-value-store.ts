@@ -43,6 +43,7 @@ import {
 import { type ReadSender, rangePages, readKey } from './direct-reads.ts';
 import { ClosedError, RefusedError, UnknownOutcomeError } from './errors.ts';
 import { getMany } from './get-many.ts';
+import { describeGroupedJobs } from './grouped-jobs.ts';
 import { requireOwnOperations } from './handles.ts';
 import { Counters } from './increment.ts';
 import { interruptible } from './interruptible.ts';
@@ -403,9 +404,10 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
     if (!isAboutLimit(refusal)) return new RefusedError(code, message);
     const limit =
       code === 'requestTooLarge'
-        ? describeRequestLimit(this.#backend.requestBytesMax)
+        ? describeRequestLimit(this.#backend.requestBytesMax, this.#backend.isCommand)
         : describeOperationsLimit(request);
-    return new RefusedError(code, `${message}: ${limit}`);
+    const groups = request?.type === 'txn' ? describeGroupedJobs(request.success) : '';
+    return new RefusedError(code, `${message}: ${limit}${groups}`);
   }
 
   #end(id: number, stopListening: (() => void) | undefined): void {

@@ -29,6 +29,7 @@ const BACKUP_ATTEMPTS_MAX = 5;
  */
 export class SharedBackend implements Backend {
   readonly isStandalone = true;
+  readonly isCommand: boolean;
   readonly clock: Clock = localClock;
   /** The part of this backend that speaks gRPC. It does not deduplicate writes. */
   readonly grpc: RemoteBackend;
@@ -48,6 +49,7 @@ export class SharedBackend implements Backend {
     };
     const onConnected = (): void => this.onReconnected?.();
     const link = new OwnerLink({ directory, ownership, takesOver, onStalled, onConnected });
+    this.isCommand = !takesOver;
     this.#ownership = ownership;
     this.#timeoutMs = timeoutMs ?? TAKEOVER_MS_MAX;
     this.#link = link;

@@ -296,3 +296,41 @@ test('a recipe refuses the transaction of another store, one that has ended, and
   await assert.rejects(failing, /no/);
   assert.throws(() => joined.add(1), /after its body returned/);
 });
+
+const readAll = (tx, keys) => Array.fromAsync(tx.range(keys));
+for (const [cause, read, change, named] of [
+  ['an update', (tx) => tx.get('hot'), (other) => other.put('hot', ''), /key "hot"/],
+  [
+    'an insert into a range',
+    (tx) => readAll(tx, { prefix: 'r/' }),
+    (other, run) => other.put(`r/new${run}`, ''),
+    /key "r\/new\d+"/,
+  ],
+  [
+    'a delete in a range',
+    (tx) => readAll(tx, { from: 'r/' }),
+    (other, run) => other.delete(`r/${run}`),
+    /key "r\/\d+"/,
+  ],
+  ['a long key', (tx) => tx.get('k'.repeat(9_000)), (other) => other.put('k'.repeat(9_000), ''), /key "k{9,200}…"/],
+]) {
+  for (const prefix of ['', 'tenant/']) {
+    test(`the warning of starvation names the key that has changed: ${cause}, with the prefix "${prefix}"`, (t) =>
+      calmCluster(async ({ connect, store: whole }) => {
+        const warnings = collectWarnings(t);
+        const [store, other] = [connect('client'), whole].map((each) => (prefix ? each.namespace(prefix) : each));
+        await times(9, (index) => other.put(`r/${index}`, ''));
+        let run = 0;
+        await store.transact(async (tx) => {
+          await times(200, (index) => tx.get(`before/${index}`));
+          await read(tx);
+          await tx.increment('after');
+          run += 1;
+          if (run <= 4) await Promise.all([change(other, run), store.clock.wait(2_000)]);
+        });
+        assert.equal(warnings.length, 1);
+        assert.match(warnings[0].message, named);
+        assert.equal(warnings[0].message.includes('in namespace "tenant/"'), prefix !== '');
+      }));
+  }
+}

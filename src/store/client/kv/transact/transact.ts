@@ -10,11 +10,13 @@ import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../bytes.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { ClosedError, ConditionFailedError, InvalidArgumentError, RefusedError, UnavailableError } from '../errors.ts';
+import { describeGroupedJobs } from '../grouped-jobs.ts';
 import { describeMismatch, requireOwnConditions } from '../handles.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import type { OptionNames } from '../options/unknown-options.ts';
 import { describePrefix, isClosedNamespace, prefixOf, rootOf } from '../scope.ts';
 import { commitIf, isTooLarge, WRITES_MAX } from './commit-if.ts';
+import { describeConflict } from './describe-conflict.ts';
 import type { OpenTransaction } from './open-transaction.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
 import { Attempt } from './transact-attempt.ts';
@@ -93,7 +95,7 @@ export async function retryOnConflict<R>(
       if (isLeaseGone && !(await commitIf(store, [...conditions, ...attempt.compares()], [], { signal }))) return false;
       if (isTooLarge(error) && attempt.dropOptionalWrites()) return tryCommit(attempt, result);
       const cannotAdd = bounds.length > 0 && error instanceof RefusedError && error.code === 'malformedRequest';
-      if (!cannotAdd) throw explainLimit(error, compares.length - bounds.length, writes.length);
+      if (!cannotAdd) throw explainLimit(error, compares.length - bounds.length, writes);
       await attempt.readAddedKeys();
       return tryCommit(attempt, result);
     }
@@ -118,7 +120,8 @@ export async function retryOnConflict<R>(
         if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
       }
       // If the key is still not initialized in a later run, the conflict is about other keys.
-      if (attempt.initializes === null || run > 1) await turn.wait(attempt.readWriteSet(), signal);
+      if (attempt.initializes === null || run > 1)
+        await turn.wait(attempt.readWriteSet(), signal, () => describeConflict(store, attempt.compares(), { signal }));
     }
   } finally {
     turn.leave();
@@ -220,15 +223,15 @@ function queueOf(store: KeyValueStore): TurnQueue {
   return byDepth[depth];
 }
 
-function explainLimit(error: unknown, reads: number, writes: number): unknown {
+function explainLimit(error: unknown, reads: number, writes: readonly Operation[]): unknown {
   if (!(error instanceof RefusedError && isTooLarge(error))) return error;
-  const size = `has ${writes} writes and ${reads} reads. Nothing was written; split it`;
+  const size = `has ${writes.length} writes and ${reads} reads. Nothing was written; split it`;
   if (error.code === 'requestTooLarge')
     return withCallerStack(new RefusedError(error.code, `${error.message}. This transaction ${size}`));
   const limit =
-    writes > WRITES_MAX
+    writes.length > WRITES_MAX
       ? `a transaction can have ${WRITES_MAX} writes (keys, index keys, jobs and messages), which no setting changes`
       : OTHER_LIMITS;
-  const message = `the transaction has too many operations: ${limit}. This one ${size}`;
+  const message = `the transaction has too many operations: ${limit}${describeGroupedJobs(writes)}. This transaction ${size}`;
   return withCallerStack(new RefusedError(error.code, message));
 }

@@ -149,14 +149,23 @@ export class Turn {
     return this.#queue.places.some((place) => holdsUp(place, own) && invalidates(readWriteSet, place.readWriteSet));
   }
 
-  /** Call this after a conflict. Resolves when the transaction should run again. */
-  async wait(readWriteSet: ReadWriteSet, signal: AbortSignal | undefined): Promise<void> {
+  /**
+   * Call this after a conflict. Resolves when the transaction should run again.
+   * @param describeConflict  names a key for the warning of starvation, and must not reject
+   */
+  async wait(
+    readWriteSet: ReadWriteSet,
+    signal: AbortSignal | undefined,
+    describeConflict: () => Promise<string>,
+  ): Promise<void> {
     const runMs = this.#clock.now() - this.#startedAtMs;
     this.#isRunning = false;
     this.#requireOpen();
     const previous = this.#place;
+    let warning: Promise<void> | null = null;
     if (previous !== null && !this.mustYield(readWriteSet)) {
       this.#countLoss(runMs);
+      warning = this.#warnIfStarved(runMs, describeConflict);
       this.#widenWindow(readWriteSet, runMs);
       this.#exemptWaiting(previous);
     }
@@ -169,6 +178,7 @@ export class Turn {
     try {
       await this.#waitForEarlier(place, signal);
       await this.#backOff(place, signal);
+      if (warning !== null) await warning;
     } finally {
       releaseProcess();
     }
@@ -215,13 +225,21 @@ export class Turn {
     this.#losses += 1;
     const window = Math.min(Math.max(2 * this.#backoff.window, WINDOW_MIN), WINDOW_MAX);
     this.#backoff = { ...this.#backoff, window, runMs };
+  }
+
+  #warnIfStarved(runMs: number, describeConflict: () => Promise<string>): Promise<void> | null {
     const ageMs = this.#clock.now() - this.#createdAtMs;
     const isStarved = WARNING_THRESHOLDS.some(({ losses, ms }) => this.#losses >= losses && ageMs >= ms);
-    if (!isStarved || this.#queue.starved !== null) return;
+    if (!isStarved || this.#queue.starved !== null) return null;
     this.#queue.starved = this;
     const problem = `a transaction of ${Math.round(runMs)} ms has lost ${this.#losses} conflicts in a row`;
     const remedy = 'Make its function shorter, read fewer keys that others write, or take a lock';
-    warn('transactionStarved', `${problem}, and is retried until it commits or its signal aborts. ${remedy}`);
+    return describeConflict().then((conflict) =>
+      warn(
+        'transactionStarved',
+        `${problem}${conflict}, and is retried until it commits or its signal aborts. ${remedy}`,
+      ),
+    );
   }
 
   #hotKeysOf(readWriteSet: ReadWriteSet): HotKeys | undefined {

@@ -24,8 +24,7 @@ import { EntryLineError, isSameJson, type ParsedEntryLine, toLineText } from './
 import { reservedFor } from './reserved-keys.ts';
 import { SeenKeys } from './seen-keys.ts';
 
-const TOO_LARGE =
-  'the entry and its index rows must fit one request: at most 1.5 MiB, unless maxRequestBytes or --max-request-bytes sets another limit';
+const TOO_LARGE = 'the entry and its index rows must fit one request, by default 1.5 MiB';
 
 /** A line, or a document that starts on that line. */
 export interface ImportLine {
