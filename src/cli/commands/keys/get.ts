@@ -4,7 +4,8 @@ import type { KeyValue } from '../../../store/client/kv/key-value.ts';
 import { op, type RangeOptions } from '../../../store/client/kv/operations.ts';
 import type { Selection } from '../../../store/client/kv/selection.ts';
 import type { Namespace } from '../../../store/client/store.ts';
-import { type Command, CommandFailure, EXIT } from '../../command.ts';
+import type { Arguments } from '../../arguments.ts';
+import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { dataLine, toHex, valueLine } from '../../output/escaped-output.ts';
 import { toJsonLine } from '../../output/json.ts';
@@ -33,6 +34,7 @@ export const get: Command = {
     },
     limit: { value: 'N', help: 'Return at most N keys' },
     'keys-only': { help: 'Print only the keys' },
+    raw: { help: 'Print one value without a newline, and exit with 1 if the key is missing' },
     ...HEX_FLAG,
     ...DATA_FLAGS,
   },
@@ -44,13 +46,15 @@ a tab and the value. A missing key prints nothing and is not an error.
 With --json, keys and values are printed in base64, and also as text if they are valid UTF-8. The output
 includes the store's revision, the number of matching keys, and whether --limit left any out.
 
-On a terminal, control characters are escaped. A pipe or a file receives the exact bytes.
+On a terminal, control characters are escaped. With --raw, a pipe or a file receives the value's exact bytes,
+as put --stdin reads them, and --hex applies only to KEY.
 
 Example:
 
   $0 put greeting hello && $0 get greeting
 `,
   async run(given, terminal) {
+    checkRaw(given);
     const keys = parseSelection(given);
     const keysOnly = given.has('keys-only');
     const hex = given.has('hex');
@@ -65,12 +69,25 @@ Example:
     };
     await withNamespace(given, terminal, async (store) => {
       if (given.has('json')) return terminal.write(toJsonLine(await jsonOf(store, keys, options)));
+      if (given.has('raw')) return printRaw(terminal, given.at(0), await readAtOnce(store, keys, options));
       const shown = keysOnly ? 'key' : 'key' in keys ? 'value' : 'both';
       for await (const kv of readAll(store, keys, options)) await terminal.write(lineOf(terminal, kv, shown, hex));
     });
     return EXIT.ok;
   },
 };
+
+function checkRaw(given: Arguments): void {
+  const other = ['prefix', 'range', 'keys-only', 'json'].find((flag) => given.has(flag));
+  if (given.has('raw') && other !== undefined)
+    throw new UsageError(`--raw cannot be combined with --${other}: it prints only the value of one key`);
+}
+
+/** A missing key is an error, because no output could tell it from an empty value. */
+function printRaw(terminal: Terminal, typedKey: string, { kvs: [kv] }: Found): Promise<void> {
+  if (kv === undefined) throw new CommandFailure(`the key '${typedKey}' does not exist`);
+  return terminal.write(terminal.isTty ? valueLine(terminal, kv.value) : kv.value);
+}
 
 /**
  * Reads the keys at one revision. The first keys are held back, so that a read that a compaction overtakes can start

@@ -60,3 +60,38 @@ test('a value that looks like a boolean may follow a flag', async () => {
   await cli('put enabled --if-absent true');
   assert.equal((await store.get('enabled')).valueText, 'true');
 });
+
+test('get --raw is the inverse of --stdin', async () => {
+  for (const value of ['\n', 'a', '\ufeffa\r\n\x1b', Buffer.from('fffe000a', 'hex'), randomBytes(1_000_000)]) {
+    const bytes = Buffer.from(value);
+    for (const key of ['k', '6b --hex --namespace t/']) {
+      await cli(`put ${key} --stdin`, stdin(bytes));
+      const chunks = [];
+      const { code, stderr } = await cli(`get ${key} --raw`, { write: async (chunk) => chunks.push(chunk) });
+      assert.deepEqual([code, stderr], [0, '']);
+      assert.ok(bytes.equals(Buffer.concat(chunks)));
+    }
+  }
+});
+
+test('get --raw tells an empty value from a missing key, reads old revisions, and escapes for a terminal', async () => {
+  const { revision } = await store.put('k', 'a\x1b');
+  assert.equal((await cli('get k')).stdout, 'a\x1b\n');
+  assert.equal((await cli('get k --raw', { isTty: true })).stdout, (await cli('get k', { isTty: true })).stdout);
+  await store.put('k', '');
+  assert.deepEqual(await cli('get k --raw'), { code: 0, stdout: '', stderr: '' });
+  assert.equal((await cli(`get k --raw --rev ${revision}`)).stdout, 'a\x1b');
+  assert.deepEqual(await cli('get no --raw'), {
+    code: 1,
+    stdout: '',
+    stderr: "coterie: the key 'no' does not exist\n",
+  });
+});
+
+test('get --raw refuses the flags that print more or less than one value', async () => {
+  for (const flag of ['--prefix', '--range z', '--keys-only', '--json']) {
+    const { code, stdout, stderr } = await cli(`get k --raw ${flag}`);
+    assert.deepEqual([code, stdout], [2, '']);
+    assert.match(stderr, new RegExp(`--raw cannot be combined with ${flag.split(' ')[0]}`));
+  }
+});
