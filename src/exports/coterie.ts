@@ -142,7 +142,13 @@ export type {
   NewJob,
 } from '../store/client/recipes/queue/producer/new-jobs.ts';
 export type { QueueInTransaction } from '../store/client/recipes/queue/producer/queue-in-transaction.ts';
-export type { JobHandler, Queue, QueueOptions, WorkOptions } from '../store/client/recipes/queue/queue.ts';
+export type {
+  JobHandler,
+  ListJobsOptions,
+  Queue,
+  QueueOptions,
+  WorkOptions,
+} from '../store/client/recipes/queue/queue.ts';
 export type { JobState } from '../store/client/recipes/queue/records/job-keys.ts';
 export type { Job } from '../store/client/recipes/queue/worker/job.ts';
 export type { WorkerEvents } from '../store/client/recipes/queue/worker/job-events.ts';

@@ -6,7 +6,7 @@ import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../kv/options/call-options.ts';
 import { type OptionNames, unknownNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
-import { checkWriteOptions, refuseFilter, unsupported } from '../../kv/options/unsafe-options.ts';
+import { checkWriteOptions, givenUnknownNames, refuseFilter, unsupported } from '../../kv/options/unsafe-options.ts';
 import { scan } from '../../kv/scan.ts';
 import { describeRecipe } from '../../kv/scope.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
@@ -18,7 +18,7 @@ import { changeDelay, changingDelayIn } from './admin/change-delay.ts';
 import { type DrainCursor, drainQueue } from './admin/drain-queue.ts';
 import { findJob } from './admin/find-job.ts';
 import { type JobDetails, type JobStatus, toDetails } from './admin/job-status.ts';
-import { listJobs } from './admin/list-jobs.ts';
+import { type ListJobsOptions, listJobs } from './admin/list-jobs.ts';
 import { cancelJob, cancellingIn, discardJob } from './admin/remove-job.ts';
 import { retryJob } from './admin/retry-job.ts';
 import { JobSpans } from './job-spans.ts';
@@ -50,6 +50,7 @@ import type { Job } from './worker/job.ts';
 import { callListener } from './worker/job-events.ts';
 import { QueueWorker, type Worker } from './worker/worker.ts';
 
+export type { ListJobsOptions } from './admin/list-jobs.ts';
 export type { QueueOptions, WorkOptions } from './queue-options.ts';
 
 /** Runs a job. It resolves with the job's result, or with nothing after `job.done()`, `doneWith()` or `release()`. */
@@ -118,7 +119,7 @@ export interface Queue<T, Result = unknown> {
    * Lists the jobs in one state. Waiting jobs come by priority and then oldest first, failed jobs oldest first, delayed
    * jobs by due time, and active jobs by worker. The jobs that wait for their turn in a group come last.
    */
-  list(state: JobState, options?: CallOptions): AsyncIterable<JobStatus<T>>;
+  list(state: JobState, options?: ListJobsOptions): AsyncIterable<JobStatus<T>>;
   /**
    * Puts a failed job at the end of the queue or of its group, and resets its attempts. Without `id`, requeues all failed jobs. Resolves with the number
    * requeued. A job whose `debounceKey` has a newer value is discarded instead.
@@ -132,6 +133,7 @@ export interface Queue<T, Result = unknown> {
 }
 
 const RESULT_OPTIONS: OptionNames<ResultOptions> = { onProgress: true, signal: true };
+const LIST_OPTIONS: OptionNames<ListJobsOptions> = { limit: true, signal: true };
 const WORK_OPTIONS: OptionNames<WorkOptions> = {
   concurrency: true,
   ttlSeconds: true,
@@ -307,6 +309,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
 
   async pause(options: CallOptions = {}): Promise<void> {
     refuseFilter('pause', options);
+    refuseGroup(options);
     warnOfUnknownOptions('pause', options, CALL_OPTIONS);
     await this.#store.put(this.#keys.paused, '', { signal: options.signal });
   }
@@ -334,8 +337,8 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     return counts;
   }
 
-  list(state: JobState, options: CallOptions = {}): AsyncIterable<JobStatus<T>> {
-    warnOfUnknownOptions('queue.list', options, CALL_OPTIONS);
+  list(state: JobState, options: ListJobsOptions = {}): AsyncIterable<JobStatus<T>> {
+    warnOfUnknownOptions('queue.list', options, LIST_OPTIONS);
     if (!JobState.includes(state)) {
       const message = `list() returns nothing for the unknown state ${describe(state)}: the states are ${JobState.join(', ')}`;
       warnOnce('unknownOption', `list ${state}`, message);
@@ -375,6 +378,14 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     }
     return changed;
   }
+}
+
+function refuseGroup(options: unknown): void {
+  if (typeof options !== 'object' || options === null || !givenUnknownNames(options, CALL_OPTIONS).includes('group'))
+    return;
+  const advice =
+    "it pauses the whole queue. To hold back one group, call job.retryAfter() in the handler of that group's jobs";
+  throw unsupported('pause', '"group"', advice);
 }
 
 function toNewDelayMs(delayMs: number | undefined): number {

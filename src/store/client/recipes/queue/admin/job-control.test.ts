@@ -214,3 +214,48 @@ test('an update of a collection takes a TTL', () =>
     await store.clock.wait(10_000);
     assert.equal(await counts.get('a'), null);
   }));
+
+test('pause refuses a group, and only warns of other options, as resume does of a group', async (t) => {
+  const warnings = collectWarnings(t);
+  await using store = await open(':memory:');
+  const queue = store.queue('q');
+  for (const group of ['ada', '', 0, null, ['ada']])
+    await assert.rejects(queue.pause({ group }), { code: 'invalidArgument', message: /"group".*job\.retryAfter/ });
+  assert.equal(await queue.isPaused(), false);
+  for (const options of [true, 'ada', { groups: ['ada'] }, { group: undefined }]) {
+    await queue.pause(options);
+    assert.equal(await queue.isPaused(), true);
+    await queue.resume({ group: 'ada' });
+    assert.equal(await queue.isPaused(), false);
+  }
+  assert.ok(warnings.some(({ message }) => message.startsWith('resume() ignores the option "group"')));
+});
+
+test('the limit of list caps the total over all ranges, and causes no warning', async (t) => {
+  const warnings = collectWarnings(t);
+  await using store = await open(':memory:');
+  const queue = store.queue('q');
+  for (const options of [{}, { priority: 5 }, { priority: -5 }, { group: 'g' }])
+    await queue.addMany([1, 2, 3].map((value) => ({ value, ...options })));
+  const ids = (options) => Array.fromAsync(queue.list('waiting', options), ({ id }) => id);
+  const all = await ids();
+  assert.equal(all.length, 12);
+  for (let limit = 1; limit <= 13; limit += 1) assert.deepEqual(await ids({ limit }), all.slice(0, limit));
+  for (const limit of [0, undefined]) assert.deepEqual(await ids({ limit }), all);
+  for (const limit of [-1, 1.5, '2']) await assert.rejects(ids({ limit }), { code: 'invalidArgument' });
+  const listing = queue.list('waiting', { limit: 2 });
+  for (const _ of [1, 2]) assert.equal((await Array.fromAsync(listing)).length, 2);
+  assert.deepEqual(warnings, []);
+});
+
+test('a job that ends during a list does not count towards its limit', async () => {
+  await using store = await open(':memory:');
+  const queue = store.queue('q');
+  const ids = await queue.addMany([0, 1, 2, 3].map((value) => ({ value })));
+  const listed = [];
+  for await (const { value } of queue.list('waiting', { limit: 2 })) {
+    listed.push(value);
+    await queue.cancel(ids[1]);
+  }
+  assert.deepEqual(listed, [0, 2]);
+});

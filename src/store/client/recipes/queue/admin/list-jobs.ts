@@ -1,17 +1,25 @@
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import { wholeNumber } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import { scan } from '../../../kv/scan.ts';
 import { isBlank } from '../records/job-body.ts';
 import type { JobKeys, JobState } from '../records/job-keys.ts';
 import { type JobStatus, toStatus } from './job-status.ts';
 
+export interface ListJobsOptions extends CallOptions {
+  /** Maximum number of jobs. Default: 0, which lists all. */
+  readonly limit?: number | undefined;
+}
+
 export async function* listJobs<T>(
   store: KeyValueStore,
   keys: JobKeys,
   state: JobState,
-  options: CallOptions,
+  { limit, ...options }: ListJobsOptions,
 ): AsyncGenerator<JobStatus<T>> {
+  // The scans have no limit, because a job that is skipped below does not count.
+  let remaining = wholeNumber(limit, 'limit') || Number.POSITIVE_INFINITY;
   const scans = keys.stateRanges(state).map((range) => scan(store, range, options));
   // A blocked job's position starts with its group, so it cannot be compared with the others.
   const positionOf = ({ keyText }: KeyValue): string => {
@@ -24,6 +32,8 @@ export async function* listJobs<T>(
     // The job may have ended since its state key was listed, and a new job may have its id.
     if (body === null || isBlank(body) || body.createRevision > kv.modRevision) continue;
     yield toStatus(stateKey, body);
+    remaining -= 1;
+    if (remaining === 0) return;
   }
 }
 
