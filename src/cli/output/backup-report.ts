@@ -7,7 +7,7 @@ import type { ChainSurvey, Coverage, Gap, Minute } from '../../store/admin/resto
 import type { DestinationSurvey } from '../../store/admin/restore/continuous/survey-destination.ts';
 import type { ChainStart } from '../../store/backup/format.ts';
 import type { BackupError } from '../../store/server/maintenance/backup-error.ts';
-import { columns, counted } from './columns.ts';
+import { columns, pluralize } from './columns.ts';
 
 interface ReportOptions {
   /** Only the latest minutes of each chain are shown. */
@@ -68,7 +68,7 @@ export function coverageOf({ chains }: DestinationSurvey): Coverage {
 
 export function describeCoverage(coverage: Coverage, sinceMs: number): string {
   const objects = (fullBackups: number, segments: number): string =>
-    `${counted(fullBackups, 'full backup')} and ${counted(segments, 'segment')}`;
+    `${pluralize(fullBackups, 'full backup')} and ${pluralize(segments, 'segment')}`;
   const read = objects(coverage.fullBackupsRead, coverage.segmentsRead);
   const listed = objects(coverage.fullBackupsListed, coverage.segmentsListed);
   return (
@@ -125,11 +125,11 @@ function describeChain(
       : [
           `From: ${describeMoment(range.from)}`,
           `To:   ${describeMoment(range.to)}, ${describeEndAge(entry, range.to)}`,
-          `${counted(backups.length, 'full backup')}, the latest with ${counted(backups.at(-1)?.keys ?? 0, 'key')}`,
+          `${pluralize(backups.length, 'full backup')}, the latest with ${pluralize(backups.at(-1)?.keys ?? 0, 'key')}`,
         ]),
     ...gaps.map(describeGap),
     ...problems.slice(0, PROBLEMS_SHOWN).map(({ message }) => `Problem: ${message}`),
-    ...(hidden > 0 ? [`and ${counted(hidden, 'more problem')}`] : []),
+    ...(hidden > 0 ? [`and ${pluralize(hidden, 'more problem')}`] : []),
   ];
   const origin = entry.lostStart === null ? `store ${printable(storeId)}, ${CAUSES[cause]}` : 'an unknown store';
   const heading = `Chain ${entry.number} of ${origin}\n`;

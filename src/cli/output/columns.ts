@@ -51,4 +51,4 @@ export function wrap(text: string, width: number): string[] {
   return [...lines, line];
 }
 
-export { counted } from '../../kernel/text/counted.ts';
+export { pluralize } from '../../kernel/text/pluralize.ts';

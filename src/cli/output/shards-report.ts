@@ -15,7 +15,7 @@ import {
 import { findFullGroups } from '../../store/sharding/placement/disk-budget.ts';
 import type { NodeView, Overview } from '../../store/sharding/placement/messages.ts';
 import { DEFAULT_MERGE_AFTER_MS, type Settings } from '../../store/sharding/placement/settings.ts';
-import { columns, counted } from './columns.ts';
+import { columns, pluralize } from './columns.ts';
 
 const BAR_LENGTH = 10;
 
@@ -27,7 +27,7 @@ export function describeOverview(overview: Overview, suggest: Suggestions): stri
   const changes =
     groups.length === 0 ? ['waiting for enough nodes to report before sharding starts'] : describeChanges(overview);
   return [
-    `${counted(groups.length, 'group')} on ${counted(nodes.length, 'node')}: ${counted(keys, 'key')}, ${formatBytes(bytes)}, ${load} requests/s\n`,
+    `${pluralize(groups.length, 'group')} on ${pluralize(nodes.length, 'node')}: ${pluralize(keys, 'key')}, ${formatBytes(bytes)}, ${load} requests/s\n`,
     `${groupTable(overview)}${LEGEND}\n`,
     nodeTable(overview),
     ...(changes.length === 0 ? ['no splits, merges or moves in progress'] : changes.map(printable)),

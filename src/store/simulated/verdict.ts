@@ -1,6 +1,6 @@
 /** The line that a passing test prints: what it has survived, and what was not tried. */
 import type { NodeId } from '../../kernel/address.ts';
-import { counted } from '../../kernel/text/counted.ts';
+import { pluralize } from '../../kernel/text/pluralize.ts';
 import { printable } from '../../kernel/text/printable.ts';
 import { randomKindsOf } from './faults/plan.ts';
 import { PointSummary } from './points/summary.ts';
@@ -41,7 +41,7 @@ export class Verdict {
     return [
       ...atPoints,
       ...(settings === null ? [] : this.points.describeLackOfCalls(settings)),
-      `survived ${counted(random.seedCount, 'seed')} of random faults`,
+      `survived ${pluralize(random.seedCount, 'seed')} of random faults`,
       ...this.#describeEarlyEnds(),
       ...this.#describeObserverCalls(),
       untried.describeAfterRandomFaults(settings, randomKindsOf(random.options)),
@@ -50,7 +50,7 @@ export class Verdict {
 
   #describeEarlyEnds(): string[] {
     if (this.#earlyCount === 0) return [];
-    return [`the test ended before the faults of ${counted(this.#earlyCount, 'seed')} were over, so await healed()`];
+    return [`the test ended before the faults of ${pluralize(this.#earlyCount, 'seed')} were over, so await healed()`];
   }
 
   #describeObserverCalls(): string[] {

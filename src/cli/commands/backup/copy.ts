@@ -12,7 +12,7 @@ import { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, UsageError } from '../../command.ts';
 import { parseStartRevision, REVISION_FLAGS, warnOfStartRevision } from '../../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
-import { counted } from '../../output/columns.ts';
+import { pluralize } from '../../output/columns.ts';
 import { diagnose } from '../../output/diagnosis.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
@@ -84,7 +84,7 @@ Example:
     const copyFrom = async ({ store: source, status: one }: Side): Promise<CopyResult> => {
       using progress = new ProgressLine(terminal, given.has('json'));
       const show = (keys: number, bytes: number): void =>
-        progress.update(() => `copying: ${counted(keys, 'key')}, ${describeBytes(bytes, null)}`);
+        progress.update(() => `copying: ${pluralize(keys, 'key')}, ${describeBytes(bytes, null)}`);
       if (isNew) {
         const result = await copyToNewDirectory(source, to, show, (revision) => parseStartRevision(given, revision));
         warnOfStartRevision(given, terminal, result.startRevision, {
@@ -108,8 +108,8 @@ Example:
       if (await source.hasUsers()) printWarning(given, terminal, USERS_NOT_COPIED);
       return result;
     });
-    const leases = done.leases === 0 ? '' : ` and ${counted(done.leases, 'lease')}`;
-    return printResult(given, terminal, done, `copied ${counted(done.copied, 'key')}${leases}\n`);
+    const leases = done.leases === 0 ? '' : ` and ${pluralize(done.leases, 'lease')}`;
+    return printResult(given, terminal, done, `copied ${pluralize(done.copied, 'key')}${leases}\n`);
   },
 };
 

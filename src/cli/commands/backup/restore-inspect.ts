@@ -1,7 +1,7 @@
 /** `restore --list` and `restore --check` for a continuous backup. */
 import { assert } from '../../../kernel/assert.ts';
 import { DAY_MS, formatDuration } from '../../../kernel/duration.ts';
-import { counted } from '../../../kernel/text/counted.ts';
+import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { newestChain } from '../../../store/admin/restore/continuous/choose-chain.ts';
 import { formatTime } from '../../../store/admin/restore/continuous/moment.ts';
 import { retryReads } from '../../../store/admin/restore/continuous/retry-reads.ts';
@@ -84,7 +84,7 @@ async function readSurvey(given: Arguments, terminal: Terminal, scope: Scope): P
   let objects = 0;
   const onObject = (): void => {
     objects += 1;
-    progress.update(() => `reading: ${counted(objects, 'object')}`);
+    progress.update(() => `reading: ${pluralize(objects, 'object')}`);
   };
   return await withDestination(given, terminal, (destination, signal) =>
     surveyDestination(retryReads(destination), { scope, chain, signal, onObject }),

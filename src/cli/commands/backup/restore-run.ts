@@ -1,5 +1,5 @@
 /** What every restore does, whether its data comes from a file or from a continuous backup. */
-import { counted } from '../../../kernel/text/counted.ts';
+import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { schemesOf, splitList } from '../../../runtimes/host/net/endpoint.ts';
 import { shellLine } from '../../../runtimes/host/shell/words.ts';
@@ -182,5 +182,5 @@ function ageSentence(age: string | null): string {
 function describeUnknownLeases(count: number): string {
   if (count === 0) return '';
   const ttl = `${UNKNOWN_LEASE_TTL_SECONDS} seconds`;
-  return `${counted(count, 'unknown lease')} got ${ttl}: the keys are kept, and expire unless a client renews their lease\n`;
+  return `${pluralize(count, 'unknown lease')} got ${ttl}: the keys are kept, and expire unless a client renews their lease\n`;
 }

@@ -1,7 +1,7 @@
 import { printable } from '../../../kernel/text/printable.ts';
 import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Command } from '../../command.ts';
-import { counted } from '../../output/columns.ts';
+import { pluralize } from '../../output/columns.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 
 export const salvage: Command = {
@@ -38,7 +38,7 @@ Example:
         terminal,
         'this member has damaged rows, so keys or whole shards may be missing. Salvage the other members too',
       );
-    const text = `salvaged ${counted(keys, 'key')}, written up to revision ${revision}, into ${printable(given.at(1))}\n`;
+    const text = `salvaged ${pluralize(keys, 'key')}, written up to revision ${revision}, into ${printable(given.at(1))}\n`;
     const heading =
       "rows are damaged, so these keys may be outdated, deleted or missing. Compare them with another member's:\n";
     const list = uncertainKeys.map((key) => `  ${printable(Buffer.from(key).toString())}\n`).join('');

@@ -6,7 +6,7 @@ import { expiryDate, isQuarantinedMember, stallOf } from '../../../store/api/cal
 import type { MemberDisk } from '../../../store/api/member-status.ts';
 import { type Command, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
-import { columns, counted } from '../../output/columns.ts';
+import { columns, pluralize } from '../../output/columns.ts';
 import { diagnose } from '../../output/diagnosis.ts';
 import { describeFindings } from '../../output/findings.ts';
 import { printResult } from '../../output/json.ts';
@@ -37,7 +37,7 @@ Example:
     const healthy = isHealthy(findings);
     const margin = isSharded(members)
       ? 'every group has a leader and disk space (the roles above refer to the core group)'
-      : `the cluster tolerates ${counted(Math.max(0, spareVoters(members)), 'failure')}`;
+      : `the cluster tolerates ${pluralize(Math.max(0, spareVoters(members)), 'failure')}`;
     const verdict = healthy ? `healthy: all members are reachable, and ${margin}\n` : '';
     const text = `${table(members)}\n${verdict}${describeBackups(members)}${describeFindings(findings)}`;
     await printResult(given, terminal, { healthy, members: members.map(toJson), findings }, text);

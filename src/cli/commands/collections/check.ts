@@ -11,7 +11,7 @@ import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { missingSlashHint } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
-import { counted } from '../../output/columns.ts';
+import { pluralize } from '../../output/columns.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -71,7 +71,9 @@ function check(given: Arguments, terminal: Terminal, isRepair: boolean): Promise
         repair: isRepair,
         onFault: (fault) => print({ index, ...fault }, `${index}: ${describeFault(fault)}`),
         onProgress: ({ rows, entries }) =>
-          progress.update(() => `${index}: read ${counted(rows, 'row')} and ${counted(entries, 'entry', 'entries')}`),
+          progress.update(
+            () => `${index}: read ${pluralize(rows, 'row')} and ${pluralize(entries, 'entry', 'entries')}`,
+          ),
       });
       await print({ index, ...result }, `${index}: ${summary(result)}`);
       faultsLeft += result.faults - result.repaired;
@@ -99,7 +101,7 @@ function describeFault({ key, message, isRepaired }: IndexFault): string {
 }
 
 function summary({ entries, faults, repaired, state }: CheckResult): string {
-  const found = faults === 0 ? 'no faults' : counted(faults, 'fault');
-  const text = `${counted(entries, 'entry', 'entries')}, ${found}${repaired === 0 ? '' : `, ${repaired} repaired`}`;
+  const found = faults === 0 ? 'no faults' : pluralize(faults, 'fault');
+  const text = `${pluralize(entries, 'entry', 'entries')}, ${found}${repaired === 0 ? '' : `, ${repaired} repaired`}`;
   return state === 'ready' ? text : `${text}. The index is not ready: call its build() in your program`;
 }

@@ -12,7 +12,7 @@ import {
   parseTransferredPrefix,
 } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
-import { counted } from '../../output/columns.ts';
+import { pluralize } from '../../output/columns.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { stdoutWriter, type WriteText, withOutputFile } from '../../output/output-file.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
@@ -80,7 +80,7 @@ async function exportTo(
       signal,
       async write(lines, { exported }) {
         await untilAborted(write(lines), signal);
-        if (!showsLines) progress.update(() => `exporting: ${counted(exported, 'entry', 'entries')}`);
+        if (!showsLines) progress.update(() => `exporting: ${pluralize(exported, 'entry', 'entries')}`);
       },
       onNotJson: (key) => printWarning(given, terminal, `'${key}' is left out, because its value is not JSON`),
     });
@@ -97,9 +97,9 @@ async function isEmpty(namespace: Namespace): Promise<boolean> {
 
 function summary({ exported, withTtl, notJson, reserved }: ExportResult): string {
   return [
-    `exported ${counted(exported, 'entry', 'entries')}`,
+    `exported ${pluralize(exported, 'entry', 'entries')}`,
     ...(withTtl > 0 ? [`${withTtl} of them with a TTL`] : []),
-    ...(notJson > 0 ? [`left out ${counted(notJson, 'key')} whose value is not JSON`] : []),
-    ...(reserved > 0 ? [`left out ${counted(reserved, 'key')} of locks, queues and other recipes`] : []),
+    ...(notJson > 0 ? [`left out ${pluralize(notJson, 'key')} whose value is not JSON`] : []),
+    ...(reserved > 0 ? [`left out ${pluralize(reserved, 'key')} of locks, queues and other recipes`] : []),
   ].join(', ');
 }

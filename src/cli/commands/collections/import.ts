@@ -21,7 +21,7 @@ import {
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { MALFORMED_START_MAX, refusingCsv } from '../../input/csv.ts';
 import { spool } from '../../input/spool.ts';
-import { counted } from '../../output/columns.ts';
+import { pluralize } from '../../output/columns.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -221,11 +221,11 @@ function adviceFor(given: Arguments, { code }: ImportProblem): string {
 
 function summary({ imported, overwritten, unchanged, expired, refused }: ImportCounts, { unit }: ImportFormat): string {
   return [
-    `imported ${counted(imported, 'entry', 'entries')}`,
+    `imported ${pluralize(imported, 'entry', 'entries')}`,
     ...(overwritten > 0 ? [`${overwritten} of them over an existing one`] : []),
     ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
     ...(expired > 0 ? [`${expired} expired`] : []),
-    ...(refused > 0 ? [`${counted(refused, unit)} refused`] : []),
+    ...(refused > 0 ? [`${pluralize(refused, unit)} refused`] : []),
   ].join(', ');
 }
 

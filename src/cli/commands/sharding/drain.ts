@@ -5,7 +5,7 @@ import type { Overview } from '../../../store/sharding/placement/messages.ts';
 import { type Command, CommandFailure } from '../../command.ts';
 import { withShards } from '../../flags/shards-access.ts';
 import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
-import { counted } from '../../output/columns.ts';
+import { pluralize } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
 
 export const drain: Command = {
@@ -54,5 +54,5 @@ function progressOf(node: string, { nodes, groups, settings }: Overview): string
     );
   const held = groups.filter(({ replicas }) => replicas.includes(node));
   if (held.length === 0) return `${node} holds no more replicas and is leaving the core group`;
-  return `${node} still holds ${counted(held.length, 'replica')}, ${formatBytes(held.reduce((sum, { bytes }) => sum + bytes, 0))}`;
+  return `${node} still holds ${pluralize(held.length, 'replica')}, ${formatBytes(held.reduce((sum, { bytes }) => sum + bytes, 0))}`;
 }

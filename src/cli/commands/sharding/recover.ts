@@ -22,7 +22,7 @@ import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { warnOfStartRevision } from '../../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
-import { columns, counted } from '../../output/columns.ts';
+import { columns, pluralize } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
 import { shardToJson } from '../../output/shards-report.ts';
@@ -207,7 +207,7 @@ function describeRepair(overview: Overview): string | null {
       layout.fillUp(replicas, wanted, bytes).length > replicas.length ||
       (move !== null && move.why !== 'balance'),
   );
-  if (waiting.length > 0) return `repairing the replicas of ${counted(waiting.length, 'group')}`;
+  if (waiting.length > 0) return `repairing the replicas of ${pluralize(waiting.length, 'group')}`;
   const voters = nodes.filter(({ core }) => core !== 'learner').length;
   return voters < Math.min(wanted, 3) ? 'repairing the voters of the core' : null;
 }

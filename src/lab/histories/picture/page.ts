@@ -1,5 +1,5 @@
 import { escapeHtml, renderPage } from '../../../kernel/html/page.ts';
-import { counted } from '../../../kernel/text/counted.ts';
+import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { type Bar, drawBars, type Lane, layOutLanes, px, TimeAxis } from './lanes.ts';
 import { drawInstants, drawProof, type Proof, stepsDrawn } from './proof.ts';
 import { SCRIPT, STYLE } from './style.ts';
@@ -37,7 +37,7 @@ export function historyPage({ title, verdict, text, bars, proof = NO_PROOF }: Pa
   const isSmall = bars.length <= EXPANDED_BARS_MAX;
   const first = isSmall ? bars : concerned.slice(0, EXPANDED_BARS_MAX);
   const clients = new Set(bars.map(({ client }) => client)).size;
-  const all = `${counted(bars.length, 'operation')} by ${counted(clients, 'client')}`;
+  const all = `${pluralize(bars.length, 'operation')} by ${pluralize(clients, 'client')}`;
   const body = `<h1><span class="${kind}">${sign}</span> ${escapeHtml(title)}: ${escapeHtml(headline.replace(/:$/, ''))}</h1>
 <p>${linked(escapeHtml(proof.conclusion))}</p>
 ${first.length === 0 ? '' : picture(first, proof)}

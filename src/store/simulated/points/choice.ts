@@ -1,6 +1,6 @@
 /** Lists the fault points of a run, in the order in which to try them. */
 import type { NodeId } from '../../../kernel/address.ts';
-import { counted } from '../../../kernel/text/counted.ts';
+import { pluralize } from '../../../kernel/text/pluralize.ts';
 import type { FaultKind } from '../../../runtimes/sim/swarm.ts';
 import { describeLine } from '../report/call-line.ts';
 import { numbersIn, withoutNumbers } from '../report/without-numbers.ts';
@@ -36,7 +36,7 @@ export function nameOf(point: FaultPoint): string {
     return `${FAULT_NAMES[fault]} of ${machine} ${Math.abs(offsetMs)} ms ${offsetMs > 0 ? 'ahead' : 'behind'}`;
   }
   const name = nameAtCall(point.fault, point.call);
-  return point.fault === 'overtakenCall' ? `${name}, by ${counted(point.lastOvertaker.nth, 'call')}` : name;
+  return point.fault === 'overtakenCall' ? `${name}, by ${pluralize(point.lastOvertaker.nth, 'call')}` : name;
 }
 
 function nameAtCall(fault: PointFault, { nth, machine }: Call): string {

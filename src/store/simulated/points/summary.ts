@@ -1,4 +1,4 @@
-import { counted } from '../../../kernel/text/counted.ts';
+import { pluralize } from '../../../kernel/text/pluralize.ts';
 import type { TrackedRun } from '../run-record.ts';
 import type { FaultPoint, PointFault } from './calls.ts';
 import { LEASE_MS_MAX } from './held-leases.ts';
@@ -98,13 +98,15 @@ export class PointSummary {
   #describeOmissions({ faults }: PointSettings): string[] {
     const omissions: string[] = [];
     if (this.#missedCount > 0)
-      omissions.push(`the test ended before ${counted(this.#missedCount, 'fault')} could start, so await healed()`);
+      omissions.push(`the test ended before ${pluralize(this.#missedCount, 'fault')} could start, so await healed()`);
     if (this.#lateCallCount > 0)
-      omissions.push(`${counted(this.#lateCallCount, 'call')} after faultsUntilMs got no fault`);
+      omissions.push(`${pluralize(this.#lateCallCount, 'call')} after faultsUntilMs got no fault`);
     if (this.#lateReplyCount > 0)
-      omissions.push(`the reply to ${counted(this.#lateReplyCount, 'call')} came after faultsUntilMs and got no fault`);
+      omissions.push(
+        `the reply to ${pluralize(this.#lateReplyCount, 'call')} came after faultsUntilMs and got no fault`,
+      );
     if (this.#inMemoryCount > 0 && faults.some((fault) => LOSSES.includes(fault)))
-      omissions.push(`${counted(this.#inMemoryCount, 'write')} to a store in memory cannot be lost`);
+      omissions.push(`${pluralize(this.#inMemoryCount, 'write')} to a store in memory cannot be lost`);
     if (this.#hasLongLease && faults.includes('pauseBefore'))
       omissions.push(`no pause outlasts a lease of more than ${LEASE_MS_MAX / 1_000} seconds`);
     return omissions;
@@ -113,7 +115,7 @@ export class PointSummary {
 
 /** @param isComplete  whether every call has had every fault */
 function describeShare(survived: number, found: number, isComplete: boolean): string {
-  const points = counted(found, 'point');
+  const points = pluralize(found, 'point');
   if (survived < found) return `${survived} of ${points}`;
   if (!isComplete) return points;
   return found === 1 ? 'the only point' : `all ${points}`;

@@ -1,4 +1,4 @@
-import { counted } from '../../../kernel/text/counted.ts';
+import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { FAULT_KINDS, type FaultKind } from '../../../runtimes/sim/swarm.ts';
 import { LONG_FAULT_MS_MAX } from '../faults/aimed.ts';
@@ -87,7 +87,7 @@ export class Untried {
     if (this.#longTtlKeys.size === 0) return false;
     const keys = [...this.#longTtlKeys];
     const shown = keys.slice(0, KEYS_SHOWN_MAX).map(printable);
-    const rest = keys.length > shown.length ? [counted(keys.length - shown.length, 'more key')] : [];
+    const rest = keys.length > shown.length ? [pluralize(keys.length - shown.length, 'more key')] : [];
     const names = new Intl.ListFormat('en').format([...shown, ...rest]);
     return `the expiry of ${names} (the TTL outlasted the pause: use a shorter TTL in the test)`;
   }

@@ -1,6 +1,6 @@
 /** Finds the leases that have ended against their holder's will, from the calls to the store alone. */
 import type { NodeId } from '../../../kernel/address.ts';
-import { counted } from '../../../kernel/text/counted.ts';
+import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { describeKey } from '../../api/calls/describe-key.ts';
 import type { RunRecord } from '../run-record.ts';
 import { isOfRecipe, writesOf } from './store-keys.ts';
@@ -36,10 +36,10 @@ export function lostLeasesOf(run: RunRecord, transfers: readonly Transfer[]): Lo
     const attached = [...keys].flatMap(([key, untilMs]) => (untilMs > atMs ? [key] : []));
     const key = attached.find((each) => !isOfRecipe(each)) ?? attached[0];
     if (key === undefined || atMs > endMs || revoked?.by === machine) return [];
-    const others = attached.length > 1 ? ` and ${counted(attached.length - 1, 'more key')}` : '';
+    const others = attached.length > 1 ? ` and ${pluralize(attached.length - 1, 'more key')}` : '';
     if (revoked === null && !isHeld(lease))
       return { machine, atMs, text: `the TTL of ${describeKey(key)}${others} passed` };
-    const why = revoked === null ? `not renewed for ${counted(ttlSeconds, 'second')}` : `revoked by ${revoked.by}`;
+    const why = revoked === null ? `not renewed for ${pluralize(ttlSeconds, 'second')}` : `revoked by ${revoked.by}`;
     return { machine, atMs, text: `lost its lease on ${describeKey(key)}${others}: ${why}` };
   });
 }

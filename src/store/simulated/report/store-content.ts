@@ -1,5 +1,5 @@
 /** Describes the requests, responses and watch events of the store. */
-import { counted } from '../../../kernel/text/counted.ts';
+import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { describeKey } from '../../api/calls/describe-key.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
@@ -134,7 +134,7 @@ function describeResponse(response: StoreResponse): string {
     case 'txn':
       return response.succeeded ? 'ok' : 'comparison failed';
     case 'delete':
-      return `${counted(response.deleted, 'key')} deleted`;
+      return `${pluralize(response.deleted, 'key')} deleted`;
     case 'increment':
       return String(response.value);
     case 'leaseKeepAlive':

@@ -6,7 +6,7 @@
  *
  * A damaged full backup is replaced by an older one, which needs more segments. A damaged segment is never skipped.
  */
-import { counted } from '../../../../kernel/text/counted.ts';
+import { pluralize } from '../../../../kernel/text/pluralize.ts';
 import { isDamage, type Manifest, orDamage } from '../../../backup/format.ts';
 import { firstSegmentOf } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-error.ts';
@@ -199,7 +199,7 @@ function describeUnneeded({ damagedBackups }: ChainEntry, base: Manifest): strin
     ({ name, error }) => isUnreadable(error) && firstSegmentOf(name) < base.firstSegment,
   );
   if (first === undefined) return [];
-  const more = others.length === 0 ? '' : `, like ${counted(others.length, 'other manifest')}`;
+  const more = others.length === 0 ? '' : `, like ${pluralize(others.length, 'other manifest')}`;
   return [`${first.error.message}${more}. Only earlier moments are affected`];
 }
 
