@@ -19,6 +19,13 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'The writes ignored the filter, and so deleted and overwrote entries that it excluded.',
   },
   {
+    program: 'a pause of a group, and a list with a limit',
+    versions: ['0.8', '0.9'],
+    modes: MODES,
+    now: { listed: 1, pause: { invalidArgument: 1 }, isPaused: false },
+    reason: 'The pause stopped every group, and the limit applied to each range of keys in place of the total.',
+  },
+  {
     program: 'fields of its own on a job and on the status of a queue',
     versions: ['0.9'],
     modes: MODES,

@@ -165,6 +165,17 @@ export const PROGRAMS: Record<string, (context: Context) => Promise<Outcomes>> =
     };
   },
 
+  async 'a pause of a group, and a list with a limit'({ open }) {
+    const queue = (await open()).queue('grouped');
+    await queue.addMany([{ value: 1 }, { value: 2, group: 'ada' }]);
+    return {
+      listed: (await Array.fromAsync(queue.list('waiting', { limit: 1 }))).length,
+      pause: await tally([queue.pause({ group: 'ada' })]),
+      isPaused: await queue.isPaused(),
+      resume: await tally([queue.resume({ group: 'ada' })]),
+    };
+  },
+
   async 'fields of its own on a job and on the status of a queue'({ open }) {
     const store = await open();
     const queue = store.queue('own-fields');
