@@ -15,7 +15,10 @@ const METADATA = 'm';
 export const PAGE_ROWS = 500;
 export const PAGE_BYTES: number = 128 * 1024;
 
-/** Reads the store's rows and metadata in pages, without any replication state. No cursor stays open between pages. */
+/**
+ * Reads the store's rows and metadata in pages, without any replication state. No cursor stays open between pages.
+ * A wait for the disk ends a page early, so two reads of one state can yield different pages.
+ */
 export function* statePages(view: () => View, prefixes: readonly string[] = [ROWS, METADATA]): Generator<Page> {
   for (const prefix of prefixes) {
     for (let from = prefix; ; ) {
@@ -63,6 +66,24 @@ export function* untilDiskWait(entries: Iterable<Page[number]>): Iterable<Page[n
     yield entry;
     if (hasWaitedForDisk()) return;
   }
+}
+
+/** Regroups rows into the pages that `statePages` yields if it never waits for the disk. Each has one key prefix. */
+export async function* asFullPages(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
+  const page: Page[number][] = [];
+  let bytes = 0;
+  for await (const entries of pages) {
+    for (const [key, row] of entries) {
+      const hasOtherPrefix = page.length > 0 && page[0]?.[0][0] !== key[0];
+      if (hasOtherPrefix || page.length === PAGE_ROWS || bytes >= PAGE_BYTES) {
+        yield page.splice(0);
+        bytes = 0;
+      }
+      page.push([key, row]);
+      bytes += row.length;
+    }
+  }
+  if (page.length > 0) yield page;
 }
 
 export function revisionIn(view: View): number {

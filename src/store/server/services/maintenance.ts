@@ -22,6 +22,7 @@ import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/me
 import { isRefused } from '../../api/refusal.ts';
 import { status as grpcStatus } from '../../api/status-codes.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
+import { asFullPages } from '../../machine/portable-state.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
 import { CHECKSUM_BYTES, streamBackup } from '../maintenance/backup-file.ts';
@@ -102,7 +103,7 @@ export function serveMaintenance(
   registry.unary(maintenanceService.hash, async (_request, { signal }) => {
     using state = await member.pin();
     let hash = 0;
-    for await (const page of state.pages) {
+    for await (const page of asFullPages(state.pages)) {
       signal.throwIfAborted();
       hash = crc32(encode(page), hash);
     }
