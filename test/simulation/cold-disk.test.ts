@@ -6,9 +6,16 @@ import { storeProtocol, storeTrial } from '../../src/store/verification/scenario
 import { assertHoldsWithColdDisk, withColdDisk } from './cold-disk.ts';
 import { scenarioOf } from './shipped.ts';
 
-for (const name of ['everything', 'shards'])
-  test(`replicas that pause at different places hold the same rows and lose nothing, in ${name}`, () =>
-    assertHoldsWithColdDisk(name, [1, 2]));
+const PAUSES = {
+  everything: ['background sweep', 'sweep of a command'],
+  shards: ['background sweep', 'purge', 'sweep of a command'],
+};
+
+for (const [name, expected] of Object.entries(PAUSES))
+  test(`replicas that pause at different places hold the same rows and lose nothing, in ${name}`, () => {
+    const pauses = assertHoldsWithColdDisk(name, [1, 2, 3, 4]);
+    assert.deepEqual([...pauses].sort(), expected);
+  });
 
 test('a trace replays the places at which its steps have waited for the disk', () => {
   const trial = storeTrial({ ...scenarioOf('shards'), swarm: null, durationMs: 1_500, healsWithinMs: 10_000 });

@@ -20,7 +20,8 @@ import type { SplitState } from './split-state.ts';
 /** The parts of a shard's or the core's state machine that hold rows. */
 type RowSource = Pick<StoreMachine<unknown>, 'versions' | 'compaction'> & { readonly shardingLimits: ShardingLimits };
 
-const PURGED_AT_ONCE = 16;
+/** Rows that a purge reads before it deletes any. Those that a pause leaves over are read again. */
+const PURGE_READ_ROWS = 16;
 
 /** Reads one page of history: the rows of `span`, from the row key `from` up to and including `revision`. */
 export function readHistoryPage(
@@ -72,19 +73,20 @@ export function purgePage(split: SplitState, { versions, shardingLimits }: RowSo
   const end = purgeBound?.epoch === split.shard.epoch ? rowKey(purgeBound.revision + 1, 0) : afterPrefix(ROWS);
   const left = split.pausedPurge ?? { rows: pageRowsMax, bytes: historyPageBytesMax };
   split.pausedPurge = null;
-  for (;;) {
-    const rows = takePage(versions.storage.entries(split.cursor, end), Math.min(left.rows, PURGED_AT_ONCE), left.bytes);
+  while (left.rows > 0 && left.bytes > 0) {
+    const entries = versions.storage.entries(split.cursor, end);
+    const rows = takePage(entries, Math.min(left.rows, PURGE_READ_ROWS), left.bytes);
+    if (rows.length === 0) break;
     for (const [at, row] of rows) {
       const key = decodeRowKey(row);
       if (!owns(split.shard, key)) versions.purgeOldest(key);
       split.cursor = rowAfter(at);
       left.rows -= 1;
       left.bytes -= row.length;
+      if (!hasWaitedForDisk()) continue;
+      split.pausedPurge = left;
+      return;
     }
-    if (rows.length < PURGED_AT_ONCE || left.rows === 0 || left.bytes <= 0) break;
-    if (!hasWaitedForDisk()) continue;
-    split.pausedPurge = left;
-    return;
   }
   noteOutOfOrderChange(versions, slot);
   split.purgeAtMs = timeMs + purgePauseMs;
