@@ -25,6 +25,14 @@ export function hasWaitedForDisk(): boolean {
   return hasWaited;
 }
 
+/** A page for another process costs a round trip, and often a write to a log. It is worth this many waits. */
+export const REMOTE_PAGE_ROWS_MIN = 16;
+
+/** Like `hasWaitedForDisk`, for a page that is sent to another process, and for which `rows` have been read. */
+export function shouldEndRemotePage(rows: number): boolean {
+  return rows >= REMOTE_PAGE_ROWS_MIN && hasWaitedForDisk();
+}
+
 /** Called before a step or a slice, and with undefined after it. Without a detector, no work ends early. */
 export function setDiskWaitDetector(next: DiskWaitDetector | undefined): void {
   detector = next;

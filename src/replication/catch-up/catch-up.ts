@@ -25,7 +25,7 @@ import type { Address, NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { encode } from '../../kernel/data/encode.ts';
 import { decodeRow } from '../../kernel/data/stored.ts';
-import { hasWaitedForDisk } from '../../kernel/disk-waits.ts';
+import { hasWaitedForDisk, shouldEndRemotePage } from '../../kernel/disk-waits.ts';
 import { entriesWithDamage } from '../../kernel/storage/damaged-entries.ts';
 import { afterPrefix, type DamagedRowError, MAX_KEY, type View } from '../../kernel/storage/storage.ts';
 import { compareBallots } from '../ballot.ts';
@@ -250,12 +250,13 @@ export class CatchUp extends Role {
     }
     const surplus = new Set(held);
     let next = from;
-    for (let page = 1; next < to && page <= limits.pagesPerFetch; page += 1) {
+    for (let page = 1; next < to; page += 1) {
       const { end, entries } = missingRows(view, next, to, surplus, limits.pageBytesMax);
       const removed = [...surplus].filter((key) => key < end);
       for (const key of removed) surplus.delete(key);
-      const more = end < to && page < limits.pagesPerFetch;
+      const more = end < to && page < limits.pagesPerFetch && !hasWaitedForDisk();
       this.send(receiver, { type: 'snapshotRows', slot, from: next, to: end, entries, removed, more }, EARLY);
+      if (!more) return;
       next = end;
     }
   }
@@ -342,12 +343,8 @@ export class CatchUp extends Role {
     for (const entry of next < removedBelow ? learner.storage.entries(next, endOfRows) : []) {
       held.push(entry[0]);
       bytes += sizeOfEntry(entry);
-      if (
-        held.length < limits.comparedRowsMax &&
-        bytes < PAGES_COMPARED_MAX * limits.pageBytesMax &&
-        !hasWaitedForDisk()
-      )
-        continue;
+      const isFull = held.length >= limits.comparedRowsMax || bytes >= PAGES_COMPARED_MAX * limits.pageBytesMax;
+      if (!isFull && !shouldEndRemotePage(held.length)) continue;
       to = keyAfter(entry[0]);
       break;
     }
@@ -464,9 +461,10 @@ function missingRows(
   bytesMax: number,
 ): { readonly end: string; readonly entries: readonly Entry[] } {
   const entries: Entry[] = [];
-  let [bytesSeen, bytesSent] = [0, 0];
+  let [rowsSeen, bytesSeen, bytesSent] = [0, 0, 0];
   for (const [key, value, damage] of entriesWithDamage(view, from, to)) {
     const entry: Entry = [key, value];
+    rowsSeen += 1;
     bytesSeen += sizeOfEntry(entry);
     if (!held.delete(key)) {
       if (damage !== undefined) throw damage;
@@ -474,7 +472,7 @@ function missingRows(
       bytesSent += sizeOfEntry(entry);
     }
     const isFull = bytesSent >= bytesMax || bytesSeen >= PAGES_COMPARED_MAX * bytesMax;
-    if (isFull || hasWaitedForDisk()) return { end: keyAfter(key), entries };
+    if (isFull || shouldEndRemotePage(rowsSeen)) return { end: keyAfter(key), entries };
   }
   return { end: to, entries };
 }

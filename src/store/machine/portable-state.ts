@@ -1,5 +1,5 @@
 /** Reads and adapts the state machine's data independently of a cluster, for backups and restores. */
-import { hasWaitedForDisk } from '../../kernel/disk-waits.ts';
+import { shouldEndRemotePage } from '../../kernel/disk-waits.ts';
 import { afterPrefix, type Storage, type View } from '../../kernel/storage/storage.ts';
 import { ALARMS } from './alarms.ts';
 import { Tokens } from './auth/tokens.ts';
@@ -60,11 +60,13 @@ export function takePage(
   return page;
 }
 
-/** Ends after an entry for which the step has waited for the disk. */
+/** Yields the entries for a page that is sent to another process, and ends early once they have waited for the disk. */
 export function* untilDiskWait(entries: Iterable<Page[number]>): Iterable<Page[number]> {
+  let rows = 0;
   for (const entry of entries) {
     yield entry;
-    if (hasWaitedForDisk()) return;
+    rows += 1;
+    if (shouldEndRemotePage(rows)) return;
   }
 }
 

@@ -5,7 +5,7 @@
 
 import type { Address } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
-import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
+import { shouldEndRemotePage } from '../../../kernel/disk-waits.ts';
 import { Part } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { EARLY, refusalOfQuery } from '../../../replication/role.ts';
@@ -61,7 +61,7 @@ export function readChanges(machine: GroupMachine, query: ChangesQuery): Changes
   let [rows, readBytes, foundBytes] = [0, 0, 0];
   for (const [at, row, kv] of rowsFor(query, end, versions)) {
     const isFull = rows === pageRowsMax || readBytes >= historyPageBytesMax || foundBytes >= query.bytesMax;
-    if (isFull || (rows > 0 && hasWaitedForDisk())) return { ...page, to: at, isLast: false };
+    if (isFull || shouldEndRemotePage(rows)) return { ...page, to: at, isLast: false };
     rows += 1;
     readBytes += row.length;
     if (kv === null) continue;
