@@ -2,7 +2,7 @@ import { assert } from '../kernel/assert.ts';
 import { equal } from '../kernel/data/equal.ts';
 import { finite, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
-import { hasWaitedForDisk } from '../kernel/disk-waits.ts';
+import { hasWaitedForDisk, setDiskWaitDetector } from '../kernel/disk-waits.ts';
 import { catchDamage, type Storage } from '../kernel/storage/storage.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { commandsOf } from './batch.ts';
@@ -128,7 +128,7 @@ export class Learner extends Role {
     return this.commandsExecuted !== null || this.backlog !== null;
   }
 
-  /** Whether a slot is partly executed, and its rows are not in memory. @internal */
+  /** Whether a slot is partly executed, and one of its steps has waited for the disk. @internal */
   get isWaitingForDisk(): boolean {
     return this.commandsExecuted !== null && this.slowSlot === this.lastStartedSlot;
   }
@@ -200,6 +200,7 @@ export class Learner extends Role {
 
   /** Executes all slots up to `recordedChosen` without yielding. */
   executeRecorded(replica: Replica): void {
+    setDiskWaitDetector(undefined); // otherwise one wait would make every later row and command a step of its own
     do {
       this.continueExecuting(replica);
       this.executeThrough(this.recordedChosen, null, replica);

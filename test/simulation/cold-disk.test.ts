@@ -30,3 +30,16 @@ test('a trace replays the places at which its steps have waited for the disk', (
   );
   assert.notEqual(replayTrace({ ...trace, steps }, nodes).type, 'same');
 });
+
+test('a start, which cannot yield, does not pause for the disk while it replays its log', () => {
+  const trial = storeTrial({ ...scenarioOf('everything'), durationMs: 5_000 });
+  let restarts = 0;
+  for (const seed of [2, 5, 8]) {
+    const { trace, failure } = trial.run(withColdDisk(trial.plan(seed), seed), { record: true });
+    assert(trace !== null && failure === null);
+    const starts = trace.steps.flatMap((step) => ('choices' in step && step.event.type === 'start' ? step : []));
+    restarts += starts.length - new Set(starts.map((step) => step.process)).size;
+    assert.ok(starts.every(({ choices }) => choices.every((choice) => choice >= 0)));
+  }
+  assert.ok(restarts > 0);
+});

@@ -331,7 +331,8 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null || term.contact.isCutOff) return;
     const { learner, limits, reconfiguration } = replica;
-    // A slot proposed now could only queue. Each would also add a step of background work, which may be what waits.
+    // New slots could not be executed yet, and each would add a step of the sweep, which may be what waits for the disk.
+    // `onChosenAdvanced` proposes again when the running slot is done.
     if (learner.isWaitingForDisk) return;
     if (term.isDueAwaited && !term.isWaiting) this.collectDue(term, replica);
     const hasCapacity = () =>
