@@ -124,3 +124,20 @@ test('the wait for an election does not delay later retries', () => {
   read(5, 1_600);
   assert.deepEqual(retry(1_700), ['send']);
 });
+
+test('restarted timeouts run again in full, but only those of exempt calls are restarted', () => {
+  const client = new SessionClient({ node: 'a', life: 1, replica: REPLICA, retryMs: 100 });
+  const failedIds = (event: Parameters<typeof step>[1], now: number): unknown[] =>
+    step(client, event, { self: address('a'), now, choose: () => 0 }).flatMap((effect) =>
+      effect.type === 'output' ? (effect.output as { id: number }).id : [],
+    );
+  const give = (message: SessionClientMessage, now = 0) => failedIds({ type: 'message', from: REPLICA, message }, now);
+  for (const [id, isExempt] of [false, true].entries()) {
+    const call = { type: 'call', id, body: new Uint8Array(0), timeoutMs: 1_000, isExempt } as const;
+    give(call);
+  }
+  give({ type: 'opened', nonce: '1-1', session: 7 });
+  give({ type: 'restartTimeouts' }, 900);
+  const failedAt = (nowMs: number) => failedIds({ type: 'timer', timer: 'retry' }, nowMs);
+  assert.deepEqual([1_000, 1_899, 1_900].map(failedAt), [[0], [], [1]]);
+});

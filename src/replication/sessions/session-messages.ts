@@ -37,6 +37,8 @@ type GiveUp = {
   /** Spares the requests that have more time left than this. Default: none is spared. @internal */
   readonly dueWithinMs?: number;
 };
+/** Restarts the timeouts of the requests in flight that are exempt from flow control. */
+type RestartTimeouts = { readonly type: 'restartTimeouts' };
 
 /**
  * A refusal by a replica that works, but needs something for this one request that does not, such as a shard. If it is
@@ -67,6 +69,7 @@ export type SessionClientMessage =
   | Question
   | Cancel
   | GiveUp
+  | RestartTimeouts
   | Blocked
   | Reachable
   | LeaderFound;

@@ -28,6 +28,8 @@ export interface Pacing {
   continuesReads(timer: Timer): boolean;
   /** Whether the timers of this process only resend and fail calls. */
   hasOnlyTimeouts(process: string): boolean;
+  /** Called when such a timer is due. The messages that it delivers are handled before the timer. */
+  onTimeoutDue(): void;
 }
 
 export interface CallPacing {

@@ -53,8 +53,9 @@ export function createRuntime(parts: RuntimeParts): Runtime<PendingTimer> {
   const timers = new Timers(alarm, (armed) => {
     const { resident, timer } = armed;
     const event = { type: 'timer', timer } as const;
-    if (options.pacing?.hasOnlyTimeouts(resident.name)) dispatcher.enqueuePaced('timeout', { resident, event, armed });
-    else dispatcher.enqueue(resident, event, armed);
+    if (!options.pacing?.hasOnlyTimeouts(resident.name)) return dispatcher.enqueue(resident, event, armed);
+    options.pacing.onTimeoutDue();
+    dispatcher.enqueuePaced('timeout', { resident, event, armed });
   });
   const random = new Random(randomBytes(16).toString('hex'));
   const choose = (count: number): number => {

@@ -9,6 +9,7 @@ import { skipTime, withSlowLookups } from '../../server/slow-lookups.fixture.ts'
 
 const KEYS = Array.from({ length: 500 }, (_, at) => `k/${at}`);
 const LOOKUPS_PER_TURN_MAX = 64;
+const SLOW_LOOKUP_MS = 200;
 
 async function openFilled(t) {
   const store = await open(temporaryDirectory(t), LONG_TIMEOUT);
@@ -64,7 +65,7 @@ for (const [state, pauseMs] of Object.entries({ busy: 0, idle: 2_000 })) {
     await using store = await openFilled(t);
     skipTime(pauseMs);
     const burst = () => Promise.all(KEYS.map((key) => store.get(key)));
-    const { total, worstTurn } = await withSlowLookups(t, burst, 200);
+    const { total, worstTurn } = await withSlowLookups(t, burst, SLOW_LOOKUP_MS);
     assert.equal(total, KEYS.length);
     assert(worstTurn <= LOOKUPS_PER_TURN_MAX, `${worstTurn} lookups in one turn`);
   });
@@ -96,3 +97,12 @@ test('a get that is aborted while it waits reads nothing', async (t) => {
   });
   assert.equal(total, 1);
 });
+
+for (const name of ['puts', 'deletes', 'transactions'] as const) {
+  test(`waiting for the disk does not time out a burst of ${name}`, async (t) => {
+    await using store = await openFilled(t);
+    const burst = () => Promise.all(KEYS.map((key) => CALLS[name](store, key)));
+    const { total } = await withSlowLookups(t, burst, SLOW_LOOKUP_MS);
+    assert(total * SLOW_LOOKUP_MS > LONG_TIMEOUT.timeoutMs, 'the burst must take longer than the timeout');
+  });
+}

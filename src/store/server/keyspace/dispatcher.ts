@@ -66,6 +66,15 @@ export class Dispatcher {
     return client === OWN_PROCESS && voters.length + learners.length <= 1;
   }
 
+  /**
+   * Restarts the timeouts of a sole member's own calls while it executes commands whose rows are not in memory. The calls
+   * wait for that work and will succeed. A stalled log still times them out, because the execution then ends.
+   */
+  restartTimeoutsIfCold(): void {
+    if (this.#core.learner.isWaitingForDisk && this.isExempt(OWN_PROCESS))
+      this.#node.deliver(GATEWAY, { type: 'restartTimeouts' });
+  }
+
   sendToCore(message: GatewayMessage, options: CallOptions): Promise<Execution> {
     const { signal, timeoutMs = TIMEOUT_DEFAULT_MS, client } = options;
     const isRenewal = message.type === 'question' && message.isExempt === true;

@@ -9,7 +9,7 @@ const LEASE_REPLICA = replicaName(LEASES.group);
  * The events of a member that read keys. The queries of the core and of the lease group are not among them: they renew
  * leases and assign revisions.
  */
-export const MEMBER_PACING: Pacing = {
+export const MEMBER_PACING: Omit<Pacing, 'onTimeoutDue'> = {
   isRead(process, { type }) {
     if (process === REPLICA) return type === 'read';
     return type === 'consult' && process !== LEASE_REPLICA && isReplica(process);
