@@ -38,7 +38,7 @@ export class Dispatcher {
   readonly #paced = new PacedEvents();
   /** The lane of the paced event whose consequences are being handled. Null after a call has caused its first read. */
   #cause: Lane | null = null;
-  /** The `depth` of that event. */
+  /** The `depth` of that paced event. */
   #depth = 0;
   #isScheduled = false;
   #isRefillScheduled = false;
@@ -79,33 +79,26 @@ export class Dispatcher {
   enqueuePaced(lane: Lane, queued: QueuedEvent): void {
     if (this.#state === 'stopped') return;
     this.#callbacks.onEnqueue();
-    const chosen = this.#chooseLane(lane, queued);
-    if (chosen === null) this.#queue.push(queued);
-    else
-      this.#paced.add(
-        chosen,
-        chosen === 'read' && this.#cause === 'read' && queued.armed === null
-          ? { ...queued, depth: this.#depth + 1 }
-          : queued,
-      );
+    // A test relies on all work being done before its next fake timer fires.
+    if (fakeNow() !== null && this.#paced.size === 0) this.#queue.push(queued);
+    else if (lane === 'timeout' && !this.#paced.hasReads) this.#queue.push(queued);
+    else if (lane === 'read' && queued.armed === null) this.#addRead(queued);
+    else this.#paced.add(lane, queued);
     this.#schedule();
   }
 
-  /** Returns the lane in which an event of the kind `lane` waits, or null if it need not wait. */
-  #chooseLane(lane: Lane, { event }: QueuedEvent): Lane | null {
-    // A test relies on all work being done before its next fake timer fires.
-    if (fakeNow() !== null && this.#paced.size === 0) return null;
-    if (lane === 'timeout') return this.#paced.hasReads ? lane : null;
-    if (lane !== 'read' || event.type === 'timer') return lane;
-    // The pages of a scan follow each other, and would keep all calls waiting.
-    if (this.#cause === 'read') return this.#depth < READ_DEPTH_MAX ? lane : 'call';
-    if (this.#cause !== 'call') return lane;
-    // A call's first read follows at once, so that nothing comes between the two.
-    this.#cause = null;
-    return null;
+  /** Queues a read message. Its place depends on the paced event that has caused it. */
+  #addRead(read: QueuedEvent): void {
+    if (this.#cause === 'call') {
+      // A call's first read follows at once, so that nothing comes between the two.
+      this.#cause = null;
+      this.#queue.push(read);
+    } else if (this.#cause !== 'read') this.#paced.add('read', read);
+    else if (this.#depth < READ_DEPTH_MAX) this.#paced.add('read', { ...read, depth: this.#depth + 1 });
+    else this.#paced.add('call', read); // the pages of a scan follow each other, and would keep all calls waiting
   }
 
-  /** Handles events synchronously until the queue is empty. */
+  /** Handles events synchronously until the queue is empty. Paced events may remain. */
   drainAll(): void {
     while (this.#queue.length > 0 && this.#state === 'running') this.#runSlice();
   }
@@ -152,6 +145,7 @@ export class Dispatcher {
     return true;
   }
 
+  /** Handles paced events, each with all its consequences, until the lanes are empty or the budget is used up. */
   #handlePaced(): void {
     const paced = this.#paced;
     let lane = paced.nextLane;

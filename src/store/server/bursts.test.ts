@@ -93,6 +93,7 @@ for (const [setup, { reads, shards }] of Object.entries(SETUPS)) {
     });
 
     // With shards, a write can get its revision while earlier gets wait for a query to the sequencer that is in flight.
+    // It could in version 0.9 too.
     if (shards > 0) return;
     await t.test('do not let a get see a later write, on any member', async () => {
       for (const { member } of served) {

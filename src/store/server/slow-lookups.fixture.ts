@@ -6,7 +6,8 @@ let faults = 0;
 
 /**
  * Runs `work` as if the index were on a slow disk: each lookup counts a page fault and moves the clocks forward.
- * The store must have a directory, or its steps ignore the faults. Returns the number of lookups in total, and the most that one replica made in one turn of the event loop.
+ * The store must have a directory, or its steps ignore the faults. Returns the number of lookups in total, and the most
+ * that one replica made in one turn of the event loop.
  */
 export async function withSlowLookups(
   t: TestContext,
