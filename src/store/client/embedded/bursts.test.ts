@@ -9,10 +9,9 @@ import { skipTime, withSlowLookups } from '../../server/slow-lookups.fixture.ts'
 
 const KEYS = Array.from({ length: 500 }, (_, at) => `k/${at}`);
 const LOOKUPS_PER_TURN_MAX = 64;
-const SLOW_LOOKUP_MS = 200;
 
-async function openFilled(t) {
-  const store = await open(temporaryDirectory(t), LONG_TIMEOUT);
+async function openFilled(t, options = LONG_TIMEOUT) {
+  const store = await open(temporaryDirectory(t), options);
   await Promise.all(KEYS.map((key) => store.put(key, 'old')));
   return store;
 }
@@ -65,7 +64,7 @@ for (const [state, pauseMs] of Object.entries({ busy: 0, idle: 2_000 })) {
     await using store = await openFilled(t);
     skipTime(pauseMs);
     const burst = () => Promise.all(KEYS.map((key) => store.get(key)));
-    const { total, worstTurn } = await withSlowLookups(t, burst, SLOW_LOOKUP_MS);
+    const { total, worstTurn } = await withSlowLookups(t, burst, 200);
     assert.equal(total, KEYS.length);
     assert(worstTurn <= LOOKUPS_PER_TURN_MAX, `${worstTurn} lookups in one turn`);
   });
@@ -100,9 +99,11 @@ test('a get that is aborted while it waits reads nothing', async (t) => {
 
 for (const name of ['puts', 'deletes', 'transactions'] as const) {
   test(`waiting for the disk does not time out a burst of ${name}`, async (t) => {
-    await using store = await openFilled(t);
+    // A slot must take less than a minute, or the session expires before the next slot.
+    const [lookupMs, timeoutMs] = [40, 15_000];
+    await using store = await openFilled(t, { timeoutMs });
     const burst = () => Promise.all(KEYS.map((key) => CALLS[name](store, key)));
-    const { total } = await withSlowLookups(t, burst, SLOW_LOOKUP_MS);
-    assert(total * SLOW_LOOKUP_MS > LONG_TIMEOUT.timeoutMs, 'the burst must take longer than the timeout');
+    const { total } = await withSlowLookups(t, burst, lookupMs);
+    assert(total * lookupMs > timeoutMs, 'the burst must take longer than the timeout');
   });
 }
