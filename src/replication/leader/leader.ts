@@ -285,6 +285,7 @@ export class Leader extends Role {
     if (term === null) {
       const { leader } = election;
       if (leader === null || leader === node) return this.refuse(command, 'noLeader', true);
+      replica.reader.beforeForwardingWrite(replica);
       return this.send(this.peer(leader), request);
     }
     if (term.inFlight.has(command) || this.answerLateCopy(command, term, replica)) return;

@@ -32,6 +32,24 @@ test('a follower refuses the reads that wait for a read index once it has found 
   assert.deepEqual(readResults(group), ['refused']);
 });
 
+test('a follower requests the index of a read before it forwards a later write', () => {
+  const group = new HandGroup('abc');
+  group.begin('a');
+  group.heartbeat('a', 'abc');
+  const sentTypes = () => group.take(({ from }) => nodeOf(from) === 'b').map(({ message }) => message.type);
+  sentTypes();
+  read(group, 'b', 1);
+  group.give('b', run(1, 'later'));
+  assert.deepEqual(sentTypes(), ['readIndex', 'request']);
+
+  for (let id = 2; id <= 100; id += 1) {
+    read(group, 'b', id);
+    group.give('b', run(id, 'later'));
+  }
+  const requests = sentTypes().filter((type) => type === 'readIndex').length;
+  assert(requests < 10, `reads between writes must still be batched, but sent ${requests} requests`);
+});
+
 test('a follower answers no read from a snapshot that it has received in part', () => {
   const group = new HandGroup('abc', { retainedBytes: 0, pageBytesMax: 1 });
   group.begin('a');

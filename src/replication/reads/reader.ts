@@ -50,6 +50,8 @@ export type PendingRead =
 type ClientRead = Extract<PendingRead, { readonly type: 'query' }>;
 
 export const READ_INDEX_IDS_PER_BOOT: number = 2 ** 32;
+/** Limits how often writes split a batch of reads. A request for each write could exceed `pendingReadIndexesMax`. */
+const BATCH_SPLITS_MAX = 4;
 
 /** Returns the fields with which a `consult` or `readIndex` message asks the leader for a read mode. */
 export function readModeFields(mode: ReadMode): Pick<Consult, 'needsQuorum'> {
@@ -70,6 +72,8 @@ export class Reader extends Role {
   unconfirmed: { readonly index: Slot; readonly beat: number; readonly reading: PendingRead }[] = [];
   /** At a follower: reads for which no read index has been requested yet. @internal */
   batched: PendingRead[] = [];
+  /** At a follower: read index requests that writes have caused since the last `askIndex` timer. @internal */
+  batchSplits = 0;
   /** At a follower: reads that wait for their read index, by request id. @internal */
   requested: Map<number, PendingRead[]> = new Map();
   /** At a follower: reads that wait for `chosen >= index`. @internal */
@@ -283,22 +287,30 @@ export class Reader extends Role {
 
   /** Sends one read index request, or at the leader one round of heartbeats, for the whole batch of reads. */
   onReadIndexTimer(replica: Replica): void {
-    const { leader } = replica.election;
+    this.batchSplits = 0;
     const { term } = replica.leader;
-    if (term !== null) {
-      for (const reading of this.batched.splice(0)) this.confirm(reading, replica);
-      if (this.isRoundDue(replica)) this.startRound(term, replica);
-    } else if (leader !== null && this.batched.length > 0) {
-      const id = this.nextReadIndexId;
-      this.nextReadIndexId += 1;
-      this.requested = renewedOften(this.requested, id).set(id, this.batched);
-      this.batched = [];
-      // Clients retry after a timeout, so the oldest unanswered request can be dropped.
-      const [oldest = id] = this.requested.keys();
-      if (this.requested.size > replica.limits.pendingReadIndexesMax) this.requested.delete(oldest);
-      const { promised } = replica.acceptor;
-      this.send(this.peer(leader), { type: 'readIndex', id, promised, ...readModeFields(this.mode) }, EARLY);
-    }
+    if (term === null) return this.requestReadIndex(replica);
+    for (const reading of this.batched.splice(0)) this.confirm(reading, replica);
+    if (this.isRoundDue(replica)) this.startRound(term, replica);
+  }
+
+  /** Requests the index of the batched reads ahead of a later write, which they could otherwise see. @internal */
+  beforeForwardingWrite(replica: Replica): void {
+    if (this.batched.length === 0 || this.batchSplits >= BATCH_SPLITS_MAX) return;
+    this.batchSplits += 1;
+    this.requestReadIndex(replica);
+  }
+
+  private requestReadIndex({ election: { leader }, acceptor: { promised }, limits }: Replica): void {
+    if (leader === null || this.batched.length === 0) return;
+    const id = this.nextReadIndexId;
+    this.nextReadIndexId += 1;
+    this.requested = renewedOften(this.requested, id).set(id, this.batched);
+    this.batched = [];
+    // Clients retry after a timeout, so the oldest unanswered request can be dropped.
+    const [oldest = id] = this.requested.keys();
+    if (this.requested.size > limits.pendingReadIndexesMax) this.requested.delete(oldest);
+    this.send(this.peer(leader), { type: 'readIndex', id, promised, ...readModeFields(this.mode) }, EARLY);
   }
 
   onReadIndex(follower: Address, request: ReadIndex, replica: Replica): void {
