@@ -101,3 +101,16 @@ test('a fetch does not overtake one that waits, which would then exceed the budg
   await Promise.all([fetch(25).then(() => fetch(25)), fetch(25)]);
   assert.equal(peakBytes, 25);
 });
+
+test('a burst of tasks whose first slice fills a turn stays near the budget', async () => {
+  let nowMs = 0;
+  const environment = { ...realEnvironment, realNow: () => (nowMs += 10) };
+  const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 600_000, environment });
+  let peakBytes = 0;
+  function* get(): Slices<void> {
+    yield 10;
+    peakBytes = Math.max(peakBytes, slicer.bytes);
+  }
+  await Promise.all(Array.from({ length: 100 }, () => slicer.run(get())));
+  assert.ok(peakBytes <= 50, `${peakBytes}`);
+});

@@ -176,6 +176,11 @@ export class TimeSlicer {
     for (;;) {
       await this.#nextTurn();
       signal?.throwIfAborted();
+      // Even a first slice may keep a large value, so a burst of tasks must not pass those that wait for memory.
+      if (reservation.bytes === 0 && this.hasWaiters && !this.#mayAllocate(reservation)) {
+        await this.#waitForMemory(reservation, signal);
+        continue;
+      }
       const endMs = environment.realNow() + TURN_MS;
       do {
         const { done, value } = environment.runSlice(() => slices.next());
