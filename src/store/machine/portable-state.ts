@@ -70,24 +70,6 @@ export function* untilDiskWait(entries: Iterable<Page[number]>): Iterable<Page[n
   }
 }
 
-/** Regroups rows into the pages that `statePages` yields if it never waits for the disk. Each has one key prefix. */
-export async function* asFullPages(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
-  const page: Page[number][] = [];
-  let bytes = 0;
-  for await (const entries of pages) {
-    for (const [key, row] of entries) {
-      const hasOtherPrefix = page.length > 0 && page[0]?.[0][0] !== key[0];
-      if (hasOtherPrefix || page.length === PAGE_ROWS || bytes >= PAGE_BYTES) {
-        yield page.splice(0);
-        bytes = 0;
-      }
-      page.push([key, row]);
-      bytes += row.length;
-    }
-  }
-  if (page.length > 0) yield page;
-}
-
 export function revisionIn(view: View): number {
   const compaction = new Compaction();
   compaction.reload(view);

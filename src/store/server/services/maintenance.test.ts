@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
+import { eventually } from '../../../../test/support/until.ts';
 import { bytes } from '../../../../test/support/values.ts';
 import { encode } from '../../../kernel/data/encode.ts';
 import { setDiskWaitDetector } from '../../../kernel/disk-waits.ts';
 import { maintenanceService } from '../../api/maintenance_pb.ts';
 import { PAGE_BYTES, PAGE_ROWS } from '../../machine/portable-state.ts';
 import { put } from '../../machine/requests.ts';
+import { MemoryClient } from '../transport/memory.fixture.ts';
+import { ETCD_API_VERSION } from './maintenance.ts';
 import { startServices } from './services.fixture.ts';
 
 test('Hash does not depend on where a wait for the disk has ended a page', async (t) => {
@@ -32,4 +35,21 @@ test('Hash does not depend on where a wait for the disk has ended a page', async
     }
   });
   assert.equal((await client.request(hash, hash.request.of()).read())?.hash, expected);
+});
+
+test('Status answers within its deadline, and etcd tools at once, while the history is being sampled', async (t) => {
+  const { member, methods, client } = await startServices(t);
+  const sample = t.mock.method(member, 'estimateHistory', () => new Promise<void>(() => {})).mock;
+  const { status } = maintenanceService;
+  assert.equal((await client.request(status, status.request.of()).read())?.version, ETCD_API_VERSION);
+  assert.equal(sample.callCount(), 0);
+
+  const timers = t.mock.method(member.environment, 'setTimer').mock;
+  const own = new MemoryClient(methods, { 'user-agent': 'coterie/0.9.0', 'grpc-timeout': '600S' });
+  const response = own.request(status, status.request.of()).read();
+  const isWaitForSample = ({ arguments: [ms] }) => ms > 300_000 && ms < 500_000;
+  await eventually(() => timers.calls.some(isWaitForSample));
+  timers.calls.find(isWaitForSample).arguments[1]();
+  assert.equal((await response)?.version, ETCD_API_VERSION);
+  assert.equal(sample.callCount(), 1);
 });

@@ -22,9 +22,9 @@ import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/me
 import { isRefused } from '../../api/refusal.ts';
 import { status as grpcStatus } from '../../api/status-codes.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import { asFullPages } from '../../machine/portable-state.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
+import { asFullPages } from '../keyspace/full-pages.ts';
 import { CHECKSUM_BYTES, streamBackup } from '../maintenance/backup-file.ts';
 import { changeCorruptAlarms } from '../maintenance/corrupt-alarms.ts';
 import { Failure, refusalFailure, timedOut } from './failure.ts';
@@ -71,6 +71,21 @@ export interface MaintenanceOptions {
   readonly reportsQuotaSize?: boolean | undefined;
 }
 
+/** The rest of a caller's time is left for the response to reach it. */
+const ESTIMATE_SHARE_OF_TIMEOUT = 2 / 3;
+
+/**
+ * Tools take a member that does not answer Status in time for dead. On a cold store, the sample of the history can take
+ * longer than that, and the response then has the last estimate. etcd's tools do not know the field.
+ */
+async function waitForHistoryEstimate(member: Member, { headers, timeoutMs }: Caller): Promise<void> {
+  if (!isOwnClient(headers)) return;
+  if (timeoutMs === undefined) return member.estimateHistory();
+  const late = Promise.withResolvers<void>();
+  const cancelTimer = member.environment.setTimer(ESTIMATE_SHARE_OF_TIMEOUT * timeoutMs, late.resolve);
+  await Promise.race([member.estimateHistory(), late.promise]).finally(cancelTimer);
+}
+
 /** Serves etcd's Maintenance service. */
 export function serveMaintenance(
   registry: ServiceRegistry,
@@ -80,7 +95,7 @@ export function serveMaintenance(
   const versionHeader = [['coterie-version', VERSION]] as const;
   registry.unary(maintenanceService.status, async (_request, caller) => {
     caller.sendHeaders(versionHeader);
-    await Promise.all([member.refresh(), member.estimateHistory()]);
+    await Promise.all([member.refresh(), waitForHistoryEstimate(member, caller)]);
     const status = member.status();
     const embedded = caller.origin.principal === TRUSTED ? embeddedStatus(status) : null;
     // etcd's tools compare `dbSize` with the quota, which does not count the files' overhead. They take its difference

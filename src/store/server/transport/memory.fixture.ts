@@ -1,6 +1,8 @@
 /** An in-memory transport: calls go straight to a `MethodTable`, with no socket, HTTP/2 or gRPC framing. */
+
 import type { Method } from '../../api/codec.ts';
 import type { Failure, MethodTable } from './call.ts';
+import { parseTimeoutMs } from './limits.ts';
 import { MemoryCall, type ResponseSink } from './memory-call.ts';
 
 /** Responses that the client may leave unread before the handler sees `needsDrain`. */
@@ -29,6 +31,8 @@ export class MemoryClient {
   open<Request, Response>(method: Method<Request, Response>): MemoryStream<Request, Response> {
     const responses = new ResponseQueue();
     const call = new MemoryCall(this, this.#headers, responses);
+    const timeout = this.#headers.get('grpc-timeout');
+    if (timeout !== undefined) Object.assign(call, { timeoutMs: parseTimeoutMs(timeout) });
     responses.onDrain = () => call.onDrain();
     this.#methods.dispatch(method.path, call);
     return {
