@@ -193,7 +193,7 @@ describe('a revocation list', async () => {
     const probes = await serveMetrics(served.member, { host: '127.0.0.1', port: 0 });
     t.after(() => probes.close());
     const probe = async (path) => (await fetch(`http://${probes.address}${path}`)).text();
-    served.monitor.checkWarnings();
+    await served.monitor.checkWarnings();
     assert.match(log.join('\n'), /the revocation list of a expires in 5 days/);
     const { stdout } = await runRecorded(['status', '--endpoints', served.address, '--ca', ca]);
     assert.match(stdout, /the revocation list of a expires in 5 days/);

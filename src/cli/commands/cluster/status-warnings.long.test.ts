@@ -33,8 +33,8 @@ for (const isSharded of [false, true]) {
     assert.doesNotMatch(await statusOf(served), /history/);
     for (const key of 'az'.repeat(7))
       await served.member.call(put(Buffer.from(key), new Uint8Array(1e6)), LONG_TIMEOUT);
-    served.monitor.checkWarnings();
-    served.monitor.checkWarnings();
+    await served.monitor.checkWarnings();
+    await served.monitor.checkWarnings();
     assert.equal(events.filter((event) => event === 'mostlyHistory').length, 1);
     assert.match(await statusOf(served), /note: history is most of the store.* 12 MB.*--keep-history 1h/s);
     assert.match(await statusOf(served, '--json'), /"isMostlyHistory": ?true.*"code": ?"mostlyHistory"/s);

@@ -23,7 +23,7 @@ for (const isSharded of [false, true]) {
     const outputOf = async (...words: string[]) =>
       (await runRecorded([...words, '--endpoints', served.address])).stdout;
     await leaveLeases(store, LEASES_WARNING - 1);
-    served.monitor.checkWarnings();
+    await served.monitor.checkWarnings();
     assert.deepEqual(lines, []);
     assert.doesNotMatch(await outputOf('status'), /leases/);
 
