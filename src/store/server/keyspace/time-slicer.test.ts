@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { eventually } from '../../../../test/support/until.ts';
+import { setDiskWaitDetector } from '../../../kernel/disk-waits.ts';
 import { OverloadedError } from '../../api/calls/errors.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
 import { ManualTimers } from '../memory/timers.fixture.ts';
@@ -113,4 +115,24 @@ test('a burst of tasks whose first slice fills a turn stays near the budget', as
   }
   await Promise.all(Array.from({ length: 100 }, () => slicer.run(get())));
   assert.ok(peakBytes <= 50, `${peakBytes}`);
+});
+
+test('a small task that pauses for the disk does not wait for the memory of large responses', async () => {
+  const runSlice = (work: () => unknown) => {
+    setDiskWaitDetector(() => true);
+    try {
+      return work();
+    } finally {
+      setDiskWaitDetector(undefined);
+    }
+  };
+  const environment = { ...realEnvironment, runSlice };
+  const slicer = new TimeSlicer({ bytesMax: 2 ** 20, memoryTimeoutMs: 600_000, environment });
+  const release = await hold(slicer, 2 ** 20);
+  const large = slicer.run(reading(10_000, [], 'large'));
+  await eventually(() => slicer.hasWaiters);
+  assert.equal(await slicer.run(reading(20, [], 'small')), 'small');
+  assert.ok(slicer.hasWaiters);
+  release();
+  assert.equal(await large, 'large');
 });

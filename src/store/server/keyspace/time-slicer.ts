@@ -1,3 +1,4 @@
+import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import { type AbortSignalLike, onAbort } from '../../api/calls/abort.ts';
 import { OverloadedError } from '../../api/calls/errors.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
@@ -9,6 +10,11 @@ import { exceedsHalfOfSetting } from './response-size.ts';
  * overrun this limit.
  */
 const TURN_MS = 2;
+/**
+ * A task up to this size needs no memory from the budget, if it has paused only for the disk. With its rows in memory, the
+ * replica would have answered it in one step.
+ */
+const SMALL_TASK_BYTES = 64 * 1024;
 
 export interface TimeSlicerOptions {
   /** Memory budget shared by all tasks. The oldest task may exceed it. Default: unlimited. */
@@ -67,6 +73,8 @@ export class TimeSlicer {
   /** Called whenever a result is built or a reservation is released. */
   readonly #waiters = new Set<() => void>();
   readonly #bytes = { read: 0, fragment: 0, revision: 0, oversized: 0 };
+  /** Memory that the tasks in `#waitForMemory` hold. */
+  #waitingBytes = 0;
   #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(options: TimeSlicerOptions) {
@@ -173,22 +181,25 @@ export class TimeSlicer {
 
   async #runSlices<T>(slices: Slices<T>, reservation: Reservation, signal: AbortSignalLike | undefined): Promise<T> {
     const environment = this.#environment;
+    const runSlice = () => ({ step: slices.next(), hasWaited: hasWaitedForDisk() });
+    let isSmall = true;
     for (;;) {
       await this.#nextTurn();
       signal?.throwIfAborted();
-      // Even a first slice may keep a large value, so a burst of tasks must not pass those that wait for memory.
-      if (reservation.bytes === 0 && this.hasWaiters && !this.#mayAllocate(reservation)) {
+      // Even a first slice may keep a large value, so the tasks that then wait for memory must not pile up.
+      if (reservation.bytes === 0 && this.#waitingBytes >= this.#bytesMax / 2 && !this.#mayAllocate(reservation)) {
         await this.#waitForMemory(reservation, signal);
         continue;
       }
       const endMs = environment.realNow() + TURN_MS;
       do {
-        const { done, value } = environment.runSlice(() => slices.next());
-        if (done) return value;
-        this.#resize(reservation, reservation.bytes + value);
+        const { step, hasWaited } = environment.runSlice(runSlice);
+        if (step.done) return step.value;
+        this.#resize(reservation, reservation.bytes + step.value);
         if (reservation.bytes > this.#taskBytesMax) throw exceedsHalfOfSetting(this.#taskBytesMax);
+        isSmall &&= hasWaited && reservation.bytes <= SMALL_TASK_BYTES;
       } while (environment.realNow() < endMs && this.#mayAllocate(reservation));
-      if (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
+      if (!isSmall && !this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
     }
   }
 
@@ -240,6 +251,7 @@ export class TimeSlicer {
     };
     const stopListening = signal && onAbort(signal, waiter);
     this.#waiters.add(waiter);
+    this.#waitingBytes += reservation.bytes;
     try {
       while (!this.#mayAllocate(reservation)) {
         signal?.throwIfAborted();
@@ -254,6 +266,7 @@ export class TimeSlicer {
         });
       }
     } finally {
+      this.#waitingBytes -= reservation.bytes;
       this.#waiters.delete(waiter);
       stopListening?.();
       cancelTimer();
