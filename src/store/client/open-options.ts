@@ -32,7 +32,7 @@ export interface OpenOptions
    * Timeout for each call in milliseconds, as for `connect()`. It does not limit `open()` itself. A write that times out
    * rejects with `unknownOutcome`, or with `unavailable` if it was certainly not executed. Default: 5000, and 7000 for an
    * instance that becomes a client. With `shared`, by default a call waits for up to a minute while an owner responds or
-   * takes over.
+   * takes over. The timeout does not count the wait behind a burst of calls, so use a `signal` for a firm deadline.
    */
   readonly timeoutMs?: number | undefined;
   /**

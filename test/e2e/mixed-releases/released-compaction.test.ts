@@ -212,7 +212,8 @@ test("a key's first version removes an older one, as in 0.7, if a commit has wri
 /** Simulates a store with the compaction of one release, and returns a checksum of the rows after each of its steps. */
 function simulateSweeps(t, trial, seed, release) {
   const steps = [];
-  const { sweep } = release.Compaction.prototype;
+  const { sweep, nextRows } = release.Compaction.prototype;
+  Object.assign(Compaction.prototype, { nextRows }); // the released sweep calls it
   t.mock.method(Versions.prototype, 'compactAt', release.Versions.prototype.compactAt);
   t.mock.method(Compaction.prototype, 'sweep', function (versions, budget) {
     sweep.call(this, versions, budget);
