@@ -88,7 +88,14 @@ async function untilCountsReturn({ name: ending }: Ending): Promise<void> {
       .map(({ name, more }) => `${more} ${name}`);
     return excess.length === 0 || undefined;
   };
-  await until(look, () => `operations that ended as "${ending}" have left ${excess.join(', ')}`);
+  // A client that took no part in the last operation may not have noticed yet that its connection is broken.
+  const skipIfDropped = (error) => {
+    if (error.code !== 'unavailable' || !error.message.includes('Connection dropped')) throw error;
+  };
+  await until(
+    () => look().catch(skipIfDropped),
+    () => `operations that ended as "${ending}" have left ${excess.join(', ')}`,
+  );
 }
 
 async function checkKeysWithTtl(): Promise<void> {

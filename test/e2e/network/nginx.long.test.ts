@@ -35,7 +35,7 @@ async function connectThroughNginx(t: TestContext, endpoints: string[]): Promise
 /** On a slow machine, a burst is partly shed or causes an election. Such writes are not executed, so a retry is safe. */
 async function putUntilAdmitted(store: Store, key: string): Promise<void> {
   const ignoreRefusal = (error) => {
-    if (!/^not executed.*(too many requests|no leader was reached in time)/.test(error.message)) throw error;
+    if (!/^not executed.*(too many requests|no leader)/.test(error.message)) throw error;
   };
   await eventually(() => store.put(key, '').catch(ignoreRefusal));
 }
