@@ -1,5 +1,5 @@
 /**
- * Tells when the sweep of a compaction has ended. No public interface does, and polling the store's size would itself
+ * Reports when the sweep of a compaction has ended. No public interface does, and polling the store's size would itself
  * read scattered rows. So this looks at the `Compaction` of the store in this process.
  */
 import { join } from 'node:path';

@@ -21,7 +21,7 @@ const TAKEN_EVENTS_MIN = 1_024;
 
 export type Lane = 'read' | 'timeout' | 'call';
 
-/** Tells a host which events to pace. They may be overtaken by any event that is not paced. */
+/** Selects the events that a host paces. They may be overtaken by any event that is not paced. */
 export interface Pacing {
   isRead(process: string, message: Message): boolean;
   /** Whether a timer without a delay continues to answer reads. It waits in their lane, and not for the next turn. */

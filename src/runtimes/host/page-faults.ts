@@ -1,5 +1,5 @@
 /**
- * Tells whether a thread was delayed by major page faults. LMDB maps its file into memory, so a read of a page that is
+ * Detects whether a thread was delayed by major page faults. LMDB maps its file into memory, so a read of a page that is
  * not in RAM is such a fault: the thread waits for the disk without making a system call.
  */
 import { readFileSync } from 'node:fs';
@@ -19,7 +19,7 @@ export interface ThreadUsage {
 
 /**
  * Returns this thread's totals, or null if they are unknown. Only Linux counts for each thread, so other systems give
- * the totals of the process. Windows does not tell major faults from minor ones.
+ * the totals of the process. Windows does not distinguish major faults from minor ones.
  */
 export function readThreadUsage(): ThreadUsage | null {
   if (process.platform === 'win32') return null;

@@ -83,7 +83,7 @@ function checkRaw(given: Arguments): void {
     throw new UsageError(`--raw cannot be combined with --${other}: it prints only the value of one key`);
 }
 
-/** A missing key is an error, because no output could tell it from an empty value. */
+/** A missing key is an error, because its output would equal that of an empty value. */
 function printRaw(terminal: Terminal, typedKey: string, { kvs: [kv] }: Found): Promise<void> {
   if (kv === undefined) throw new CommandFailure(`the key '${typedKey}' does not exist`);
   return terminal.write(terminal.isTty ? valueLine(terminal, kv.value) : kv.value);

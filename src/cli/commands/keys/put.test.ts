@@ -74,7 +74,7 @@ test('get --raw is the inverse of --stdin', async () => {
   }
 });
 
-test('get --raw tells an empty value from a missing key, reads old revisions, and escapes for a terminal', async () => {
+test('get --raw distinguishes an empty value from a missing key, reads old revisions, and escapes for a terminal', async () => {
   const { revision } = await store.put('k', 'a\x1b');
   assert.equal((await cli('get k')).stdout, 'a\x1b\n');
   assert.equal((await cli('get k --raw', { isTty: true })).stdout, (await cli('get k', { isTty: true })).stdout);

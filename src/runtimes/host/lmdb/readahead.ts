@@ -72,7 +72,7 @@ export class Readahead {
   }
 }
 
-/** Reads are sequential from this score on. A key that keeps the direction adds 1, and a turn subtracts 2. */
+/** Reads are sequential from this score on. A key that keeps the direction adds 1, and a reversal subtracts 2. */
 const SEQUENTIAL_SCORE = 8;
 const SCORE_MAX = 16;
 /** Without readahead, each page of a value is a wait. A value of this size counts as a sequential read by itself. */
