@@ -55,6 +55,12 @@ interface Bucket {
   readonly freeAtMs: number;
 }
 
+interface OwnBucket {
+  readonly key: string;
+  /** Time on `clock.now()` from which the client starts a new bucket. */
+  readonly untilMs: number;
+}
+
 /** A key without the client's own prefix, or the whole key if it has another. */
 type PackedKey = string | { readonly whole: string };
 
@@ -91,7 +97,10 @@ export class Permits {
   /** In key order. */
   #buckets: readonly Bucket[] = [];
   /** The bucket that this client may add to. */
-  #own: { readonly key: string; readonly untilMs: number } | null = null;
+  #own: OwnBucket | null = null;
+  /** The last argument of `unpack`, and what it gave. A denied call usually changes nothing, and need not pack again. */
+  #unpacked: { readonly packed: string; readonly buckets: readonly Bucket[]; readonly own: OwnBucket | null } | null =
+    null;
 
   /**
    * @param prefix  holds the buckets, and no other keys
@@ -124,6 +133,7 @@ export class Permits {
 
   /** Returns what this object has learned as one string, which takes much less memory. */
   pack(): string {
+    if (this.#unpacked?.buckets === this.#buckets && this.#unpacked.own === this.#own) return this.#unpacked.packed;
     const packKey = (key: string): PackedKey =>
       key.startsWith(this.#ownPrefix) ? key.slice(this.#ownPrefix.length) : { whole: key };
     const own = this.#own !== null && this.#store.clock.now() < this.#own.untilMs ? this.#own : null;
@@ -146,6 +156,7 @@ export class Permits {
       freeAtMs,
     }));
     this.#own = own && { key: unpackKey(own[0]), untilMs: own[1] };
+    this.#unpacked = { packed, buckets: this.#buckets, own: this.#own };
   }
 
   async read(signal?: AbortSignal): Promise<void> {
@@ -155,6 +166,7 @@ export class Permits {
 
   /** Takes the result of `query`. */
   observe(kvs: readonly KeyValue[]): void {
+    if (kvs.length === this.#buckets.length && kvs.every((kv, at) => isSameWrite(this.#buckets[at], kv))) return;
     const known = new Map(this.#buckets.map((bucket) => [bucket.key, bucket]));
     const freeAtMs = this.#windowEndMs();
     this.#buckets = kvs.map(({ keyText: key, valueText, modRevision, lease }) => {
@@ -266,6 +278,10 @@ export class Permits {
   #lastRevision(): number {
     return this.#buckets.reduce((last, { modRevision }) => Math.max(last, modRevision), 0);
   }
+}
+
+function isSameWrite(bucket: Bucket | undefined, kv: KeyValue): boolean {
+  return bucket?.modRevision === kv.modRevision && bucket.key === kv.keyText;
 }
 
 function total(buckets: readonly Bucket[]): number {

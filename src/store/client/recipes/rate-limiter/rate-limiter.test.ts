@@ -33,8 +33,9 @@ test('an idle key remembers how old its permits are, however many other keys the
 test('an idle key goes on adding to its own bucket', () =>
   calm(async ({ store }) => {
     const limiter = store.rateLimiter('api', { limit: 100, windowMs: 60_000 });
-    for (const remaining of [99, 98, 97]) assert.equal((await limiter.take()).remaining, remaining);
-    assert.equal(await store.count({ prefix: '' }), 1);
+    for (const remaining of [99, 98, 97])
+      for (const key of ['ada', 'bob']) assert.equal((await limiter.take(key)).remaining, remaining);
+    assert.equal(await store.count({ prefix: '' }), 2);
   }));
 
 test('an idle key remembers when the lease that blocks it expires', () =>
@@ -47,6 +48,46 @@ test('an idle key remembers when the lease that blocks it expires', () =>
       return 10;
     };
     const limiter = new RateLimiters(store, secondsLeft).named('api', rate);
-    for (let call = 0; call < 3; call += 1) assert.ok((await limiter.take()).retryAfterMs <= 12_000);
+    for (let call = 0; call < 3; call += 1) {
+      assert.ok((await limiter.take()).retryAfterMs <= 12_000);
+      await limiter.take(`other-${call}`);
+    }
     assert.equal(questions, 1);
+  }));
+
+test('a key that is in use again is not packed when another key falls idle', () =>
+  calm(async ({ store }) => {
+    let commits = 0;
+    let held = null;
+    const commit = async (txn) => {
+      commits += 1;
+      await held?.promise;
+      return store.commit(txn);
+    };
+    const limiter = new RateLimiters({ clock: store.clock, commit }, async () => 0).named('api', {
+      limit: 100,
+      windowMs: 60_000,
+    });
+    await limiter.take('ada');
+    held = Promise.withResolvers();
+    const { resolve } = held;
+    const second = limiter.take('ada');
+    held = null;
+    await limiter.take('bob');
+    const third = limiter.take('ada');
+    assert.equal(commits, 3, 'the third call waits for the second');
+    resolve();
+    assert.deepEqual([(await second).remaining, (await third).remaining], [98, 97]);
+  }));
+
+test('an idle key notices that another client has added to a bucket', () =>
+  calm(async ({ store }) => {
+    const rate = { limit: 40, windowMs: 60_000 };
+    const [limiter, other] = [1, 2].map(() => new RateLimiters(store, async () => 0).named('api', rate));
+    for (let remaining = 39; remaining > 0; remaining -= 2) {
+      assert.equal((await other.take('ada')).remaining, remaining);
+      assert.equal((await limiter.take('ada')).remaining, remaining - 1);
+      await limiter.take('bob');
+    }
+    assert.equal((await limiter.take('ada')).allowed, false);
   }));

@@ -65,6 +65,8 @@ export class RateLimiters {
   readonly #store: KeyValueStore;
   readonly #secondsLeft: SecondsLeft;
   readonly #keys = new Map<string, LimitedKey | IdleKey>();
+  /** The key that fell idle last. It stays unpacked, because a denied caller often calls again at once. */
+  #lastIdleId: string | null = null;
   #sweepSize = SWEEP_SIZE_MIN;
 
   constructor(store: KeyValueStore, secondsLeft: SecondsLeft) {
@@ -93,10 +95,18 @@ export class RateLimiters {
     const known = this.#keys.get(id);
     if (known instanceof LimitedKey) return known;
     if (known === undefined && this.#keys.size >= this.#sweepSize) this.#sweep();
-    const created = new LimitedKey(this.#store, prefix, rate, this.#secondsLeft, (idle) => this.#keys.set(id, idle));
+    const created = new LimitedKey(this.#store, prefix, rate, this.#secondsLeft, () => this.#onIdle(id));
     if (known !== undefined) created.resume(known);
     this.#keys.set(id, created);
     return created;
+  }
+
+  #onIdle(id: string): void {
+    const previousId = this.#lastIdleId;
+    this.#lastIdleId = id;
+    if (previousId === null || previousId === id) return;
+    const previous = this.#keys.get(previousId);
+    if (previous instanceof LimitedKey && !previous.isServing) this.#keys.set(previousId, previous.pack());
   }
 
   #sweep(): void {
@@ -108,32 +118,35 @@ export class RateLimiters {
 }
 
 /**
- * Serves the calls for one key in arrival order. Calls that arrive during a request share the next one. When no call is
- * left, an `IdleKey` takes its place.
+ * Serves the calls for one key in arrival order. Calls that arrive during a request share the next one. Between calls,
+ * an `IdleKey` can take its place.
  */
 class LimitedKey {
   readonly #store: KeyValueStore;
   readonly #rate: RateLimit;
   readonly #permits: Permits;
   readonly #secondsLeft: SecondsLeft;
-  readonly #onIdle: (idle: IdleKey) => void;
+  readonly #onIdle: () => void;
   #waiters: Waiter[] = [];
   #isServing = false;
   /** Of the lease that was last asked about. */
   #expiry: LeaseExpiry | null = null;
 
-  constructor(
-    store: KeyValueStore,
-    prefix: string,
-    rate: RateLimit,
-    secondsLeft: SecondsLeft,
-    onIdle: (idle: IdleKey) => void,
-  ) {
+  constructor(store: KeyValueStore, prefix: string, rate: RateLimit, secondsLeft: SecondsLeft, onIdle: () => void) {
     this.#store = store;
     this.#rate = rate;
     this.#permits = new Permits(store, prefix, rate, `.window-${rate.windowMs}/`);
     this.#secondsLeft = secondsLeft;
     this.#onIdle = onIdle;
+  }
+
+  get isServing(): boolean {
+    return this.#isServing;
+  }
+
+  pack(): IdleKey {
+    const obsoleteAtMs = this.#store.clock.now() + 2 * (this.#rate.windowMs + EXPIRY_DELAY_MS);
+    return { permits: this.#permits.pack(), expiry: this.#expiry, obsoleteAtMs };
   }
 
   resume({ permits, expiry }: IdleKey): void {
@@ -158,8 +171,8 @@ class LimitedKey {
         for (const { reject } of batch) reject(error);
       }
     }
-    const obsoleteAtMs = this.#store.clock.now() + 2 * (this.#rate.windowMs + EXPIRY_DELAY_MS);
-    this.#onIdle({ permits: this.#permits.pack(), expiry: this.#expiry, obsoleteAtMs });
+    this.#isServing = false;
+    this.#onIdle();
   }
 
   async #answer(batch: readonly Waiter[]): Promise<void> {
