@@ -165,10 +165,18 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
       changes.return().catch(() => {}); // the caller has its outcome already
     };
     this.#watches.add(end);
-    signal.addEventListener('abort', end, { once: true });
+    // One listener serves all waits, because adding and removing one takes longer than decoding a change.
+    let wait: PromiseWithResolvers<IteratorResult<WatchItem>> | null = null;
+    onAbort(signal, () => {
+      wait?.reject(signal.reason);
+      end();
+    });
     try {
       for (;;) {
-        const { done, value } = await this.#guarded(signal, true, () => changes.next());
+        if (!this.isClosed) signal.throwIfAborted();
+        wait = Promise.withResolvers();
+        this.#guarded(undefined, true, () => changes.next()).then(wait.resolve, wait.reject);
+        const { done, value } = await wait.promise;
         if (done) return;
         yield value;
       }

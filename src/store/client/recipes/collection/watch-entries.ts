@@ -48,7 +48,8 @@ export async function* watchEntries<Output>(
       yield change;
       continue;
     }
-    const entry = await (change.kv === null ? deletedEntry(codec, change) : codec.readListed(change.kv, onInvalid));
+    const read = change.kv === null ? deletedEntry(codec, change) : codec.readListed(change.kv, onInvalid);
+    const entry = 'then' in read ? await read : read;
     if (entry === null) continue;
     checkValue(entry.value);
     if (options.previous) {
