@@ -248,6 +248,13 @@ test('the limit of list caps the total over all ranges, and causes no warning', 
   assert.deepEqual(warnings, []);
 });
 
+test('list obeys a signal that its options inherit', async () => {
+  await using store = await open(':memory:');
+  const controller = new AbortController();
+  controller.abort();
+  await assert.rejects(Array.fromAsync(store.queue('q').list('waiting', controller)), { name: 'AbortError' });
+});
+
 test('a job that ends during a list does not count towards its limit', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');

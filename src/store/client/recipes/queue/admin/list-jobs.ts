@@ -16,8 +16,10 @@ export async function* listJobs<T>(
   store: KeyValueStore,
   keys: JobKeys,
   state: JobState,
-  { limit, ...options }: ListJobsOptions,
+  { limit, signal, ...undeclared }: ListJobsOptions,
 ): AsyncGenerator<JobStatus<T>> {
+  // Programs may rely on the options of `range`, such as `order`, which have always taken effect here.
+  const options = { ...undeclared, signal };
   // The scans have no limit, because a job that is skipped below does not count.
   let remaining = wholeNumber(limit, 'limit') || Number.POSITIVE_INFINITY;
   const scans = keys.stateRanges(state).map((range) => scan(store, range, options));
