@@ -1,5 +1,6 @@
 /** Finds a key over which a transaction has lost a conflict. The store says only that some compare has failed. */
-import { withoutIndexedValues } from '../../../api/index-keys.ts';
+import { toByteString } from '../../../api/byte-string.ts';
+import { describeKey } from '../../../api/calls/describe-key.ts';
 import type { Compare } from '../../../api/kv_pb.ts';
 import { toText } from '../bytes.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
@@ -8,8 +9,6 @@ import type { CallOptions } from '../options/call-options.ts';
 import { keysRead } from '../results.ts';
 import { inNamespace, prefixOf } from '../scope.ts';
 import { commitIf } from './commit-if.ts';
-
-const KEY_CHARACTERS_MAX = 200;
 
 /**
  * Returns a clause for a warning that names a key, or the empty string if the transaction has read nothing. It never
@@ -21,9 +20,9 @@ export async function describeConflict(
   options: CallOptions,
 ): Promise<string> {
   const changed = await findChangedKey(store, compares, options).catch(() => null);
-  if (changed !== null) return `, most recently over ${describeKey(store, changed)}`;
+  if (changed !== null) return `, most recently over ${nameKey(store, changed)}`;
   const [first] = compares;
-  return first === undefined ? '' : `, after reading ${describeKey(store, first.key)}`;
+  return first === undefined ? '' : `, after reading ${nameKey(store, first.key)}`;
 }
 
 async function findChangedKey(
@@ -44,8 +43,6 @@ async function findChangedKey(
   return keysRead(results[0])[0]?.key ?? null;
 }
 
-function describeKey(store: KeyValueStore, key: Uint8Array): string {
-  const text = withoutIndexedValues(toText(key));
-  const shown = text.length > KEY_CHARACTERS_MAX ? `${text.slice(0, KEY_CHARACTERS_MAX)}…` : text;
-  return inNamespace(`the key "${shown}"`, toText(prefixOf(store)));
+function nameKey(store: KeyValueStore, key: Uint8Array): string {
+  return inNamespace(`the key ${describeKey(toByteString(key))}`, toText(prefixOf(store)));
 }

@@ -312,7 +312,8 @@ for (const [cause, read, change, named] of [
     (other, run) => other.delete(`r/${run}`),
     /key "r\/\d+"/,
   ],
-  ['a long key', (tx) => tx.get('k'.repeat(9_000)), (other) => other.put('k'.repeat(9_000), ''), /key "k{9,200}…"/],
+  ['a long key', (tx) => tx.get('k'.repeat(9_000)), (other) => other.put('k'.repeat(9_000), ''), /key "k{24}…k{24}"/],
+  ['a key with a line break', (tx) => tx.get('a\nb'), (other) => other.put('a\nb', ''), /key "a\\x0ab"/],
 ]) {
   for (const prefix of ['', 'tenant/']) {
     test(`the warning of starvation names the key that has changed: ${cause}, with the prefix "${prefix}"`, (t) =>
