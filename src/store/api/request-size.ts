@@ -13,7 +13,7 @@ const REQUEST_BYTES_LOWEST = 64 * KIB;
 
 /** How the limit of a command with `--data` can be raised. The command has no flag for that. */
 export const DIRECTORY_LIMIT_ADVICE =
-  'With --data, only a program that shares the directory can raise the limit, with maxRequestBytes of open()';
+  'With --data, only a running program that shares the directory can raise the limit, with maxRequestBytes of open()';
 
 /**
  * Parses the setting of `open()` or `coterie serve`.

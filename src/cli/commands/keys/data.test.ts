@@ -253,7 +253,7 @@ test('with --data, the error for a large value offers no flag, and says what can
       const inputChunks = () => Readable.from([Buffer.from(line)]);
       const { code, stderr } = await runRecorded([...typed, '--data', directory], { inputChunks });
       assert.equal(code, 1, stderr);
-      assert.match(stderr, /only a program that shares the directory can raise .*maxRequestBytes/);
+      assert.match(stderr, /only a running program that shares the directory can raise .*maxRequestBytes/);
       assert.doesNotMatch(stderr, /--max-request-bytes/);
       if (typed[0] !== 'collection') assert.match(stderr, limit);
     }
