@@ -17,7 +17,7 @@ test('every name that a test imports exists', () => {
   assert.deepEqual(problems, []);
 });
 
-test('a missing name is found in every form of import', () => {
+test('a missing name is found in static imports, re-exports and awaited imports', () => {
   const write = (name: string, source: string): string => {
     writeFileSync(join(directory, name), source);
     return join(directory, name);
