@@ -54,8 +54,7 @@ export function overview(sections: readonly Section[]): string {
   // Format all commands as one table, so that the summaries line up across sections.
   const rows = commandTable(sections.flatMap(({ commands }) => commands)).split('\n');
   const listing = sections.map(({ title, commands }) => `${title}:\n${rows.splice(0, commands.length).join('\n')}\n`);
-  return `Coterie: a distributed, fault-tolerant, strongly consistent, sharded key-value store on Multi-Paxos consensus,
-and the lab in which it is built
+  return `Coterie: a distributed, fault-tolerant, strongly consistent key-value store for your service's data, jobs and locks
 
 Usage: coterie COMMAND [flags]
 

@@ -55,7 +55,7 @@ function extendMarkdown(markdown) {
 export default {
   title: 'Coterie',
   description:
-    'A distributed, fault-tolerant, strongly consistent, sharded key-value store on Multi-Paxos consensus, and the lab in which it is built',
+    "A distributed, fault-tolerant, strongly consistent key-value store for your service's data, jobs and locks",
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   ignoreDeadLinks: [/^\/course\//],
   metaChunk: true,

@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { packedFiles } from '../../../scripts/release/packed-files.ts';
-import { readmeTopics } from '../../manual/readme-topics.ts';
+import { labTopics } from '../../manual/lab-topics.ts';
 import { copyBuild } from '../../support/built.ts';
 import { ROOT } from '../../support/paths.ts';
 import { everyNth, sample } from '../../support/seeds.ts';
@@ -63,8 +63,8 @@ describe('an installed package', () => {
     }
   }
 
-  test('runs what the README and the help recommend', async () => {
-    const topics = readmeTopics().filter(({ commands }) => commands.length === 1);
+  test("runs what the lab's start page and the help recommend", async () => {
+    const topics = labTopics().filter(({ commands }) => commands.length === 1);
     assert.equal(topics.length, 13);
     for (const { commands, exitCode } of everyNth(3, topics)) {
       const { code, stderr } = await typed(commands[0]);

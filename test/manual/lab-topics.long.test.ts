@@ -7,13 +7,13 @@ import { MAIN, ROOT } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { readmeTopics } from './readme-topics.ts';
+import { labTopics } from './lab-topics.ts';
 
 const directory = temporaryDirectory();
-const topics = readmeTopics();
+const topics = labTopics();
 const wordsOf = (command) => [MAIN, ...command.split(' ').slice(1)];
 
-test("the README's table has the topics of a course, and their folders exist", async () => {
+test("the lab's start page has the topics of a course, and their folders exist", async () => {
   const names = topics.map(({ name }) => name).join();
   for (const topic of ['Two generals', 'VMware FT', 'Protocol Buffers', 'Quizzes', 'Byzantine', 'MapReduce'])
     assert.ok(names.includes(topic), topic);
@@ -21,14 +21,14 @@ test("the README's table has the topics of a course, and their folders exist", a
 });
 
 for (const { name, commands, exitCode } of topics.filter(({ commands }) => commands.length === 1)) {
-  test(`the README's command for '${name}' works outside the checkout`, async () => {
+  test(`the start page's command for '${name}' works outside the checkout`, async () => {
     const { code, stdout, stderr } = await execute(process.execPath, wordsOf(commands[0]), { cwd: directory });
     assert.deepEqual({ code, stderr }, { code: exitCode, stderr: '' });
     assert.match(stdout, exitCode === 0 ? /\S/ : /Violation found/);
   });
 }
 
-test("the README's request-reply client reaches its server", async () => {
+test("the start page's request-reply client reaches its server", async () => {
   const [[serve, call], ...others] = topics.map(({ commands }) => commands).filter(({ length }) => length > 1);
   assert.deepEqual(others, []);
   const [client, udp] = await freePorts(2);

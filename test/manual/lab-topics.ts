@@ -1,6 +1,6 @@
 import { read } from './pages.ts';
 
-/** A row of the README's table of the lab. */
+/** A row of the table of topics on the lab's start page. */
 export interface Topic {
   readonly name: string;
   /** Below `src/`. */
@@ -11,9 +11,9 @@ export interface Topic {
   readonly exitCode: number;
 }
 
-export function readmeTopics(): Topic[] {
+export function labTopics(): Topic[] {
   const codeIn = (cell: string): string[] => Array.from(cell.matchAll(/`(.*?)`/g), ([, code = '']) => code);
-  const rows = read('README.md').matchAll(/^\| ([^|]+) \| ([^|]+) \| (`coterie [^|]+) \|$/gm);
+  const rows = read('docs/start/lab.md').matchAll(/^\| ([^|]+) \| ([^|]+) \| (`coterie [^|]+) \|$/gm);
   return Array.from(rows, ([, name = '', folders = '', commands = '']) => ({
     name,
     folders: codeIn(folders),
