@@ -168,7 +168,7 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
     // One listener serves all waits, because adding and removing one takes longer than decoding a change.
     let wait: PromiseWithResolvers<IteratorResult<WatchItem>> | null = null;
     onAbort(signal, () => {
-      wait?.reject(signal.reason);
+      if (!this.isClosed) wait?.reject(signal.reason);
       end();
     });
     try {

@@ -244,3 +244,19 @@ for (const [name, stream] of Object.entries(STREAMS)) {
     await assert.rejects(closed.next(), { code: 'closed' });
   });
 }
+
+for (const isWaiting of [true, false]) {
+  test(`a close that precedes an abort ends a watch as closed, ${isWaiting ? 'during a wait' : 'between changes'}`, async () => {
+    const store = await open(':memory:');
+    await store.put('a', '');
+    const controller = new AbortController();
+    const changes = store.watch(ALL, { initial: true, signal: controller.signal })[Symbol.asyncIterator]();
+    await changes.next();
+    const pending = isWaiting ? changes.next() : null;
+    await setImmediate();
+    const closing = store.close();
+    controller.abort();
+    await assert.rejects(pending ?? changes.next(), { code: 'closed' });
+    await closing;
+  });
+}

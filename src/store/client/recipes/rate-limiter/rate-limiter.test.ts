@@ -91,3 +91,34 @@ test('an idle key notices that another client has added to a bucket', () =>
     }
     assert.equal((await limiter.take('ada')).allowed, false);
   }));
+
+test('a read forgets the last bucket once the store has deleted it', () =>
+  calm(async ({ store }) => {
+    const permits = new Permits(store, 'limit/', { limit: 1, windowMs: 60_000 });
+    await permits.takeUnconditionally(1);
+    assert.equal(permits.available, 0);
+    await store.delete({ prefix: 'limit/' });
+    await permits.read();
+    assert.equal(permits.available, 1);
+  }));
+
+test('packing again keeps what was read since, and that a bucket was given up after a failed write', () =>
+  calm(async ({ store }) => {
+    const rate = { limit: 100, windowMs: 60_000 };
+    const resume = (from: Permits, through = store): Permits => {
+      const resumed = new Permits(through, 'limit/', rate);
+      resumed.unpack(from.pack());
+      return resumed;
+    };
+    const first = new Permits(store, 'limit/', rate);
+    await first.takeUnconditionally(1);
+    await new Permits(store, 'limit/', rate).takeUnconditionally(1);
+    const reading = resume(first);
+    await reading.read();
+    assert.equal(resume(reading).available, 98);
+
+    const failing = resume(reading, { clock: store.clock, commit: () => Promise.reject(new Error('no answer')) });
+    await assert.rejects(failing.takeUnconditionally(1), /no answer/);
+    await resume(failing).takeUnconditionally(1);
+    assert.equal(await store.count({ prefix: 'limit/' }), 3);
+  }));
