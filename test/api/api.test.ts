@@ -20,7 +20,7 @@ test('the public surface', async (t) => {
     assert.deepEqual(
       [...breaks].filter((each) => !(each in reviewed)),
       [],
-      'see docs/reference/compatibility.md',
+      'see "Changing the public surface" in docs/internals/extending.md',
     );
     assert.deepEqual(
       Object.keys(reviewed).filter((each) => !breaks.has(each)),
