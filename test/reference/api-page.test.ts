@@ -20,6 +20,7 @@ test('docs/reference/api.md says what the types say', async (t) => {
   const page = apiPage(index, (path) => `${declared(path)}\n${shared}`);
   t.assert.fileSnapshot(page, join(ROOT, 'docs/reference/api.md'), { serializers: [String] });
   assert.match(page, /^interface QueueOptions/m, 'the page has the types that a file re-exports');
+  assert.doesNotMatch(page, /@internal/);
   const report = readFileSync(join(ROOT, 'api/current.txt'), 'utf8');
   assert.deepEqual(
     new Set(page.match(/(?<=^### )\w+$/gm)),

@@ -11,17 +11,17 @@ interface Part {
 const HEAD = `# Store API
 
 Everything that \`coterie\` exports. Generated from the doc comments by \`npm run api\`; every example runs in a test.
-Any call can reject with the common [error codes](errors.md), besides those under *Rejects*.
+Any call can reject with the common errors, besides those under *Rejects*. [Error codes](errors.md) explains them all.
 
 Other entry points: [\`coterie/testing\`](api/testing.md), the [adapters](api/adapters.md), and the lab's [\`kernel\`](api/kernel.md),
 [\`check\`](api/check.md), [\`sim\`](api/sim.md), [\`host\`](api/host.md), [\`protocols\`](api/protocols.md) and [\`rpc\`](api/rpc.md).
 `;
 
 /** These are explained each by itself, in this order; what they take and give follows as it is declared. */
-const EXPLAINED = [
-  ...['open', 'connect', 'Store', 'compare', 'op'],
-  ...['ErrorCode', 'DirectoryErrorCode', 'MemberErrorCode'],
-];
+const EXPLAINED = ['open', 'connect', 'Store', 'compare', 'op'];
+
+/** A member of an interface, with its comment, that is marked as internal. */
+const INTERNAL_MEMBER = /^ {4}\/\*\* .*@internal \*\/\n(?:.*\n)*? {4}\S.*;\n/gm;
 
 /** `StoreStatus` stands for these. */
 const BEHIND = ['MemberStatus', 'MemberDescription', 'CertificateExpiry', 'RetentionPolicy'];
@@ -68,8 +68,9 @@ function partsWithReexports(
   return parts;
 }
 
-function declared({ text, comment }: Part): string {
-  if (comment === '') return text;
+function declared({ name, text, comment }: Part): string {
+  // The page of error codes explains each code.
+  if (comment === '' || name.endsWith('ErrorCode')) return text;
   const lines = comment.split('\n');
   return lines.length === 1
     ? `/** ${comment} */\n${text}`
@@ -117,7 +118,10 @@ function partsOf(source: string, indent: string): Part[] {
     const plain = text.replaceAll(new RegExp(`^${indent}`, 'gm'), '').replace(/^(?:export |declare )+/, '');
     parts.push({
       name,
-      text: plain.replaceAll(/^ {4}(?:#private;|constructor\(.*)\n/gm, '').trimEnd(),
+      text: plain
+        .replaceAll(/^ {4}(?:#private;|constructor\(.*)\n/gm, '')
+        .replaceAll(INTERNAL_MEMBER, '')
+        .trimEnd(),
       comment: comment.replaceAll(/^ *\* ?/gm, '').trim(),
     });
   }
