@@ -1,7 +1,17 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { closeSync, constants, cpSync, existsSync, mkdirSync, openSync, utimesSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  utimesSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { before, type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -53,6 +63,21 @@ function holdCheck(t: TestContext, directory: string): () => void {
   };
 }
 
+/**
+ * Whether a thread waits for the reader of a named pipe. An earlier abort would end the check's thread at once. Where
+ * the kernel does not say what threads wait for, this assumes that one does.
+ */
+function isCheckHeld(): boolean {
+  const waits = globSync('/proc/self/task/*/wchan').flatMap((path) => {
+    try {
+      return readFileSync(path, 'utf8');
+    } catch {
+      return []; // the thread has ended
+    }
+  });
+  return waits.every((name) => name === '0') || waits.some((name) => /wait_for_partner|fifo_open|pipe_wait/.test(name));
+}
+
 function assertUntouched(directory: string): void {
   assert.equal(isStorageOpen(directory), false);
   for (const stamp of ['clean-close', 'last-flush']) assert.equal(existsSync(join(directory, 'storage', stamp)), false);
@@ -78,7 +103,7 @@ for (const shared of [false, true]) {
     const abort = new AbortController();
     const reason = new Error('no longer needed');
     const opening = open(directory, { name: 'a', shared, signal: abort.signal }).then(assert.fail, (error) => error);
-    await eventually(() => warnings.some(({ code }) => code === 'checkingData'));
+    await eventually(() => warnings.some(({ code }) => code === 'checkingData') && isCheckHeld());
     abort.abort(reason);
     await assert.rejects(open(directory, { name: 'a' }), { code: 'inUse' }).finally(release);
     assert.equal(await opening, reason);
