@@ -26,7 +26,8 @@ export type Commit =
   | '5aeba2db'
   | 'efeaf377'
   | '72b55418'
-  | 'fbe3511c';
+  | 'fbe3511c'
+  | '822f9756';
 
 /** The command line and the client library of a release. */
 export interface Release {
