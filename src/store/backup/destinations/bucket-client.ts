@@ -81,8 +81,7 @@ export class BucketClient {
       silenceMs: this.#timeouts.silenceMs,
     };
     const startMs = realNow();
-    this.#contact?.onRequest();
-    const response = await exchange(request, limits, signal, () => this.#contact?.onResponse());
+    const response = await exchange(request, limits, signal, this.#contact);
     this.#latencyMs = realNow() - startMs - transferMs(request.body) - transferMs(response.body);
     return response;
   }

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import dns from 'node:dns';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { BucketGateway } from '../../../../test/support/servers/bucket-gateway.ts';
+import { BucketClient } from './bucket-client.ts';
 import { BucketContact, contactMemoryFor } from './bucket-contact.ts';
 
 test("a bucket is silent three seconds after the first request, until it answers any of the process's stores", async (t) => {
@@ -25,4 +28,29 @@ test("a bucket is silent three seconds after the first request, until it answers
   assert.equal(second.isSilent, false);
   assert.equal(await isSilentAfterRequests(openStore()), false);
   assert.equal(await isSilentAfterRequests(openStore('http://other')), true);
+});
+
+test('the three seconds start when the name lookup has ended, or at once for an address', async (t) => {
+  await using gateway = await BucketGateway.start(() => new Promise(() => {}));
+  const waitAsync = t.mock.method(Atomics, 'waitAsync', () => ({ value: new Promise(() => {}) }));
+  const lookup = t.mock.method(dns, 'lookup', () => {});
+  const requests = new AbortController();
+  t.after(() => requests.abort());
+  const send = (endpoint) => {
+    const credentials = { accessKeyId: 'id', secretAccessKey: 'secret' };
+    const contact = contactMemoryFor(endpoint);
+    const client = new BucketClient({ dialect: 's3', region: 'us-east-1', credentials, contact });
+    const request = { method: 'GET', url: new URL(endpoint), headers: {}, body: undefined };
+    client.send(request, requests.signal).catch(() => {});
+  };
+
+  send(gateway.endpoint.replace('127.0.0.1', 'bucket.test'));
+  await setImmediate();
+  assert.equal(waitAsync.mock.callCount(), 0);
+  lookup.mock.calls[0].arguments[2](null, [{ address: '127.0.0.1', family: 4 }]);
+  await setImmediate();
+  assert.equal(waitAsync.mock.callCount(), 1);
+
+  send(gateway.endpoint);
+  assert.equal(waitAsync.mock.callCount(), 2);
 });

@@ -32,7 +32,7 @@ export class BucketContact {
     return Atomics.load(this.#words, STATE) === ANSWERED;
   }
 
-  /** Whether the first request is three seconds old, and no request has been answered. */
+  /** Whether no request has been answered, three seconds after the first one had looked up the bucket's name. */
   get isSilent(): boolean {
     return Atomics.load(this.#words, STATE) === SILENT;
   }

@@ -1,6 +1,7 @@
 /** Sends one HTTP request, and reads the whole response. Unlike `fetch`, it follows no redirect and decodes no content. */
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import type { LookupFunction } from 'node:net';
 import { lookUpOrRecall } from './lookup.ts';
 
 export interface HttpRequest {
@@ -34,22 +35,35 @@ export function transferMs(body: Uint8Array | undefined): number {
   return Math.ceil((body?.length ?? 0) / SLOW_LINK_BYTES_PER_MS);
 }
 
-/**
- * The connection is kept for the next request, and then keeps no process alive.
- * @param onResponse  is called when the response begins
- */
+export interface ExchangeObserver {
+  /** The server is being asked: the name lookup has ended, or none was needed. */
+  onRequest(): void;
+  /** The response has begun. */
+  onResponse(): void;
+}
+
+/** The connection is kept for the next request, and then keeps no process alive. */
 export function exchange(
   request: HttpRequest,
   limits: Limits,
   signal: AbortSignal,
-  onResponse: () => void,
+  observer: ExchangeObserver | null,
 ): Promise<HttpResponse> {
   const { method, url, headers, body } = request;
   const { responseMs, silenceMs } = limits;
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
   const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
   const sendingMs = transferMs(body);
-  const outgoing = send(url, { method, headers, signal, lookup: lookUpOrRecall, timeout: silenceMs + sendingMs });
+  let isLookingUp = false;
+  const lookup: LookupFunction = (name, options, callback) => {
+    isLookingUp = true;
+    lookUpOrRecall(name, options, (...result) => {
+      observer?.onRequest();
+      callback(...result);
+    });
+  };
+  const outgoing = send(url, { method, headers, signal, lookup, timeout: silenceMs + sendingMs });
+  if (!isLookingUp) observer?.onRequest();
   const timeOut = (): void => {
     const error = Object.assign(new Error('timed out'), { code: 'ETIMEDOUT' });
     reject(error);
@@ -61,7 +75,7 @@ export function exchange(
   outgoing.on('error', reject);
   outgoing.on('response', (incoming) => {
     clearTimeout(responseTimer);
-    onResponse();
+    observer?.onResponse();
     const head = { status: incoming.statusCode ?? 0, headers: incoming.headers };
     // `buffer` of node:stream/consumers goes through a Blob, which costs a restore's many small requests more.
     const chunks: Buffer[] = [];
