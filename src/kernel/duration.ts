@@ -2,7 +2,7 @@ import { commaProblem, DECIMAL, scaled } from './quantity.ts';
 
 export const SECOND_MS = 1_000;
 const MINUTE_MS = 60_000;
-const HOUR_MS = 3_600_000;
+export const HOUR_MS = 3_600_000;
 export const DAY_MS = 86_400_000;
 
 /** Milliseconds per unit, with its spellings. The first spelling is the one that errors use. */

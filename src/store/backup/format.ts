@@ -124,8 +124,23 @@ export interface Manifest {
   readonly keys: number;
   /** Total size of the parts, as stored. */
   readonly bytes: number;
-  /** Changes when the users or roles do. */
+  /** Changes when the users or roles do. It is read before the snapshot, so the parts may have later users. */
   readonly authVersion: string;
+}
+
+/**
+ * Records which users and roles the store has, because only a full backup holds them. One is written before the next
+ * segment when they change. Each full backup has one too, under its own name, which tells its version if the manifest is
+ * damaged or was never written. Releases before 0.11 ignore these objects, and write none.
+ */
+export interface UsersRecord {
+  readonly chainId: string;
+  /** Begins with the number of the next segment. */
+  readonly name: string;
+  readonly authVersion: string;
+  /** Up to this revision and time, the store had the users of the chain's earlier records. */
+  readonly afterRevision: number;
+  readonly afterMs: number;
 }
 
 const CHAIN_ID = { chainId: ['chainId', text] } as const;
@@ -184,6 +199,14 @@ export const manifestV1: Schema<Manifest> = record<Manifest>({
   keys: ['keys', count],
   bytes: ['bytes', count],
   authVersion: ['authVersion', text],
+});
+
+export const usersRecordV1: Schema<UsersRecord> = record<UsersRecord>({
+  ...CHAIN_ID,
+  name: ['name', text],
+  authVersion: ['authVersion', text],
+  afterRevision: ['afterRevision', count],
+  afterMs: ['afterMs', count],
 });
 
 /** Compresses in the caller's thread, so it is for small objects. */

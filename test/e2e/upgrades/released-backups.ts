@@ -77,8 +77,8 @@ export function testRestores(writer: Writer, kind: Kind): void {
     const fixture = await unpackBackup(t, writer, kind);
 
     await t.test('passes the check, which finds the chains that the release found', async () => {
-      const { isIntact, chains } = await run('restore', fixture.destination, '--check');
-      assert.equal(isIntact, true);
+      const { hasPassed, chains } = await run('restore', fixture.destination, '--check');
+      assert.equal(hasPassed, true);
       // A chain's age, which releases from 0.9 on print, depends on the date.
       const recorded = fixture.chains.map(({ ageMs: _, ...chain }) => chain);
       assert.partialDeepStrictEqual(chains, recorded);

@@ -60,7 +60,8 @@ export async function restoreFromDestination(given: Arguments, terminal: Termina
     const revision = chooseStartRevision(run, catalog, selection);
     await run.checkTarget();
     for (const warning of selection.warnings) run.warn(warning);
-    const { json, text, clusterId } = await withState(selection, run.onProgress, async (state) => {
+    const options = { onProgress: run.onProgress, acceptsOlderUsers: given.has('accept-older-users') };
+    const { json, text, clusterId } = await withState(selection, options, async (state) => {
       const { source, moment } = state;
       for (const warning of state.warnings) run.warn(warning);
       warnIfOthersMayDiffer(run, selection, moment);

@@ -4,10 +4,13 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
-import { DAY_MS } from '../../../kernel/duration.ts';
+import { DAY_MS, HOUR_MS } from '../../../kernel/duration.ts';
 import { ChainWriter, START_MS } from '../../../store/admin/restore/continuous/chain.fixture.ts';
 import { DirectoryDestination } from '../../../store/backup/destinations/directory.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+
+const CAUSES = /large uploads are refused, as behind nginx.* without close\(\)/;
+const CHECKS = [['--check'], ['--check', '--since', '25h']];
 
 async function newChain(t) {
   const path = join(temporaryDirectory(t), 'backup');
@@ -48,7 +51,7 @@ No problem found in what was checked of ${path}
   });
   assert.doesNotMatch(stdout.replace(path, '') + json.replace(path, ''), /intact/i);
   const whole = JSON.parse((await restore('--check', '--json')).stdout);
-  assert.deepEqual(Object.keys(whole), ['destination', 'chains', 'problems', 'isIntact']);
+  assert.deepEqual(Object.keys(whole), ['destination', 'chains', 'problems', 'hasPassed']);
   assert.equal((await restore('--check', '--since', '25')).code, 2);
 });
 
@@ -69,24 +72,70 @@ test('--check --since finds damage since the time, damage that the latest moment
   }
 });
 
-test('only --check --since fails once the newest full backup is three days older than the latest moment', async (t) => {
+test('both checks fail once the newest full backup is three days older than the latest moment', async (t) => {
   const { writer, restore } = await newChain(t);
-  const CAUSES = /large uploads are refused, as behind nginx.* without close\(\)/;
   await writer.follow({ a: '' });
-  assert.match((await restore('--check', '--since', '25h')).stderr, CAUSES);
+  for (const flags of CHECKS) assert.match((await restore(...flags)).stderr, CAUSES);
   await writer.backUp();
   writer.nowMs += 3 * DAY_MS - 1;
   await writer.upload();
   t.mock.method(Date, 'now', () => writer.nowMs + 30 * DAY_MS);
-  assert.equal((await restore('--check', '--since', '25h')).code, 0);
+  for (const flags of CHECKS) assert.equal((await restore(...flags)).code, 0);
 
   writer.nowMs += 1;
   await writer.upload();
-  const { code, stdout, stderr } = await restore('--check', '--since', '25h', '--json');
-  assert.deepEqual([code, JSON.parse(stdout).hasPassed], [1, false]);
-  assert.match(stderr, /is 3 days older than the latest moment/);
-  assert.match(stderr, CAUSES);
-  for (const flags of [['--check'], ['--max-age', '31d']]) assert.equal((await restore(...flags)).code, 0);
+  for (const flags of CHECKS) {
+    const { code, stdout, stderr } = await restore(...flags, '--json');
+    assert.deepEqual([code, JSON.parse(stdout).hasPassed], [1, false]);
+    assert.match(stderr, /is 3 days older than the latest moment/);
+    assert.match(stderr, CAUSES);
+    assert.doesNotMatch((await restore(...flags)).stdout, /is intact|No problem/);
+  }
+  assert.equal((await restore('--max-age', '31d')).code, 0);
+});
+
+/** Returns the exit codes of both checks and of `--max-age`. */
+async function codesOf(restore) {
+  const codes = [];
+  for (const flags of [...CHECKS, ['--max-age', '99d']]) codes.push((await restore(...flags)).code);
+  return codes;
+}
+
+for (const recordsUsers of [true, false]) {
+  test(`a full backup that is running is no failure, until a day after the first attempt (records: ${recordsUsers})`, async (t) => {
+    const { path, writer, folder, restore } = await newChain(t);
+    const beginBackup = async () => await rm(join(path, folder.manifestPath((await writer.backUp()).backup)));
+    t.mock.method(Date, 'now', () => writer.nowMs);
+    writer.recordsUsers = recordsUsers;
+    await writer.backUp();
+    writer.nowMs += 30 * DAY_MS;
+    await beginBackup();
+    writer.nowMs += DAY_MS - 1;
+    await beginBackup();
+    assert.deepEqual(await codesOf(restore), [0, 0, 0]);
+    assert.match((await restore('--check')).stdout, /is due, and may still be running: the newest full backup/);
+    writer.nowMs += 1;
+    assert.deepEqual(await codesOf(restore), [1, 1, recordsUsers ? 0 : 1]);
+  });
+}
+
+test('every check fails once a change of the users has had no full backup for an hour, unless one is running', async (t) => {
+  const { path, writer, folder, restore } = await newChain(t);
+  t.mock.method(Date, 'now', () => writer.nowMs);
+  await writer.backUp();
+  await writer.recordUsers('2');
+  await writer.upload();
+  writer.nowMs += HOUR_MS - 1;
+  assert.deepEqual(await codesOf(restore), [0, 0, 0]);
+  assert.match((await restore('--check')).stdout, /may still be running: the users or roles changed after/);
+  writer.nowMs += 1;
+  assert.deepEqual(await codesOf(restore), [1, 1, 1]);
+  assert.match((await restore('--check')).stderr, /the latest moment needs --accept-older-users/);
+
+  await rm(join(path, folder.manifestPath((await writer.backUp({ authVersion: '2' })).backup)));
+  assert.deepEqual(await codesOf(restore), [0, 0, 0]);
+  await writer.backUp({ authVersion: '2' });
+  assert.doesNotMatch((await restore('--check')).stdout, /is due/);
 });
 
 test('a file that cannot be read is a problem with its error, and nothing advises to move or delete it', async (t) => {

@@ -49,7 +49,7 @@ export class RemoteMember implements SourceStore {
     if (response.type === 'refused') throw new RefusedError(response.code, response.message);
     const { clusterId, revision } = response;
     if (!clusterId) throw notExecuted('the cluster has not chosen its id yet');
-    return { clusterId, revision, authVersion: await this.#readAuthVersion(signal) };
+    return { clusterId, revision, ...(await this.#readAuthVersion(signal)) };
   }
 
   watch(startRevision: number, signal: AbortSignal): ChangeStream {
@@ -86,17 +86,18 @@ export class RemoteMember implements SourceStore {
     return this.#server;
   }
 
-  async #readAuthVersion(signal: AbortSignal): Promise<string> {
+  async #readAuthVersion(signal: AbortSignal): Promise<Pick<StoreHead, 'authVersion' | 'isAuthCached'>> {
     const { isEtcd, hasAuthStatus } = await this.#identify(signal);
     const readStatus = () => this.#backend.request(authService.authStatus, Empty.of(), true, signal);
-    if (!isEtcd) return String((await readStatus()).authRevision);
-    if (realNow() - this.#etcdAuth.readAtMs >= ETCD_AUTH_INTERVAL_MS) {
+    if (!isEtcd) return { authVersion: String((await readStatus()).authRevision), isAuthCached: false };
+    const isAuthCached = realNow() - this.#etcdAuth.readAtMs < ETCD_AUTH_INTERVAL_MS;
+    if (!isAuthCached) {
       const state = hasAuthStatus
         ? await readStatus().then(({ authRevision, enabled }) => [authRevision, enabled])
         : await this.#listUsersAndRoles(signal);
       this.#etcdAuth = { version: hash('sha256', JSON.stringify(state)), readAtMs: realNow() };
     }
-    return this.#etcdAuth.version;
+    return { authVersion: this.#etcdAuth.version, isAuthCached };
   }
 
   /** It does not show a changed password, which therefore reaches the backup only with the next full one. */

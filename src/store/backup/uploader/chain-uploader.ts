@@ -8,6 +8,7 @@ import type { DifferingChains } from './differing-chains.ts';
 import { SegmentWriter, type WriterOptions } from './segment-writer.ts';
 import type { StoreHead } from './source-store.ts';
 import { backoffMs } from './timing.ts';
+import { UsersRecorder } from './users-recorder.ts';
 
 /** Only a takeover ends a refusal, so it is retried less often. */
 const REFUSAL_RETRY_MS = 10_000;
@@ -27,8 +28,8 @@ export class ChainUploader {
   /** The chain that the last search found to be this store's newest, even if it could not start the next. Or null. */
   ownChain: Chain | null = null;
   latestProbe: Probe | null = null;
-  /** The latest `authVersion` of the store. */
-  authVersion: string | null = null;
+  /** The version of the users that the chain has at `tail`. Null until a writer has found or recorded the store's. */
+  tailAuthVersion: string | null = null;
   isRefused = false;
   readonly #context: UploaderContext;
   readonly #options: ChainUploaderOptions;
@@ -37,6 +38,7 @@ export class ChainUploader {
   #found: { readonly chainId: string; readonly failures: number } | null = null;
   /** Writers in a row that have ended without an upload. */
   #attempts = 0;
+  #latestAuthVersion: string | null = null;
 
   constructor(context: UploaderContext, options: ChainUploaderOptions) {
     this.#context = context;
@@ -48,6 +50,11 @@ export class ChainUploader {
   /** Whether a search has found a chain of this store, and none has been refused since. */
   get mayOwn(): boolean {
     return this.#found !== null && !this.isRefused;
+  }
+
+  /** Whether the chain has recorded the latest version of the users that the store has reported. */
+  get hasRecordedUsers(): boolean {
+    return this.#latestAuthVersion === this.tailAuthVersion;
   }
 
   /** The failures in a row since `ownChain` was found. Those of the search before it were reads. */
@@ -76,7 +83,7 @@ export class ChainUploader {
   async probe(signal: AbortSignal): Promise<Probe & StoreHead> {
     const atMs = this.#context.clock.wallMs();
     const head = await this.#context.store.readHead(signal);
-    this.authVersion = head.authVersion;
+    this.#latestAuthVersion = head.authVersion;
     this.latestProbe = { revision: head.revision, atMs };
     return { ...head, atMs };
   }
@@ -108,18 +115,23 @@ export class ChainUploader {
     const attachment = await attach(search);
     if (attachment.isNew) onNewChain(attachment.chain, this.tail);
     this.#started.resolve();
+    const users = await UsersRecorder.resume(attachment, probe);
+    signal.throwIfAborted();
     this.isRefused = false;
     this.tail = attachment;
+    this.tailAuthVersion = users.hasChange ? null : probe.authVersion;
     this.#setOwnChain(attachment.chain);
     this.writer = new SegmentWriter(this.#context, attachment, probe, {
       intervalMs,
       isAwaited,
       failures,
+      users,
       onHead: ({ authVersion }) => {
-        this.authVersion = authVersion;
+        this.#latestAuthVersion = authVersion;
       },
-      onUploaded: (tail) => {
+      onUploaded: (tail, authVersion) => {
         this.tail = tail;
+        this.tailAuthVersion = authVersion;
         this.#attempts = 0;
         this.#found = { chainId: tail.chain.start.chainId, failures: 0 };
         failures.clear();

@@ -60,6 +60,19 @@ export async function upload(
   }
 }
 
+/** Uploads an object whose name is random. */
+export async function uploadNew(
+  context: UploaderContext,
+  path: string,
+  object: Uint8Array,
+  failures: Failures,
+  signal: AbortSignal,
+): Promise<void> {
+  if (!(await upload(context, path, object, failures, signal)))
+    throw new Error(`${path} already exists in ${context.destination.name}`);
+  failures.clear();
+}
+
 const CONCURRENT_REQUESTS_MAX = 16;
 
 /** Sends one request for each item, a few at a time. */

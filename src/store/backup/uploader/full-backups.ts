@@ -4,8 +4,8 @@ import { encodeObject, isDamage, type Manifest, manifestV1, orDamage } from '../
 import { type Chain, listChains } from '../layout.ts';
 import { openNewestFirst, type Tail } from './attach.ts';
 import type { ChainUploader } from './chain-uploader.ts';
-import type { Failures, UploaderContext } from './context.ts';
-import { uploadNew, uploadParts } from './full-backup.ts';
+import { type Failures, type UploaderContext, uploadNew } from './context.ts';
+import { uploadParts } from './full-backup.ts';
 import { LISTING_INTERVAL_MS, untilHole } from './holes.ts';
 import { backoffMs } from './timing.ts';
 
@@ -59,12 +59,14 @@ export class FullBackups {
     const { changed } = this.#context;
     const uploader = this.#uploader;
     for (;;) {
-      await changed.until(() => uploader.writer !== null, signal);
-      const { tail } = uploader;
+      await changed.until(() => uploader.writer !== null && uploader.tailAuthVersion !== null, signal);
+      const { tail, tailAuthVersion } = uploader;
       assert(tail !== null, 'a writer has started, but the end of its chain is unknown');
+      if (tailAuthVersion === null) continue; // another writer has started meanwhile
       this.#isBusy = true;
       try {
-        await this.#check(tail, signal);
+        await this.#check(tail);
+        if (this.#isDue(tailAuthVersion)) await this.#take(tail, tailAuthVersion, signal);
         this.#options.attempts.clear();
       } catch (error) {
         signal.throwIfAborted();
@@ -104,7 +106,7 @@ export class FullBackups {
     this.#hasLoss = false;
   }
 
-  async #check(tail: Tail, signal: AbortSignal): Promise<void> {
+  async #check(tail: Tail): Promise<void> {
     const { folder, start } = tail.chain;
     const known = this.newest?.chainId === start.chainId ? this.newest : null;
     const found = await orDamage(readNewestManifest(tail));
@@ -115,7 +117,6 @@ export class FullBackups {
       this.#options.onMissing(await restorableUntilMs(tail.chain));
     }
     this.#context.changed.notify();
-    if (this.#isDue()) await this.#take(tail, signal);
   }
 
   #onLoss({ message }: Error): void {
@@ -123,16 +124,16 @@ export class FullBackups {
     this.#options.onDamage(message);
   }
 
-  /** Users and roles are not in a watch, so only a full backup can record a change to them. */
-  #isDue(): boolean {
+  /** Users and roles are not in a watch, so only a full backup can save them. */
+  #isDue(authVersion: string | null = this.#uploader.tailAuthVersion): boolean {
     if (this.newest === null || !this.isRestorable) return true;
     const ageMs = Math.abs(this.#context.clock.wallMs() - this.newest.takenAtMs);
-    return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== this.#uploader.authVersion;
+    return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== authVersion;
   }
 
-  async #take(start: Tail, signal: AbortSignal): Promise<void> {
+  async #take(start: Tail, authVersion: string, signal: AbortSignal): Promise<void> {
     const { chain } = start;
-    const manifest = await uploadParts(this.#context, start, this.#options.uploads, signal);
+    const manifest = await uploadParts(this.#context, start, authVersion, this.#options.uploads, signal);
     // The chain may have been continued by a copy of the store. Only if it reaches the snapshot is that the chain's own.
     const isOther = (tail: Tail | null): boolean => tail?.chain.start.chainId !== chain.start.chainId;
     const hasReached = (tail: Tail | null): boolean =>

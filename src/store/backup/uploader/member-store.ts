@@ -14,7 +14,7 @@ export function followMember(member: Member): SourceStore {
       const authVersion = String(member.auth.state.revision);
       const { clusterId } = member.status();
       if (clusterId === 0n) throw new Error('the cluster has not chosen its id yet');
-      return { clusterId, revision: response.revision, authVersion };
+      return { clusterId, revision: response.revision, authVersion, isAuthCached: false };
     },
     watch: (startRevision, signal) => watch(member, startRevision, signal),
     async readLeaseTtl(id, signal) {

@@ -89,13 +89,15 @@ async function findBound(chain: Chain, oldestMs: number, nowMs: number): Promise
   return null;
 }
 
-/** Deletes the segments below a number, and the full backups that need them. */
+/** Deletes the segments below a number, the full backups that need them, and the records of the users before them. */
 async function removeBefore(folder: ChainFolder, segment: number): Promise<void> {
   const { destination, signal } = folder;
   const isBefore = (backup: string): boolean => firstSegmentOf(backup) < segment;
   for (const backup of (await folder.listManifests()).filter(isBefore))
     await destination.remove(folder.manifestPath(backup), signal);
   for (const backup of (await folder.listBackupsWithParts()).filter(isBefore)) await removeParts(folder, backup);
+  const records = (await folder.listUsersRecords()).filter(isBefore);
+  await inBatches(records, (name) => destination.remove(folder.usersRecordPath(name), signal));
   for await (const numbers of folder.listSegments()) {
     const old = numbers.filter((number) => number < segment);
     await inBatches(old, (number) => destination.remove(folder.segmentPath(number), signal));

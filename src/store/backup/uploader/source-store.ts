@@ -26,6 +26,8 @@ export interface StoreHead {
   readonly revision: number;
   /** Changes when the users or roles do. All members of a store return the same text for the same users. */
   readonly authVersion: string;
+  /** Whether `authVersion` was read before this call, so that the users may have changed since. */
+  readonly isAuthCached: boolean;
 }
 
 /**

@@ -175,15 +175,16 @@ export class Uploader {
   }
 
   /**
-   * Waits until a restore reaches the probe. It also lets the uploader record the time, take a full backup that is due,
-   * and prune, because a script may never run for longer. Those are not worth waiting for a retry.
+   * Waits until a restore reaches the probe. It also lets the uploader record the time and the users, take a full backup
+   * that is due, and prune, because a script may never run for longer. Those are not worth waiting for a retry.
    */
   async #finish(probe: Probe, signal: AbortSignal): Promise<void> {
     const chain = this.#chain;
     const fullBackups = this.#fullBackups;
     const isFlushed = (tail: Tail | null): boolean => {
       if (tail === null || tail.position.revision < probe.revision) return false;
-      return tail.position.completeAtMs >= probe.atMs - PROBE_AGE_MS_MAX || this.#segmentFailures.count > 0;
+      const isCurrent = chain.hasRecordedUsers && tail.position.completeAtMs >= probe.atMs - PROBE_AGE_MS_MAX;
+      return isCurrent || this.#segmentFailures.count > 0;
     };
     const hasGivenUp = (): boolean => fullBackups.isRestorable && this.#firstError(this.#uploadFailures) !== null;
     const isSettled = (): boolean => this.#pruner?.isSettled !== false && (fullBackups.isIdle || hasGivenUp());

@@ -10,6 +10,7 @@ import {
   type Position,
   partV1,
   segmentV1,
+  usersRecordV1,
 } from '../../../backup/format.ts';
 import { type Chain, ChainFolder, listChains, newBackupName } from '../../../backup/layout.ts';
 import type { Users } from '../../../machine/auth/users.ts';
@@ -33,6 +34,8 @@ export class ChainWriter {
   /** The uploader's last confirmed time. */
   completeAtMs: number;
   users: Users | null = null;
+  /** False writes the chain as releases before 0.11 did. */
+  recordsUsers = true;
   segments = 0;
   readonly keys: Map<string, KeyValue> = new Map();
   commits: Commit[] = [];
@@ -103,12 +106,22 @@ export class ChainWriter {
     }
   }
 
+  /** Records that the users have had this version since the last segment. */
+  async recordUsers(authVersion: string, name: string = newBackupName(this.segments + 1)): Promise<string> {
+    const { folder, start } = this.chain;
+    const after = { afterRevision: this.#previousRevision, afterMs: this.completeAtMs };
+    const object = await encodeObject(usersRecordV1, { chainId: start.chainId, name, authVersion, ...after });
+    await this.#create(folder.usersRecordPath(name), object);
+    return name;
+  }
+
   /** Takes a full backup now, with the segment that it needs. */
   async backUp({ keysPerPart = 2, authVersion = '1' }: FullBackupOptions = {}): Promise<Manifest> {
     const { chainId } = this.chain.start;
     const { folder } = this.chain;
     const firstSegment = this.segments + 1;
     const backup = newBackupName(firstSegment);
+    if (this.recordsUsers) await this.recordUsers(authVersion, backup);
     const unwritten = this.keys.values();
     const parts = Math.max(1, Math.ceil(this.keys.size / keysPerPart));
     let bytes = 0;

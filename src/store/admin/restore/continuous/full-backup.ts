@@ -1,6 +1,7 @@
 /** Reads the parts of a full backup. */
 import { damagedObject, isDamage, type Manifest, orDamage, type Part } from '../../../backup/format.ts';
-import type { Chain } from '../../../backup/layout.ts';
+import { type Chain, firstSegmentOf } from '../../../backup/layout.ts';
+import type { ChainEntry } from './catalog.ts';
 import { numbersBetween, readAhead, sizeOfRows } from './read-ahead.ts';
 
 /** @throws BackupError  if a part is missing or damaged, or the parts do not match the manifest */
@@ -37,4 +38,14 @@ export async function requireParts({ folder }: Chain, { backup, parts }: Manifes
   const existing = new Set(await folder.listParts(backup));
   const missing = numbersBetween(1, parts).find((number) => !existing.has(number));
   if (missing !== undefined) throw folder.missing(folder.partPath(backup, missing));
+}
+
+/** Returns the later full backups that have parts but no manifest, the oldest first. Each may be running or abandoned. */
+export async function listUnfinished(
+  { chain, backups, damagedBackups }: ChainEntry,
+  base: Manifest,
+): Promise<string[]> {
+  const finished = new Set([...backups.map(({ backup }) => backup), ...damagedBackups.map(({ name }) => name)]);
+  const names = await chain.folder.listBackupsWithParts();
+  return names.filter((name) => firstSegmentOf(name) > base.firstSegment && !finished.has(name));
 }

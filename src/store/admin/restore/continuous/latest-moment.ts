@@ -1,6 +1,7 @@
 /**
- * Finds the latest moment of a continuous backup, for `restore --max-age`. It reads only the catalog, and lists the other
- * objects that the moment needs. So it finds every missing one, but not the damage within a part or an earlier segment.
+ * Finds the latest moment of a continuous backup, for `restore --max-age`. It reads only the catalog and the latest
+ * records of the users, and lists the other objects that the moment needs. So it finds every missing one, but not the
+ * damage within a part or an earlier segment.
  */
 import { assert } from '../../../../kernel/assert.ts';
 import type { Destination } from '../../../backup/destinations/destination.ts';
@@ -11,6 +12,7 @@ import { type ChainEntry, readCatalog, wasPruned } from './catalog.ts';
 import { chooseChain, describeDoubt, findDoubts, onlyChain } from './choose-chain.ts';
 import { requireParts } from './full-backup.ts';
 import type { Moment } from './moment.ts';
+import { findDueByUsers, NO_FULL_BACKUP_CAUSES } from './overdue.ts';
 import { numbersBetween } from './read-ahead.ts';
 import { type RetryOptions, retryReads } from './retry-reads.ts';
 import { isUnreadable } from './unreadable.ts';
@@ -28,7 +30,7 @@ interface Options extends RetryOptions {
   readonly timeoutMs: number;
 }
 
-/** @throws BackupError  if there is no such moment, several chains have one, or it lacks an object */
+/** @throws BackupError  if there is no such moment, several chains have one, or it lacks an object or its users */
 export async function findLatestMoment(destination: Destination, options: Options): Promise<LatestMoment> {
   const refuse = (code: BackupError['code'], why: string): BackupError =>
     new BackupError(code, `the latest moment in ${destination.name} cannot be relied on: ${why}`);
@@ -44,8 +46,13 @@ export async function findLatestMoment(destination: Destination, options: Option
     if (unreadable !== undefined) throw refuse('backupUnusable', describeDoubt(unreadable, entry));
     const moment = await orDamage(readEnd(entry));
     const warnings = [...choice.warnings, ...doubts.slice(0, 1).map((doubt) => describeDoubt(doubt, entry))];
-    if (!isDamage(moment)) return { moment, warnings };
-    if (!(await wasPruned(entry))) throw refuse(moment.code, moment.message);
+    if (isDamage(moment)) {
+      if (await wasPruned(entry)) continue;
+      throw refuse(moment.code, moment.message);
+    }
+    const due = await findDueByUsers(entry, Date.now());
+    if (due?.isOverdue) throw refuse('backupUnusable', `${due.why}. ${NO_FULL_BACKUP_CAUSES}`);
+    return { moment, warnings };
   }
 }
 

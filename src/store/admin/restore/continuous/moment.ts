@@ -7,7 +7,7 @@ export type Target =
   | { readonly type: 'revision'; readonly revision: number }
   | { readonly type: 'time'; readonly timeMs: number };
 
-/** A state that can be restored. Both its revision and its time are valid targets. */
+/** A state that can be restored. Both its revision and its time are valid targets for its keys. */
 export interface Moment {
   readonly chain: number;
   readonly revision: number;

@@ -18,18 +18,16 @@ const atRevision = (revision) => ({ type: 'revision', revision });
 const atSecond = (second) => ({ type: 'time', timeMs: START_MS + Math.round(second * 1_000) });
 const text = (bytes) => Buffer.from(bytes).toString();
 
+const STRICT = { onProgress() {}, acceptsOlderUsers: false };
+
 async function restore(destination, target, chain) {
   const selection = await selectChain(await readCatalog(destination, signal), target, chain);
-  return withState(
-    selection,
-    () => {},
-    async ({ source, moment, warnings }) => {
-      const records = await Array.fromAsync(source.records());
-      const keys = records.filter(({ type }) => type === 'key');
-      const values = Object.fromEntries(keys.map(({ kv }) => [text(kv.key), text(kv.value)]));
-      return { id: source.id, records, values, moment, warnings: [...selection.warnings, ...warnings].join('\n') };
-    },
-  );
+  return withState(selection, STRICT, async ({ source, moment, warnings }) => {
+    const records = await Array.fromAsync(source.records());
+    const keys = records.filter(({ type }) => type === 'key');
+    const values = Object.fromEntries(keys.map(({ kv }) => [text(kv.key), text(kv.value)]));
+    return { id: source.id, records, values, moment, warnings: [...selection.warnings, ...warnings].join('\n') };
+  });
 }
 
 /** Expects a refusal. Restores each moment that it suggests, by its time and its revision, and returns the revisions. */
@@ -59,9 +57,10 @@ function corrupt(destination, path) {
 }
 
 /** Revision N is committed in second N - 1 and sets `n` to N. The full backups are of revisions 1 and 5. */
-async function twoBackups() {
+async function twoBackups({ recordsUsers = true } = {}) {
   const destination = new MemoryDestination();
   const writer = await ChainWriter.start(destination);
+  writer.recordsUsers = recordsUsers;
   const first = await writer.backUp();
   await writer.follow({ n: '2', a: '' }, { n: '3', b: '' }, { n: '4' }, { n: '5', a: null });
   const second = await writer.backUp();
@@ -148,7 +147,7 @@ test('each object is downloaded once, and failed reads are retried', async () =>
     await Array.fromAsync(source.records()),
     await Array.fromAsync(source.records()),
   ];
-  const [once, again] = await withState(selection, () => {}, readTwice);
+  const [once, again] = await withState(selection, STRICT, readTwice);
   assert.deepEqual(again, once);
   assert.equal(reads.length, new Set(reads).size + 1);
   assert(!reads.includes(folder.segmentPath(5)));
@@ -245,17 +244,33 @@ describe('damage', () => {
   test('a damaged manifest is reported, whether or not an older full backup helps', async () => {
     const { destination, folder, first, second } = await twoBackups();
     corrupt(destination, folder.manifestPath(second.backup));
-    assert.match((await restore(destination, LATEST)).warnings, /is damaged.* Check the users/);
+    assert.match((await restore(destination, LATEST)).warnings, /is damaged.* was used instead$/);
     assert.equal((await restore(destination, atRevision(2))).warnings, '');
     corrupt(destination, folder.manifestPath(first.backup));
     for (const target of [LATEST, atRevision(2)]) await refusal(destination, target, /full\/.* is damaged/);
   });
 
-  test('a missing manifest is reported, because the users may have changed with it', async () => {
+  test('without records of the users, a damaged or missing manifest is refused, because they may have changed', async () => {
+    for (const [harm, apply] of Object.entries(HARMS)) {
+      const { destination, writer, folder, second } = await twoBackups({ recordsUsers: false });
+      apply(destination, folder.manifestPath(second.backup));
+      const why = new RegExp(`full/.* is ${harm}.* may have changed after .* add --accept-older-users$`);
+      for (const target of [LATEST, atRevision(5), atSecond(6)])
+        assert.deepEqual(await refusal(destination, target, why), { earlier: 1 });
+      assert.equal((await restore(destination, atRevision(2))).warnings, '');
+
+      await writer.backUp();
+      assert.equal((await restore(destination, atRevision(6))).moment.revision, 6, 'a later one has the same users');
+    }
+  });
+
+  test('a full backup that is running, or whose manifest is missing, is skipped if its record has the same users', async () => {
     const { destination, folder, second } = await twoBackups();
     destination.objects.delete(folder.manifestPath(second.backup));
-    assert.match((await restore(destination, LATEST)).warnings, /full\/.* is missing.* Check the users/);
-    assert.equal((await restore(destination, atRevision(2))).warnings, '');
+    assert.partialDeepStrictEqual(await restore(destination, LATEST), { values: { n: '8' }, warnings: '' });
+    corrupt(destination, folder.usersRecordPath(second.backup));
+    assert.deepEqual(await refusal(destination, LATEST, /users\/.* is damaged.* may have changed/), { earlier: 1 });
+    assert.equal((await survey(destination)).chains[0].problems.length, 1);
   });
 
   test('the end of a long chain is not suggested after a damaged segment', async () => {
@@ -274,7 +289,7 @@ describe('damage', () => {
       destination.objects.delete(folder.partPath(backup, 1));
     }
     await assert.rejects(
-      withState(selection, () => {}, assert.fail),
+      withState(selection, STRICT, assert.fail),
       /was pruned during the restore: run the command again/,
     );
   });

@@ -3,12 +3,14 @@
  *
  *   1. Choose the chain, and its newest full backup that is not after the target.
  *   2. Load that backup, and replay the segments after it up to the target. Each object is downloaded once.
+ *   3. Refuse if the users and roles may have changed since that backup, because no segment holds them.
  *
  * A damaged full backup is replaced by an older one, which needs more segments. A damaged segment is never skipped.
  */
 import { pluralize } from '../../../../kernel/text/pluralize.ts';
 import { isDamage, type Manifest, orDamage } from '../../../backup/format.ts';
 import { firstSegmentOf } from '../../../backup/layout.ts';
+import type { Users } from '../../../machine/auth/users.ts';
 import { BackupError } from '../../../server/maintenance/backup-error.ts';
 import type { RestoreSource } from '../../../server/maintenance/restore-source.ts';
 import { LatestVersions } from '../latest-versions.ts';
@@ -28,6 +30,7 @@ import {
 import { findEndOfLag, findNearest } from './nearest.ts';
 import { replay } from './replay.ts';
 import { isUnreadable } from './unreadable.ts';
+import { beforeChanges, findUsersDoubt, mayPrecedeTarget, type Restored, readUsersHistory } from './users.ts';
 
 /** A chain that has been chosen for a target. Nothing has been downloaded yet. */
 export interface Selection {
@@ -49,6 +52,12 @@ export interface ReadState {
 
 /** `done` and `total` count objects, except that sorting counts bytes. */
 export type OnReadProgress = (phase: 'full backup' | 'changes' | 'sorting', done: number, total: number | null) => void;
+
+export interface ReadStateOptions {
+  readonly onProgress: OnReadProgress;
+  /** Whether to warn, instead of refusing, if the full backup may lack changes to the users and roles. */
+  readonly acceptsOlderUsers: boolean;
+}
 
 interface DamagedBackup {
   readonly backup: Manifest;
@@ -79,11 +88,11 @@ export async function selectChain(whole: Catalog, target: Target, chain: number 
 
 /**
  * Calls `use` with the state, whose source can be read until `use` has finished.
- * @throws BackupError  if the target is in a gap, or needs an object that is missing or damaged
+ * @throws BackupError  if the target is in a gap, needs an object that is missing or damaged, or may have other users
  */
 export async function withState<T>(
   selection: Selection,
-  onProgress: OnReadProgress,
+  { onProgress, acceptsOlderUsers }: ReadStateOptions,
   use: (state: ReadState) => Promise<T>,
 ): Promise<T> {
   const { target } = selection;
@@ -101,8 +110,9 @@ export async function withState<T>(
       entry = await retryManifests(entry, (backup) => isAtOrBefore(backup, target) && !isAmong(damaged, backup));
       continue;
     }
+    const history = await readUsersHistory(entry, base);
     const segments = entry.lastSegment + 1 - base.firstSegment;
-    const replayed = await replay(entry, base, target, versions, (number) =>
+    const replayed = await replay(entry, base, target, beforeChanges(history), versions, (number) =>
       onProgress('changes', number + 1 - base.firstSegment, segments),
     );
     const { lastSegment } = replayed;
@@ -111,8 +121,18 @@ export async function withState<T>(
       const after = isLag ? await findEndOfLag(entry, base, lastSegment, target.timeMs) : null;
       throw await explain(selection, damaged, [replayed.why], { before: replayed.before, after });
     }
+    const restored = { entry, base, target, reached: replayed, skipped: damaged.map(({ backup }) => backup) };
+    const warnings = await describeDetours(restored, damaged);
+    const doubt = await findUsersDoubt(history, restored);
+    if (doubt !== null) {
+      const older = describeUsers(base, versions.users);
+      if (!acceptsOlderUsers) {
+        const { code, message } = await explain(selection, damaged, [doubt.why], { before: doubt.before });
+        throw new BackupError(code, `${message}. To restore the keys with ${older}, add --accept-older-users`);
+      }
+      warnings.push(`${doubt.why}. The store has ${older}. Repeat the later changes before any client can reach it`);
+    }
     const source = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
-    const warnings = await describeDetours(entry, base, target, lastSegment, damaged);
     return await use({ source, moment: replayed.moment, completeAtMs: replayed.completeAtMs, warnings });
   }
 }
@@ -144,53 +164,22 @@ async function loadBackup(
   }
 }
 
-/**
- * Returns the highest first segment of a full backup that may be at the target. A change of users or roles has no
- * revision, so such a backup can start after the replay's end, if the store had no later revision until then.
- */
-async function findLastStart(
-  { chain }: ChainEntry,
-  target: Target,
-  lastReplayed: number,
-  starts: readonly number[],
-): Promise<number> {
-  let lastStart = lastReplayed;
-  if (target.type !== 'revision') return lastStart;
-  for (const start of starts.filter((one) => one > lastReplayed).sort((a, b) => a - b)) {
-    const before = await orDamage(chain.readSegment(start - 1, { isOptional: () => true }));
-    if (isDamage(before)) return start;
-    if (before.position.revision > target.revision) break;
-    lastStart = start;
-  }
-  return lastStart;
+function describeUsers({ takenAtMs }: Manifest, users: Users | null): string {
+  return `the users and roles of ${formatTime(takenAtMs)}${users?.isEnabled ? '' : ', when authentication was off'}`;
 }
 
-/** Describes the damaged and unfinished full backups that would have been used instead of `base`. */
-async function describeDetours(
-  entry: ChainEntry,
-  base: Manifest,
-  target: Target,
-  lastReplayed: number,
-  damaged: readonly DamagedBackup[],
-): Promise<string[]> {
+/** Describes the damaged full backups that would have been used instead of `base`. */
+async function describeDetours(restored: Restored, damaged: readonly DamagedBackup[]): Promise<string[]> {
+  const { entry, base } = restored;
+  const errors = damaged.map(({ error }) => error);
+  for (const { name, error } of entry.damagedBackups) {
+    const segment = firstSegmentOf(name);
+    if (segment < base.firstSegment) continue;
+    if (!(await mayPrecedeTarget(segment, restored))) break;
+    errors.push(error);
+  }
   const instead = `The keys are exact, because the full backup of ${formatTime(base.takenAtMs)} was used instead`;
-  const unusable = [...entry.damagedBackups, ...(await findUnfinished(entry, base))];
-  const starts = unusable.map(({ name }) => firstSegmentOf(name));
-  const lastStart = await findLastStart(entry, target, lastReplayed, starts);
-  const manifests = unusable.filter(({ name }) => {
-    const firstSegment = firstSegmentOf(name);
-    return firstSegment >= base.firstSegment && firstSegment <= lastStart;
-  });
-  return [
-    ...manifests.map(
-      ({ error }) => `${error.message}. ${instead}. Check the users and roles, which come from that one`,
-    ),
-    ...damaged.map(({ backup, error }) => {
-      const users = backup.authVersion === base.authVersion ? '' : '. Later changes to users and roles are lost';
-      return `${error.message}. ${instead}${users}`;
-    }),
-    ...describeUnneeded(entry, base),
-  ];
+  return [...errors.map(({ message }) => `${message}. ${instead}`), ...describeUnneeded(entry, base)];
 }
 
 /** Explains the wait for older manifests. One warning covers all of them. */
@@ -203,24 +192,12 @@ function describeUnneeded({ damagedBackups }: ChainEntry, base: Manifest): strin
   return [`${first.error.message}${more}. Only earlier moments are affected`];
 }
 
-/** Returns the later full backups that have parts, but no manifest. Nothing shows whether they ever had one. */
-async function findUnfinished(entry: ChainEntry, base: Manifest): Promise<ChainEntry['damagedBackups']> {
-  const { folder } = entry.chain;
-  const known = [...entry.backups.map(({ backup }) => backup), ...entry.damagedBackups.map(({ name }) => name)];
-  return (await folder.listBackupsWithParts())
-    .filter((name) => firstSegmentOf(name) > base.firstSegment && !known.includes(name))
-    .map((name) => {
-      const { code, message } = folder.missing(folder.manifestPath(name));
-      return { name, error: new BackupError(code, `${message}, or that full backup was not finished`) };
-    });
-}
-
 async function explain(
   { entry, chains, target, namesChains }: Selection,
   damaged: readonly DamagedBackup[],
   reasons: readonly string[],
   known: Partial<Nearest>,
-): Promise<Error> {
+): Promise<BackupError> {
   if (await wasPruned(entry)) {
     const found = `chain ${entry.number} of ${entry.chain.folder.destination.name} was pruned during the restore`;
     return new BackupError('backupUnusable', `${found}: run the command again`);

@@ -7,8 +7,23 @@ import type { Moment, Target } from './moment.ts';
 import { numbersBetween, readAhead } from './read-ahead.ts';
 import { sizeOfSegment, Timeline } from './timeline.ts';
 
+/** A revision, and a time at which the store had no later one. */
+export interface Watermark {
+  readonly revision: number;
+  readonly timeMs: number;
+}
+
+export interface Reached {
+  readonly type: 'reached';
+  readonly moment: Moment;
+  readonly completeAtMs: number;
+  readonly lastSegment: number;
+  /** The last change passed that is not after the watermark, or else the full backup. */
+  readonly atWatermark: Moment;
+}
+
 export type Replayed =
-  | { readonly type: 'reached'; readonly moment: Moment; readonly completeAtMs: number; readonly lastSegment: number }
+  | Reached
   /** Neither this full backup nor an earlier one leads to the target. */
   | {
       readonly type: 'unreachable';
@@ -27,15 +42,18 @@ export async function replay(
   entry: ChainEntry,
   base: Manifest,
   target: Target,
+  watermark: Watermark | null,
   versions: LatestVersions,
   onSegment: (number: number) => void,
 ): Promise<Replayed> {
   await using changes = new CompleteRevisions(versions);
   const timeline = new Timeline(entry, base);
   let lastSegment = base.firstSegment;
+  let atWatermark: Moment | null = null;
   const reached = (): Replayed => {
     const moment = target.type === 'latest' ? timeline.moment : timeline.lastChange;
-    return { type: 'reached', moment, completeAtMs: timeline.completeAtMs, lastSegment };
+    const { completeAtMs, lastChange } = timeline;
+    return { type: 'reached', moment, completeAtMs, lastSegment, atWatermark: atWatermark ?? lastChange };
   };
   const unreachable = (cause: Cause, why: string): Replayed => {
     const before = target.type === 'time' ? timeline.lastTimed : timeline.moment;
@@ -53,6 +71,8 @@ export async function replay(
       for (const commit of timeline.enter(segment)) {
         timeline.reach(commit);
         if (isAfter(commit, target)) return isInGap() ? unreachable('lag', LAG) : reached();
+        if (watermark !== null && (commit.revision > watermark.revision || commit.seenAtMs > watermark.timeMs))
+          atWatermark ??= momentBefore(commit, timeline.lastChange);
         await changes.add(commit);
         timeline.pass(commit);
       }
@@ -66,6 +86,11 @@ export async function replay(
     return isReached ? reached() : unreachable('damage', error.message);
   }
   return target.type === 'revision' || isInGap() ? unreachable('end', END) : reached();
+}
+
+/** Leaves out the time of the last change if that time would include the commit too. */
+function momentBefore({ seenAtMs }: Commit, lastChange: Moment): Moment {
+  return seenAtMs > (lastChange.timeMs ?? 0) ? lastChange : { ...lastChange, timeMs: null };
 }
 
 /** Whether no later segment can have a change that belongs to the target. */

@@ -1,5 +1,6 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
+import { posix } from 'node:path';
 import { describe, test } from 'node:test';
 import { MemoryDestination } from '../../../backup/destinations/memory.fixture.ts';
 import { encodeObject, manifestV1, partV1 } from '../../../backup/format.ts';
@@ -42,7 +43,7 @@ class Bucket {
     assert(this.seconds >= least && this.seconds <= most, `it took ${this.seconds} s, and not ${least} to ${most}`);
   }
 
-  restore(target = LATEST, chain = undefined) {
+  restore(target = LATEST, chain = undefined, acceptsOlderUsers = false) {
     return this.#run(async (clock, signal) => {
       const catalog = await readCatalog(retryReads(this.destination, { clock }), signal, target);
       const selection = await selectChain(catalog, target, chain);
@@ -50,8 +51,14 @@ class Bucket {
         const roles = [...((await Array.fromAsync(source.records())).at(-1)?.users?.roles.keys() ?? [])];
         return { ...moment, roles, warnings: [...selection.warnings, ...warnings].join('\n') };
       };
-      return await withState(selection, () => {}, use);
+      return await withState(selection, { onProgress() {}, acceptsOlderUsers }, use);
     });
+  }
+
+  /** Expects a refusal, and restores with the flag that it names. */
+  async restoreOlderUsers(target = LATEST) {
+    await assert.rejects(this.restore(target), /add --accept-older-users$/);
+    return await this.restore(target, undefined, true);
   }
 
   survey(scope = { type: 'everything' }) {
@@ -108,11 +115,11 @@ describe('an object that keeps failing', () => {
     bucket.assertTook(10, 12);
   });
 
-  test('is replaced after 90 s, with a warning, if it belongs to the newest full backup', async () => {
+  test('is replaced after 90 s, if it belongs to the newest full backup and older users are accepted', async () => {
     const { bucket, writer, manifests, parts } = await chainOf(2);
     for (const bad of [manifests[1], parts[1]]) {
       bucket.refuse((path) => path === bad);
-      const { revision, warnings } = await bucket.restore();
+      const { revision, warnings } = await bucket.restoreOlderUsers();
       assert.equal(revision, writer.revision);
       assert.match(warnings, ANSWER);
       assert.match(warnings, /users and roles/);
@@ -120,21 +127,32 @@ describe('an object that keeps failing', () => {
     }
   });
 
-  test('is reported if it is a manifest that may have later users for the revision in --at', async () => {
+  test('is not skipped if it is a manifest that may have later users for the revision in --at', async () => {
     const { bucket, writer, folder, backups, manifests } = await chainOf(3);
     bucket.refuse((path) => path === manifests[1]);
-    const { roles, warnings } = await bucket.restore(atRevision(backups[1].revision));
-    assert.deepEqual(roles, ['r0']);
-    assert.match(warnings, /Check the users and roles/);
+    assert.deepEqual((await bucket.restoreOlderUsers(atRevision(backups[1].revision))).roles, ['r0']);
     bucket.refuse((path) => path === manifests[2]);
     assert.equal((await bucket.restore(atRevision(2))).warnings, '');
 
     for (let minute = 0; minute < 3; minute += 1) await writer.upload();
     const { backup, revision } = await writer.backUp();
     bucket.refuse((path) => path === folder.manifestPath(backup));
-    assert.match((await bucket.restore(atRevision(revision))).warnings, /Check the users and roles/);
+    await bucket.restoreOlderUsers(atRevision(revision));
     await writer.follow({ later: '' });
-    assert.match((await bucket.restore(atRevision(revision))).warnings, /Check the users and roles/);
+    await bucket.restoreOlderUsers(atRevision(revision));
+  });
+
+  test('leaves the keys recoverable if it is a record of the users, or their folder', async () => {
+    const { bucket, writer, folder } = await chainOf(1);
+    const record = folder.usersRecordPath(await writer.recordUsers('later'));
+    await writer.follow({ later: '' });
+    for (const bad of [record, posix.dirname(record)]) {
+      bucket.destination.before = (_, path) => {
+        if (path === bad) throw refusal(path);
+      };
+      assert.equal((await bucket.restoreOlderUsers()).revision, writer.revision);
+      bucket.assertTook(90, 92);
+    }
   });
 
   test('is never skipped if it is a segment, and is waited for once', async () => {
@@ -224,7 +242,7 @@ describe('a short outage selects no older data', () => {
     bucket.refuse((path) => path === manifests[1] && bucket.seconds < 85);
     for (const corrupt of [parts[2], manifests[2]]) {
       bucket.destination.objects.set(corrupt, Buffer.of(1));
-      assert.deepEqual((await bucket.restore()).roles, ['r1']);
+      assert.deepEqual((await bucket.restoreOlderUsers()).roles, ['r1']);
     }
   });
 
@@ -273,7 +291,7 @@ describe('many unreadable objects wait together', () => {
   test("a month's parts", async () => {
     const { bucket, parts } = await chainOf(30);
     bucket.refuse((path) => parts.includes(path) && path !== parts[0]);
-    assert.deepEqual((await bucket.restore()).roles, ['r0']);
+    assert.deepEqual((await bucket.restoreOlderUsers()).roles, ['r0']);
     bucket.assertTook(90, 275);
     assert.equal((await bucket.survey()).chains[0].problems.length, 29);
     bucket.assertTook(90, 185);

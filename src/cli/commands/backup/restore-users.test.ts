@@ -1,0 +1,227 @@
+// Slow: the quick run omits this file.
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { eventually } from '../../../../test/support/until.ts';
+import { DAY_MS } from '../../../kernel/duration.ts';
+import { AuthRequest } from '../../../store/api/command_pb.ts';
+import { MemoryDestination } from '../../../store/backup/destinations/memory.fixture.ts';
+import { followMember } from '../../../store/backup/uploader/member-store.ts';
+import { call, TestClock, TestUploader, write } from '../../../store/backup/uploader/uploader.fixture.ts';
+import { EVERYTHING, range } from '../../../store/machine/requests.ts';
+import { enableSharding, serveMember } from '../../../store/server/served.fixture.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
+
+const REFUSED = /users or roles (changed|may have changed) after the full backup.* add --accept-older-users\n$/s;
+
+/** A store with the key `early`, in a full backup without the role `late`. */
+async function setUp(t, { shards = null } = {}) {
+  const served = await serveMember();
+  t.after(() => served[Symbol.asyncDispose]());
+  if (shards !== null) await enableSharding([served], shards);
+  const { member } = served;
+  const [destination, clock, newPath] = [new MemoryDestination(), new TestClock(), pathsIn(temporaryDirectory(t))];
+  const follow = (options?) => new TestUploader(member, destination, clock, options);
+  const pathsOf = (folder) => [...destination.objects.keys()].filter((path) => path.includes(`/${folder}/`)).sort();
+  await write(member, 'early');
+  await follow().close();
+  clock.advance(1_000);
+
+  return {
+    member,
+    destination,
+    clock,
+    follow,
+    pathsOf,
+    changeUsers: (role = 'late') => call(member, AuthRequest.of({ action: 'addRole', role })),
+    refuseParts() {
+      destination.before = (method, path) => {
+        if (method === 'create' && path.includes('/parts/')) throw new Error('the object is too large');
+      };
+    },
+    flipBit(path) {
+      const object = Buffer.from(destination.objects.get(path));
+      object[40] ^= 1;
+      destination.objects.set(path, object);
+    },
+    /** Restores the destination as it is now. On success, returns the restored keys and roles too. */
+    async restore(...flags) {
+      const [source, data] = [newPath(), newPath()];
+      for (const [path, object] of destination.objects) {
+        mkdirSync(dirname(join(source, path)), { recursive: true });
+        writeFileSync(join(source, path), object);
+      }
+      const result = await runRecorded(['restore', source, '--data', data, '--name', 'a', ...flags]);
+      assert.equal(existsSync(data), result.code === 0);
+      if (result.code !== 0) return result;
+      await using restored = await serveMember({ directory: data });
+      const { kvs } = await call(restored.member, range(EVERYTHING.key, EVERYTHING));
+      const keys = kvs.map(({ key }) => Buffer.from(key).toString());
+      return { ...result, keys, roles: [...restored.member.auth.state.roles.keys()] };
+    },
+  };
+}
+
+/** Returns the keys of the earlier moment that the refusal names. That moment, and the flag, give the old users. */
+async function assertRefused({ restore }, keys, ...flags) {
+  const { code, stderr } = await restore(...flags);
+  assert.equal(code, 1);
+  assert.match(stderr, REFUSED);
+  const accepted = await restore(...flags, '--accept-older-users');
+  assert.deepEqual([accepted.keys, accepted.roles], [keys, []]);
+  assert.match(accepted.stderr, /The store has the users and roles of \S+, when authentication was off/);
+  const earlier = await restore('--at', /nearest earlier moment .*? --at (\d[^ ]*[\dZ])/.exec(stderr)[1]);
+  assert.deepEqual([earlier.code, earlier.roles], [0, []], earlier.stderr);
+  return earlier.keys;
+}
+
+for (const folder of ['parts', 'full']) {
+  test(`damage in "${folder}" of the newest full backup is refused if the users have changed, and only then`, async (t) => {
+    const store = await setUp(t);
+    const { member, clock, follow, pathsOf, flipBit, restore } = store;
+    clock.advance(DAY_MS);
+    await follow().close();
+    await write(member, 'same');
+    await follow().close();
+    flipBit(pathsOf(folder)[1]);
+    const { code, keys, stderr } = await restore();
+    assert.deepEqual([code, keys], [0, ['early', 'same']]);
+    assert.match(stderr, /is damaged.* was used instead\n$/);
+
+    clock.advance(1_000);
+    await store.changeUsers();
+    await write(member, 'secret');
+    await follow().close();
+    assert.deepEqual((await restore()).roles, ['late']);
+    flipBit(pathsOf(folder).at(-1));
+    assert.deepEqual(await assertRefused(store, ['early', 'same', 'secret']), ['early', 'same']);
+  });
+}
+
+for (const shards of [null, ['m']]) {
+  test(`a change of the users is refused while large uploads fail, and earlier moments are not (shards: ${shards})`, async (t) => {
+    const store = await setUp(t, { shards });
+    const { member, destination, clock, follow, pathsOf, restore } = store;
+    await using uploader = follow();
+    store.refuseParts();
+    const before = await write(member, 'public');
+    await uploader.reaches(before);
+    clock.advance(1_000);
+    await store.changeUsers();
+    const after = await write(member, 'secret');
+    await uploader.reaches(after);
+    const keys = ['early', 'public', 'secret'];
+    for (const flags of [[], ['--at', `${after}`], ['--at', new Date(clock.wallMs() + 1).toISOString()]])
+      assert.deepEqual(await assertRefused(store, keys, ...flags), ['early', 'public']);
+    assert.partialDeepStrictEqual(await restore('--at', `${before}`), { code: 0, stderr: '' });
+
+    destination.before = () => {};
+    await eventually(() => pathsOf('full').length === 2);
+    assert.partialDeepStrictEqual(await restore(), { keys, roles: ['late'], stderr: '' });
+  });
+}
+
+test('a change of the users is recorded before the next segment, even if no probe has seen it', async (t) => {
+  const store = await setUp(t);
+  const { member, clock, follow } = store;
+  const withoutProbes = {
+    wallMs: () => clock.wallMs(),
+    elapsedMs: () => clock.elapsedMs(),
+    after: (delayMs, call) => (delayMs === 1_000 ? () => {} : clock.after(delayMs, call)),
+  };
+  await using uploader = follow({ clock: withoutProbes, intervalMs: 0 });
+  await uploader.reaches(await write(member, 'public'));
+  clock.advance(1_000);
+  store.refuseParts();
+  await store.changeUsers();
+  await uploader.reaches(await write(member, 'secret'));
+  assert.deepEqual(await assertRefused(store, ['early', 'public', 'secret']), ['early', 'public']);
+});
+
+test('close() records a change of the users without a write, although a full backup is failing', async (t) => {
+  const store = await setUp(t);
+  store.clock.advance(DAY_MS);
+  store.refuseParts();
+  const uploader = store.follow();
+  await uploader.warns(/too large/);
+  await store.changeUsers();
+  await uploader.close();
+  assert.deepEqual(await assertRefused(store, ['early']), ['early']);
+});
+
+test('a restart records nothing unless the users have changed, and a burst of changes ends restorable', async (t) => {
+  const { member, follow, pathsOf, changeUsers, restore } = await setUp(t);
+  await write(member, 'later');
+  await follow().close();
+  assert.equal(pathsOf('users').length, 1);
+  const uploader = follow();
+  const roles = Array.from({ length: 20 }, (_, index) => `role-${index}`);
+  for (const role of roles) {
+    await changeUsers(role);
+    await write(member, 'later');
+  }
+  await uploader.close();
+  assert.partialDeepStrictEqual(await restore(), { roles, stderr: '' });
+  const count = pathsOf('users').length;
+  await follow().close();
+  assert.equal(pathsOf('users').length, count);
+});
+
+test('in a chain without records, a skipped full backup with other users is refused, and so is a change found later', async (t) => {
+  const store = await setUp(t);
+  const { member, destination, clock, follow, pathsOf, flipBit } = store;
+  const deleteAll = (paths) => paths.map((path) => destination.objects.delete(path));
+  await write(member, 'public');
+  await follow().close();
+  clock.advance(1_000);
+  await store.changeUsers();
+  await write(member, 'secret');
+  await follow().close();
+  deleteAll(pathsOf('users'));
+  flipBit(pathsOf('parts').at(-1));
+  const keys = ['early', 'public', 'secret'];
+  assert.deepEqual(await assertRefused(store, keys), ['early']);
+
+  // As if that full backup had never been uploaded. Nothing shows when the users changed.
+  deleteAll([pathsOf('full').at(-1), pathsOf('parts').at(-1)]);
+  store.refuseParts();
+  await follow().close();
+  assert.deepEqual(await assertRefused(store, keys), ['early']);
+});
+
+test('a version of the users that was read earlier does not date their change', async (t) => {
+  const store = await setUp(t);
+  const { member, clock, follow, pathsOf } = store;
+  const real = followMember(member);
+  const cached = { authVersion: (await real.readHead(t.signal)).authVersion, isAuthCached: true };
+  let isCaching = true;
+  const readHead = async (signal) => ({ ...(await real.readHead(signal)), ...(isCaching ? cached : {}) });
+  await using uploader = follow({ store: { ...real, readHead } });
+  store.refuseParts();
+  await store.changeUsers();
+  await uploader.reaches(await write(member, 'secret'));
+  clock.advance(1_000);
+  isCaching = false;
+  await eventually(() => pathsOf('users').length > 1);
+  assert.deepEqual(await assertRefused(store, ['early', 'secret']), ['early']);
+});
+
+test('an unreadable record stops no upload, and pruning deletes the records with their segments', async (t) => {
+  const { member, destination, clock, follow, pathsOf, changeUsers, restore } = await setUp(t);
+  const [first] = pathsOf('users');
+  destination.before = (method, path) => {
+    if (method === 'read' && path === first) throw new Error('the object is archived');
+  };
+  await write(member, 'later');
+  assert.equal(await follow().close(), true);
+  assert.partialDeepStrictEqual(await restore(), { keys: ['early', 'later'], stderr: '' });
+
+  await changeUsers();
+  await follow().close();
+  clock.advance(DAY_MS / 2);
+  await follow({ keepMs: 1_000 }).close();
+  assert.deepEqual(pathsOf('users'), [pathsOf('full')[0].replace('/full/', '/users/')]);
+  assert.deepEqual((await restore()).roles, ['late']);
+});
