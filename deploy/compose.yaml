@@ -2,7 +2,7 @@
 name: coterie
 
 x-member: &member
-  image: coterie:0.10.0
+  image: coterie:0.11.0
   # The image is in no registry. Build or load it first.
   pull_policy: never
   restart: unless-stopped

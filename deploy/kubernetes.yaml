@@ -80,7 +80,7 @@ spec:
                   matchLabels: { app: "coterie" }
       containers:
         - name: coterie
-          image: "coterie:0.10.0"
+          image: "coterie:0.11.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

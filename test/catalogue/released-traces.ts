@@ -8,7 +8,7 @@ import { openTrace } from '../../src/studio/open.ts';
 import { unpack } from '../releases/archives.ts';
 
 export const NEEDS_ITS_VERSION =
-  /recorded by coterie (0\.2 or earlier|0\.[3-9]\.0).*use the version that recorded them/;
+  /recorded by coterie (0\.2 or earlier|0\.([3-9]|10)\.0).*use the version that recorded them/;
 const loader = { module: importModule, text: (name: string) => readFile(name, 'utf8') };
 
 export async function assertStudioLists(trace: Trace): Promise<void> {
