@@ -20,8 +20,8 @@ interface Compared {
   readonly commit: Commit;
 }
 
-export const LAST_RELEASE: Compared = { version: '0.9', commit: 'fbe3511c' };
-export const OLDER_RELEASE: Compared = { version: '0.8', commit: '72b55418' };
+export const LAST_RELEASE: Compared = { version: '0.10', commit: '822f9756' };
+export const OLDER_RELEASE: Compared = { version: '0.9', commit: 'fbe3511c' };
 
 /** An outcome that differs is a failure only if the release gives the same one in this many further runs. */
 const REPEATS = 3;

@@ -12,15 +12,8 @@ export interface Difference {
 
 export const DIFFERENCES: readonly Difference[] = [
   {
-    program: 'a delete and an update with a filter that excludes the entry',
-    versions: ['0.8'],
-    modes: MODES,
-    now: { calls: { invalidArgument: 2 }, values: ['"old"', '"old"'] },
-    reason: 'The writes ignored the filter, and so deleted and overwrote entries that it excluded.',
-  },
-  {
     program: 'a pause of a group, and a list with a limit',
-    versions: ['0.8', '0.9'],
+    versions: ['0.9'],
     modes: MODES,
     now: { listed: 1, pause: { invalidArgument: 1 }, isPaused: false },
     reason: 'The pause stopped every group, and the limit applied to each range of keys in place of the total.',

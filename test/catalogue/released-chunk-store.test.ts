@@ -23,6 +23,7 @@ const RELEASES = [
   { version: '0.7', commit: 'efeaf377', poem: VERSE.repeat(18) },
   { version: '0.8', commit: '72b55418', poem: VERSE.repeat(18) },
   { version: '0.9', commit: 'fbe3511c', poem: VERSE.repeat(18) },
+  { version: '0.10', commit: '822f9756', poem: VERSE.repeat(18) },
 ] as const;
 
 for (const { version, commit, poem } of RELEASES) {

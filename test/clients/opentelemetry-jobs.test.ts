@@ -21,6 +21,7 @@ const RELEASES = {
   '0.7': 'efeaf377',
   '0.8': '72b55418',
   '0.9': 'fbe3511c',
+  '0.10': '822f9756',
 };
 
 describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () => {
@@ -230,7 +231,7 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
 
   // 0.3 is the strictest about fields that it does not know.
   for (const [version, commit] of sample(Object.entries(RELEASES), ([version]) =>
-    ['0.3', '0.7', '0.9'].includes(version),
+    ['0.3', '0.7', '0.10'].includes(version),
   )) {
     test(`a worker of ${version} runs and retries traced jobs`, async (t) => {
       const release = await unpackRelease(commit);

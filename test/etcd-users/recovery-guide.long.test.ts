@@ -99,6 +99,7 @@ test("'coterie etcd' sends etcd's format to etcdctl, and Coterie's to 'backup' o
     'efeaf377',
     '72b55418',
     'fbe3511c',
+    '822f9756',
   ] as const) {
     const { code, stderr } = await execute(process.execPath, [(await unpackRelease(commit)).main, ...backup]);
     assert.equal(code, 0, stderr);

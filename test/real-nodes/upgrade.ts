@@ -1,13 +1,13 @@
 /** A rolling upgrade of the real nodes, from the previous release to this checkout. */
 import assert from 'node:assert/strict';
 import { FORMAT } from '../../src/kernel/version.ts';
-import { RELEASE_0_9 } from '../e2e/upgrades/released-data.ts';
+import { RELEASE_0_10 } from '../e2e/upgrades/released-data.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { MAIN } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import type { RealCluster } from './cluster.ts';
 
-const PREVIOUS = RELEASE_0_9;
+const PREVIOUS = RELEASE_0_10;
 
 /** Returns the file of the previous release's `coterie` command. */
 export async function previousProgram(): Promise<string> {

@@ -20,6 +20,7 @@ const READERS = [
   ['0.7', 'efeaf377', 'records/throughput.ts'],
   ['0.8', '72b55418', 'records/throughput.ts'],
   ['0.9', 'fbe3511c', 'records/throughput.ts'],
+  ['0.10', '822f9756', 'records/throughput.ts'],
 ];
 
 test('a queue that uses every key of its totals', async (t) => {

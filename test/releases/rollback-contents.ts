@@ -13,11 +13,13 @@ import { verifyContents06, writeContents06 } from './contents-0.6.ts';
 import { verifyContents07, writeContents07 } from './contents-0.7.ts';
 import { verifyContents08, verifyProgressCursor, writeContents08 } from './contents-0.8.ts';
 import { verifyContents09, writeContents09 } from './contents-0.9.ts';
+import { verifyContents010, writeContents010 } from './contents-0.10.ts';
 import { MONTH_MS } from './later-contents.ts';
 
 /** A running deploy. Versions are minor versions, such as 7 for 0.7. */
 export interface Deploy {
   readonly version: number;
+  readonly checkout: string;
   readonly store: Store;
   readonly directory: string;
   /** Whether an earlier deploy has left the stamp of its last flush. */
@@ -61,6 +63,12 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
     verifiedSince: 8,
     write: writeContents09,
     verify: (view, { version }) => verifyContents09(view, { hasDueAt: version >= 9 }),
+  },
+  sessions: {
+    writtenSince: 10,
+    verifiedSince: 10,
+    write: (view, { checkout }) => writeContents010(view, checkout),
+    verify: (view, { checkout }) => verifyContents010(view, checkout),
   },
   debounced: {
     writtenSince: 8,

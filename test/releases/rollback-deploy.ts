@@ -18,7 +18,7 @@ const before = existsSync(ledger) ? JSON.parse(readFileSync(ledger, 'utf8')) : {
 const { open } = await import(pathToFileURL(join(checkout, 'src/exports/coterie.ts')).href);
 const foundFlushStamp = hasFlushStamp(directory);
 const store = await open(directory, options);
-const deploy = { version, store, directory, foundFlushStamp };
+const deploy = { version, checkout, store, directory, foundFlushStamp };
 if (before.deploys > 0) assert.deepEqual(await describeKeys(store), before.keys);
 
 const unverified = [];

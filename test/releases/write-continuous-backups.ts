@@ -19,6 +19,7 @@ import { writeContents05 } from './contents-0.5.ts';
 import { writeContents06 } from './contents-0.6.ts';
 import { writeContents08 } from './contents-0.8.ts';
 import { writeContents09 } from './contents-0.9.ts';
+import { writeContents010 } from './contents-0.10.ts';
 
 /** A state of the store, as the release read it from the store itself. */
 export interface RecordedMoment {
@@ -100,7 +101,7 @@ class Recorder {
  * An embedded store backs itself up, gets users, and is damaged by a deploy. It is restored to the moment before that, and
  * the restored store takes the destination over.
  */
-export async function writeEmbeddedBackup(out: string, { main, open }: Release, run: Run): Promise<void> {
+export async function writeEmbeddedBackup(out: string, { checkout, main, open }: Release, run: Run): Promise<void> {
   const recorder = new Recorder(out, run);
   const options = { backup: { to: recorder.destination, intervalMs: INTERVAL_MS }, maxRequestBytes: 16 * 2 ** 20 };
   const [original, restored] = [await mkdtemp(join(tmpdir(), 'coterie-original-')), join(out, 'a')];
@@ -111,6 +112,7 @@ export async function writeEmbeddedBackup(out: string, { main, open }: Release, 
     await recorder.mark(store, 'first keys', { chain: 1, fullBackups: 1, hasUsers: false });
     for (const write of [writeContents04, writeContents05, writeContents06, writeContents08, writeContents09])
       await write(store);
+    await writeContents010(store, checkout);
     // This revision spans two segments, and the next full backup has two parts.
     await store.transact((tx) => {
       for (let number = 1; number <= 6; number += 1) tx.put(`large/${number}`, new Uint8Array(1e6).fill(number));

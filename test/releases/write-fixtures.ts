@@ -11,11 +11,19 @@ import { globSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { RANDOM_SESSION_MIN } from '../../src/store/api/random-session.ts';
 import { execute } from '../support/command.ts';
 import { freePorts, holdFixedPorts } from '../support/ports.ts';
 import { TestCluster, TestNode } from '../support/servers/cluster.ts';
 import { until } from '../support/until.ts';
 import { archiveOf, releaseIn } from './archives.ts';
+import {
+  openSession,
+  SESSION_STORES,
+  sendFirstCommand,
+  UNACKNOWLEDGED_KEYS,
+  type UnacknowledgedWrite,
+} from './client-sessions.ts';
 import { describeKeys, ROOT, SHORT_LIVED, writeContents, writeUsers } from './contents.ts';
 import { writeContents04 } from './contents-0.4.ts';
 import { writeContents05 } from './contents-0.5.ts';
@@ -23,6 +31,7 @@ import { writeContents06 } from './contents-0.6.ts';
 import { writeContents07 } from './contents-0.7.ts';
 import { writeContents08 } from './contents-0.8.ts';
 import { writeContents09 } from './contents-0.9.ts';
+import { writeContents010 } from './contents-0.10.ts';
 import { writeLaterContents } from './later-contents.ts';
 import { type StoredGroup, storedGroups } from './stored-groups.ts';
 import { writeEmbeddedBackup, writeShardedBackup } from './write-continuous-backups.ts';
@@ -34,6 +43,7 @@ const FIXTURES = {
   merged,
   recovered,
   'mid-deploy': midDeploy,
+  'client-sessions': clientSessions,
   backup,
   'continuous-embedded': continuousEmbedded,
   'continuous-sharded': continuousSharded,
@@ -92,6 +102,7 @@ async function fillKeys({ endpoints }: Members, out: string): Promise<void> {
   await writeContents07(store);
   await writeContents08(store);
   await writeContents09(store);
+  await writeContents010(store, checkout);
   await writeFile(join(out, 'expected.json'), JSON.stringify({ keys: await describeKeys(store), compacted }, null, 2));
 }
 
@@ -251,6 +262,30 @@ async function midDeploy(out: string): Promise<void> {
   const { signal, stderr } = spawnSync(process.execPath, [join(import.meta.dirname, 'mid-deploy.ts'), checkout, out]);
   assert.equal(signal, 'SIGKILL', String(stderr));
   await removeLocks(out);
+}
+
+async function clientSessions(out: string): Promise<void> {
+  for (const [name, boundary] of Object.entries(SESSION_STORES)) {
+    await withCluster(1, [], async (cluster) => {
+      const [node] = cluster.nodes;
+      if (boundary !== null) await run(`shards grow --at ${boundary} --endpoints ${node.client}`);
+      const writes: UnacknowledgedWrite[] = [];
+      for (const [index, keys] of UNACKNOWLEDGED_KEYS.entries()) {
+        if (index === 2) {
+          // These values are large enough for each group to move its log into the database file when it stops.
+          await using store = release.connect(node.client, { timeoutMs: 60_000 });
+          for (const key of ['a/large', 'z/large']) await store.put(key, new Uint8Array(300_000));
+          await node.stop();
+          await node.start();
+        }
+        const session = boundary === null ? await openSession(node.client, `${index}`) : RANDOM_SESSION_MIN + index;
+        writes.push({ keys, session, revision: await sendFirstCommand(node.client, session, keys) });
+      }
+      await node.kill();
+      await saveMembers(cluster, join(out, name));
+      await writeFile(join(out, name, 'writes.json'), JSON.stringify(writes));
+    });
+  }
 }
 
 /** The claim files of nodes name this machine's paths. */

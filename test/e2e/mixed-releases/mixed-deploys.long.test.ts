@@ -21,6 +21,7 @@ const RELEASES = {
   '0.7': 'efeaf377',
   '0.8': '72b55418',
   '0.9': 'fbe3511c',
+  '0.10': '822f9756',
 } as const;
 /** The leader's position in the cluster. */
 const LEADERS = { 'the release': 0, 'this version': 1, 'the outgoing member': 2 };
@@ -44,7 +45,7 @@ const USUAL = [
   'instances beside 0.5, old host stops first, led by this version',
   'instances beside 0.6, new host starts first, led by the release',
   'servers beside 0.7, in place, led by the outgoing member',
-  'sharded instances beside 0.9, new host starts first, led by the release',
+  'sharded instances beside 0.10, new host starts first, led by the release',
 ];
 
 function titleOf({ kind, isSharded = false, version, order, leader }): string {

@@ -23,6 +23,7 @@ import {
   RELEASE_0_7,
   RELEASE_0_8,
   RELEASE_0_9,
+  RELEASE_0_10,
 } from '../upgrades/released-data.ts';
 
 const RELEASES = [
@@ -34,6 +35,7 @@ const RELEASES = [
   RELEASE_0_7,
   RELEASE_0_8,
   RELEASE_0_9,
+  RELEASE_0_10,
 ];
 
 /** Returns a, which founds a cluster, and b, which joins it. Neither has started. */

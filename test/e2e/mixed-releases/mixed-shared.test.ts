@@ -8,7 +8,7 @@ import { unpackRelease } from '../../releases/archives.ts';
 import { ROOT } from '../../support/paths.ts';
 import { Subprocess } from '../../support/subprocess.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { RELEASE_0_9 } from '../upgrades/released-data.ts';
+import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 
 /** Increments a counter for each line on its input, and prints the line with the result. */
 const COUNTER = `
@@ -19,8 +19,8 @@ const COUNTER = `
   for await (const line of createInterface({ input: process.stdin })) console.log(line, await store.increment('count'));
 `;
 
-test(`${RELEASE_0_9.version} and this version serve each other, and take over from each other after a kill`, async (t) => {
-  const { checkout: released } = await unpackRelease(RELEASE_0_9.commit);
+test(`${RELEASE_0_10.version} and this version serve each other, and take over from each other after a kill`, async (t) => {
+  const { checkout: released } = await unpackRelease(RELEASE_0_10.commit);
   const directory = temporaryDirectory(t);
   const start = (name: string, checkout: string): Subprocess => {
     const library = pathToFileURL(join(checkout, 'src/exports/coterie.ts')).href;

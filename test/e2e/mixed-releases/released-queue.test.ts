@@ -243,6 +243,7 @@ for (const [version, commit] of [
   ['0.3', '39c9ff22'],
   ['0.8', '72b55418'],
   ['0.9', 'fbe3511c'],
+  ['0.10', '822f9756'],
 ]) {
   test(`a transaction cancels and moves the jobs of a worker of ${version}`, async (t) => {
     const release = await unpackRelease(commit);

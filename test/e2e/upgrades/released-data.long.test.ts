@@ -23,6 +23,7 @@ import {
   RELEASE_0_7,
   RELEASE_0_8,
   RELEASE_0_9,
+  RELEASE_0_10,
   readJson,
   testBackup,
   testFixture,
@@ -32,18 +33,27 @@ import {
 } from './released-data.ts';
 
 // `npm run check` opens a single member of every release, and the other stores of the last release.
-for (const writer of sample(WRITERS, (each) => each === RELEASE_0_9)) testFixture(writer, 'three-members', 3);
-for (const release of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8]) {
+for (const writer of sample(WRITERS, (each) => each === RELEASE_0_10)) testFixture(writer, 'three-members', 3);
+for (const release of [
+  RELEASE_0_2,
+  RELEASE_0_3,
+  RELEASE_0_4,
+  RELEASE_0_5,
+  RELEASE_0_6,
+  RELEASE_0_7,
+  RELEASE_0_8,
+  RELEASE_0_9,
+]) {
   testShardedStore(release);
   testBackup(release);
 }
 for (const release of sample(
-  [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8],
+  [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9],
   (each) => each === RELEASE_0_3,
 ))
   testMergedAndRecoveredStores(release);
-testRestores(RELEASE_0_9, 'sharded');
-for (const kind of ['embedded', 'sharded'] as const) testContinuation(RELEASE_0_9, kind, { isRolledBack: true });
+testRestores(RELEASE_0_10, 'sharded');
+for (const kind of ['embedded', 'sharded'] as const) testContinuation(RELEASE_0_10, kind, { isRolledBack: true });
 
 test('after the upgrade, each lease of a sharded store of 0.3 needs only the shards that hold its keys', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));

@@ -1,6 +1,7 @@
 import {
-  RELEASE_0_9,
+  RELEASE_0_10,
   testBackup,
+  testClientSessions,
   testFixture,
   testMergedAndRecoveredStores,
   testShardedStore,
@@ -8,6 +9,7 @@ import {
 } from './released-data.ts';
 
 for (const writer of WRITERS) testFixture(writer, 'one-member', 1);
-testShardedStore(RELEASE_0_9);
-testMergedAndRecoveredStores(RELEASE_0_9);
-testBackup(RELEASE_0_9);
+testShardedStore(RELEASE_0_10);
+testMergedAndRecoveredStores(RELEASE_0_10);
+testBackup(RELEASE_0_10);
+testClientSessions(RELEASE_0_10);

@@ -17,6 +17,7 @@ import {
 } from '../../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../../src/store/client/connect.ts';
 import { type Commit, unpack } from '../../releases/archives.ts';
+import { SESSION_STORES, sendFirstCommand, type UnacknowledgedWrite } from '../../releases/client-sessions.ts';
 import {
   describeKeys,
   ROOT,
@@ -32,6 +33,7 @@ import { verifyContents06 } from '../../releases/contents-0.6.ts';
 import { verifyContents07 } from '../../releases/contents-0.7.ts';
 import { verifyContents08, verifyProgressCursor } from '../../releases/contents-0.8.ts';
 import { verifyContents09 } from '../../releases/contents-0.9.ts';
+import { verifyContents010 } from '../../releases/contents-0.10.ts';
 import { verifyLaterContents } from '../../releases/later-contents.ts';
 import { operatorOf } from '../../releases/operator.ts';
 import { storedGroups } from '../../releases/stored-groups.ts';
@@ -76,6 +78,7 @@ export async function verifyFeatures(
   if (minor >= 6) await verifyContents06(store);
   if (minor >= 8) await verifyContents08(store);
   if (minor >= 9) await verifyContents09(store);
+  if (minor >= 10) await verifyContents010(store);
   if (minor >= 2) await verifyUsers((login) => connect(endpoints, { ...OPTIONS, ...login }));
   await until(
     async () => (await store.get(SHORT_LIVED)) === null || undefined,
@@ -135,6 +138,7 @@ export const RELEASE_0_6: Writer = release(6, '5aeba2db', FORMAT_0_6);
 export const RELEASE_0_7: Writer = release(7, 'efeaf377', FORMAT_0_7);
 export const RELEASE_0_8: Writer = release(8, '72b55418', FORMAT_0_6, FORMAT_0_7);
 export const RELEASE_0_9: Writer = release(9, 'fbe3511c', FORMAT_0_6, FORMAT_0_7);
+export const RELEASE_0_10: Writer = release(10, '822f9756', FORMAT_0_6, FORMAT_0_7);
 export const WRITERS: readonly Writer[] = [
   BEFORE_0_2,
   RELEASE_0_2,
@@ -145,6 +149,7 @@ export const WRITERS: readonly Writer[] = [
   RELEASE_0_7,
   RELEASE_0_8,
   RELEASE_0_9,
+  RELEASE_0_10,
 ];
 
 export function testFixture(writer: Writer, fixture: string, count: number): void {
@@ -229,6 +234,22 @@ export function testMergedAndRecoveredStores(writer: Writer): void {
       assert((await store.put(key, '1')).revision > recovery.revision);
     await verifyFeatures(cluster, writer, FORMAT);
   });
+}
+
+export function testClientSessions({ version, commit }: Writer): void {
+  for (const name of Object.keys(SESSION_STORES)) {
+    test(`a write that ${version} executed is not executed again when its client retries it: ${name}`, async (t) => {
+      const data = join(await unpack(t, commit, 'client-sessions'), name);
+      const writes: UnacknowledgedWrite[] = await readJson(data, 'writes.json');
+      const [endpoint] = (await serve(t, 1, data)).endpoints;
+      await using store = connect(endpoint, OPTIONS);
+      for (const { keys, session, revision } of writes) {
+        assert.equal(await sendFirstCommand(endpoint, session, keys), revision);
+        for (const key of keys)
+          assert.partialDeepStrictEqual(await store.get(key), { version: 1, modRevision: revision });
+      }
+    });
+  }
 }
 
 export function testBackup(writer: Writer): void {

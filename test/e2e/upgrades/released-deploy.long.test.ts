@@ -9,9 +9,9 @@ import { holdFixedPorts } from '../../support/ports.ts';
 import { sample } from '../../support/seeds.ts';
 import { until } from '../../support/until.ts';
 import { hosts } from '../instances/hosts.ts';
-import { RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, readJson } from './released-data.ts';
+import { RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10, readJson } from './released-data.ts';
 
-const RELEASES = [RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9];
+const RELEASES = [RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10];
 
 await holdFixedPorts();
 

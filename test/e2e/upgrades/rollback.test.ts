@@ -16,10 +16,10 @@ import { ROOT } from '../../support/paths.ts';
 import { sample } from '../../support/seeds.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS, until } from '../../support/until.ts';
-import { RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, readJson } from './released-data.ts';
+import { RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10, readJson } from './released-data.ts';
 
 const DEPLOY = join(import.meta.dirname, '../../releases/rollback-deploy.ts');
-const RELEASES = [RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9];
+const RELEASES = [RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10];
 
 const formatOf = async (directory: string) => (await readJson(directory, 'identity.json')).format;
 
@@ -53,7 +53,13 @@ const KINDS = {
 const CASES = RELEASES.flatMap((release) =>
   Object.keys(KINDS).flatMap((kind) => (KINDS[kind].format <= release.shardedFormat ? { kind, release } : [])),
 );
-const USUAL = { '0.6': ['embedded'], '0.7': ['shared'], '0.8': ['embedded'], '0.9': ['embedded', 'sharded'] };
+const USUAL = {
+  '0.6': ['embedded'],
+  '0.7': ['shared'],
+  '0.8': ['embedded'],
+  '0.9': ['embedded'],
+  '0.10': ['embedded', 'sharded'],
+};
 const isUsual = ({ kind, release }) => USUAL[release.version].includes(kind);
 
 for (const { kind, release } of sample(CASES, isUsual)) {

@@ -15,6 +15,7 @@ import { verifyContents06, writeContents06 } from '../../releases/contents-0.6.t
 import { writeContents07 } from '../../releases/contents-0.7.ts';
 import { verifyContents08, writeContents08 } from '../../releases/contents-0.8.ts';
 import { verifyContents09, writeContents09 } from '../../releases/contents-0.9.ts';
+import { verifyContents010, writeContents010 } from '../../releases/contents-0.10.ts';
 import { verifyLaterContents, writeLaterContents } from '../../releases/later-contents.ts';
 import { operatorOf } from '../../releases/operator.ts';
 import { execute } from '../../support/command.ts';
@@ -83,6 +84,7 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
   if (minor >= 7) await writeContents07(anonymous);
   if (minor >= 8) await writeContents08(anonymous);
   if (minor >= 9) await writeContents09(anonymous);
+  if (minor >= 10) await writeContents010(anonymous, release.checkout);
   await writeUsers(isLong ? runRelease : runInProcess);
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
@@ -152,6 +154,7 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
   if (minor >= 6) await verifyContents06(newClient);
   if (minor >= 8) await verifyContents08(newClient);
   if (minor >= 9) await verifyContents09(newClient);
+  if (minor >= 10) await verifyContents010(newClient);
   await verifyCursors(newClient, old);
   const leases = connectNatively(endpoints, AS_ROOT);
   try {

@@ -1,4 +1,3 @@
-// Guard: every round of CI includes this file.
 import { RELEASE_0_9 } from './released-data.ts';
 import { testRollingUpgrades } from './rolling-upgrade.ts';
 

@@ -1,4 +1,4 @@
-import { RELEASE_0_9 } from './released-data.ts';
+import { RELEASE_0_10 } from './released-data.ts';
 import { testShortRollingUpgrade } from './rolling-upgrade.ts';
 
-testShortRollingUpgrade(RELEASE_0_9);
+testShortRollingUpgrade(RELEASE_0_10);
