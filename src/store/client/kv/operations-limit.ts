@@ -1,5 +1,7 @@
 import type { StoreRequest } from '../../api/command_pb.ts';
-import { COMPARE_LIMIT, comparedRanges, mayExceedCompareLimit } from '../../machine/txn/compare-limit.ts';
+import type { Compare } from '../../api/kv_pb.ts';
+import { needsValue } from '../../machine/txn/compare.ts';
+import { COMPARE_LIMIT, comparesOf, mayExceedCompareLimit } from '../../machine/txn/compare-limit.ts';
 import { isReadOnly, validate } from '../../machine/validate.ts';
 
 const LIST_LIMITS =
@@ -8,12 +10,22 @@ const LIST_LIMITS =
 
 /** Describes the limits for which a request may have been refused as `tooManyOperations`. The store does not say which. */
 export function describeOperationsLimit(request: StoreRequest | undefined): string {
-  const ranges = request === undefined || isReadOnly(request) ? [] : comparedRanges(request);
-  if (request === undefined || !mayExceedCompareLimit(ranges)) return LIST_LIMITS;
-  const { keys, passes } = COMPARE_LIMIT;
-  const compareLimit =
-    `its ${ranges.length} range compares may together cover at most ${keys} keys, or ${passes} times all keys if that is more, ` +
-    'so compare fewer or smaller ranges';
+  const compares = request === undefined || isReadOnly(request) ? [] : comparesOf(request);
+  if (request === undefined || !mayExceedCompareLimit(compares)) return LIST_LIMITS;
+  const compareLimit = describeCompareLimit(compares);
   if (validate(request) === null) return `${compareLimit}; of compares and operations, ${LIST_LIMITS}`;
   return `${LIST_LIMITS}; and ${compareLimit}`;
+}
+
+function describeCompareLimit(compares: readonly Compare[]): string {
+  const { keys, passes } = COMPARE_LIMIT;
+  const limit = `may together cover at most ${keys} keys, or ${passes} times all keys if that is more`;
+  const values = compares.filter(({ target }) => needsValue(target)).length;
+  if (values > passes)
+    return (
+      `its ${values} value compares and any others ${limit}, and each KiB of a compared value counts as a key, ` +
+      'so compare fewer keys, or their revisions instead of their values'
+    );
+  const ranges = compares.filter(({ end }) => end.length > 0).length;
+  return `its ${ranges} range compares ${limit}, so compare fewer or smaller ranges`;
 }

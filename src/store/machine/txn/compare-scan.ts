@@ -3,7 +3,8 @@ import type { Compare } from '../../api/kv_pb.ts';
 import type { Span } from '../../api/span.ts';
 import type { Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
-import { holdsFor, holdsForValue, needsValue } from './compare.ts';
+import { holdsFor, holdsForValue, keysForBytes, needsValue } from './compare.ts';
+import { readValue, type ValueCache } from './value-cache.ts';
 
 /** The work that the current step may still do. The unit is one visited key. */
 export interface StepBudget {
@@ -20,8 +21,6 @@ export interface CompareScan {
 
 /** Cost of visiting an index leaf. It bounds a step over leaves that hold few or no keys at the revision read. */
 export const KEYS_PER_LEAF = 4;
-/** Reading this many bytes of a value costs as much as visiting one key. */
-const VALUE_BYTES_PER_KEY = 1_024;
 
 export function stepBudget({ limits }: Versions): StepBudget {
   return { keysLeft: limits.keysPerStep };
@@ -31,7 +30,13 @@ export function stepBudget({ limits }: Versions): StepBudget {
  * Continues a scan until the budget is used up, and returns whether the scan is finished. If a damaged index makes it
  * throw, it can be called again after the repair.
  */
-export function continueScan(scan: CompareScan, versions: Versions, revision: number, budget: StepBudget): boolean {
+export function continueScan(
+  scan: CompareScan,
+  versions: Versions,
+  revision: number,
+  budget: StepBudget,
+  cache: ValueCache | null = null,
+): boolean {
   while (scan.rest !== null && budget.keysLeft > 0) {
     const span = scan.rest;
     const found: Version[] = [];
@@ -41,7 +46,7 @@ export function continueScan(scan: CompareScan, versions: Versions, revision: nu
         scan.rest = { ...span, from: version.key };
         return false;
       }
-      scan.result = compareKey(scan.compare, version, versions, budget);
+      scan.result = compareKey(scan.compare, version, versions, budget, cache);
       if (!scan.result) break;
     }
     scan.rest = scan.result === false ? null : rest;
@@ -50,10 +55,16 @@ export function continueScan(scan: CompareScan, versions: Versions, revision: nu
   return scan.rest === null;
 }
 
-function compareKey(compare: Compare, version: Version, versions: Versions, budget: StepBudget): boolean {
+function compareKey(
+  compare: Compare,
+  version: Version,
+  versions: Versions,
+  budget: StepBudget,
+  cache: ValueCache | null,
+): boolean {
   budget.keysLeft -= 1;
-  if (!needsValue(compare.target)) return holdsFor(compare, version, versions);
-  const { value } = versions.read(version);
-  budget.keysLeft -= Math.floor(value.length / VALUE_BYTES_PER_KEY);
+  if (!needsValue(compare.target)) return holdsFor(compare, version, versions, cache);
+  const value = readValue(version, versions, cache);
+  budget.keysLeft -= keysForBytes(value.length);
   return holdsForValue(compare, value);
 }

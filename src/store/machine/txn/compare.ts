@@ -4,6 +4,10 @@ import { spanOf } from '../../api/span.ts';
 import type { Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
 import { decimalIn } from './decimal.ts';
+import { readValue, type ValueCache } from './value-cache.ts';
+
+/** Reading this many bytes of a value costs as much as visiting one key. */
+const VALUE_BYTES_PER_KEY = 1_024;
 
 /**
  * Progress of a compare over many keys: the next key (null at the start), and the number of keys left for this step.
@@ -17,7 +21,12 @@ export interface CompareCursor {
  * Returns whether a compare is true for every key in its range, or null if it needs another step. As in etcd, an empty
  * range compares like a key whose revisions, version, lease and number are 0, and fails every compare of values.
  */
-export function holds(compare: Compare, versions: Versions, cursor: CompareCursor): boolean | null {
+export function holds(
+  compare: Compare,
+  versions: Versions,
+  cursor: CompareCursor,
+  cache: ValueCache | null = null,
+): boolean | null {
   const span = spanOf(compare);
   const { from } = cursor;
   let empty = from === null;
@@ -28,7 +37,7 @@ export function holds(compare: Compare, versions: Versions, cursor: CompareCurso
     }
     cursor.keysLeft -= 1;
     empty = false;
-    if (holdsFor(compare, version, versions)) continue;
+    if (holdsFor(compare, version, versions, cache)) continue;
     cursor.from = null;
     return false;
   }
@@ -36,9 +45,9 @@ export function holds(compare: Compare, versions: Versions, cursor: CompareCurso
   return !empty || holdsForMissingKey(compare);
 }
 
-export function holdsFor(compare: Compare, version: Version, versions: Versions): boolean {
+export function holdsFor(compare: Compare, version: Version, versions: Versions, cache: ValueCache | null): boolean {
   const { relation, target } = compare;
-  if (needsValue(target)) return holdsForValue(compare, versions.read(version).value);
+  if (needsValue(target)) return holdsForValue(compare, readValue(version, versions, cache));
   return relates(relation, difference(compare, target, version));
 }
 
@@ -47,6 +56,11 @@ type ValueTarget = Extract<Compare['target'], 'value' | 'number'>;
 /** Whether a compare must read the key's row. The index has all other targets. */
 export function needsValue(target: Compare['target']): target is ValueTarget {
   return target === 'value' || target === 'number';
+}
+
+/** Returns the number of keys whose visit costs as much as reading this many bytes of values. */
+export function keysForBytes(bytes: number): number {
+  return Math.floor(bytes / VALUE_BYTES_PER_KEY);
 }
 
 export function holdsForValue(compare: Compare, value: Uint8Array): boolean {

@@ -112,8 +112,9 @@ export class WriteThrottle extends Part<PaxosMessage> {
   onQuery(client: Address, id: number, query: CreditQuery, replica: GroupReplica): void {
     const write = { client, id, query, atMs: this.now() };
     const { shard, versions } = replica.machine;
-    if (query.compared !== undefined && query.epoch === shard.epoch)
-      return this.reply(write, exceedsCompareLimit(query.compared, versions) ? 'tooManyOperations' : 0);
+    const { compared: spans, valueCompares = 0 } = query;
+    if (spans !== undefined && query.epoch === shard.epoch)
+      return this.reply(write, exceedsCompareLimit({ spans, valueCompares }, versions) ? 'tooManyOperations' : 0);
     if (this.waiting.size === 0) this.reviewedAtMs = Number.NEGATIVE_INFINITY;
     this.waiting.set(`${client} ${id}`, write);
     this.admit(replica);
