@@ -10,7 +10,7 @@ import { findNames } from '../../api/calls/queue-stats.ts';
 import { keysBelow } from '../../api/calls/read-ranges.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { namePrefix, QueueKeys } from '../../api/queue-keys.ts';
-import type { Family, Series } from './metrics.ts';
+import { type Family, gauge, type Series } from './metric-family.ts';
 import { max, seriesGroups, sum } from './named-series.ts';
 import {
   type Collector,
@@ -66,33 +66,31 @@ export function cronMetrics({ crons, isComplete }: Sample<FoundCrons>, showsName
   const each = (of: (cron: SampledCron) => number, combine: typeof sum): Series[] =>
     groups.map(([labels, members]) => [labels, combine(members.map(of))]);
   return [
-    [
+    gauge(
       'coterie_cron_last_run_failed',
       'Number of crons whose latest attempt failed.',
       each(({ lastRun }) => Number(lastRun?.outcome === 'failed'), sum),
-    ],
-    [
+    ),
+    gauge(
       'coterie_cron_last_run_skipped',
       'Number of crons whose latest run was skipped, because it missed its starting deadline.',
       each(({ lastRun }) => Number(lastRun?.outcome === 'skipped'), sum),
-    ],
-    [
+    ),
+    gauge(
       'coterie_cron_last_run_timestamp_seconds',
       'When the latest attempt ended, in seconds since the Unix epoch, or 0 if none has.',
       each(({ lastRun }) => (lastRun?.finishedAt.getTime() ?? 0) / 1_000, max),
-      'gauge',
-    ],
-    [
+    ),
+    gauge(
       'coterie_cron_overdue_seconds',
       'How many seconds ago the next run should have started, or 0 if it is not due.',
       each((cron) => cron.overdueMs / 1_000, max),
-      'gauge',
-    ],
-    [
+    ),
+    gauge(
       'coterie_cron_metrics_complete',
       'Whether the cron metrics are current and cover every cron (1) or not (0).',
       Number(isComplete),
-    ],
+    ),
   ];
 }
 

@@ -1,5 +1,5 @@
 import { CRONS, cronMetrics } from './cron-metrics.ts';
-import type { Family } from './metrics.ts';
+import type { Family } from './metric-family.ts';
 import { QueueCollector } from './queue-collector.ts';
 import { queueMetrics } from './queue-metrics.ts';
 import { type SampledMember, Sampler } from './sampler.ts';

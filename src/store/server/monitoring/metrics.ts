@@ -1,4 +1,3 @@
-import { printableLines } from '../../../kernel/text/printable.ts';
 import type { Histogram } from '../../../runtimes/host/histogram.ts';
 import { droppedLogLines } from '../../../runtimes/host/log.ts';
 import { refusalCounts } from '../../../runtimes/host/net/refusals.ts';
@@ -15,15 +14,8 @@ import { watchService } from '../../api/watch_pb.ts';
 import { findFullGroups, isLowOnSpace } from '../../sharding/placement/disk-budget.ts';
 import type { CallCounts } from '../services/call-counts.ts';
 import { ETCD_API_VERSION } from '../services/maintenance.ts';
+import { counter, type Family, formatFamily, gauge, histogram, type Series } from './metric-family.ts';
 import type { Monitor } from './monitor.ts';
-
-export type Labels = Readonly<Record<string, string>>;
-export type Series = readonly [labels: Labels, value: number | Histogram];
-/**
- * A metric family. Unless `type` is given, it follows from the name: `_total` is a counter, `_seconds` a histogram,
- * anything else a gauge.
- */
-export type Family = readonly [name: string, help: string, values: number | readonly Series[], type?: 'gauge'];
 
 const GRPC_TYPES = { none: 'unary', serverStream: 'server_stream', bidi: 'bidi_stream' } as const;
 const TYPE_OF = new Map(
@@ -62,69 +54,67 @@ function serverMetrics(member: MemberStatus, monitor: Monitor): Family[] {
   const slots = monitor.appliedSlots.update();
   const isLearner = members.some(({ id, learner }) => id === memberId && learner);
   return [
-    [
-      'etcd_server_version',
-      'The etcd API version that this member serves. The value is always 1.',
-      [[{ server_version: ETCD_API_VERSION }, 1]],
-    ],
-    [
-      'etcd_cluster_version',
-      'The major and minor etcd API version of the cluster. The value is always 1.',
-      [[{ cluster_version: ETCD_API_VERSION.split('.', 2).join('.') }, 1]],
-    ],
-    [
+    gauge('etcd_server_version', 'The etcd API version that this member serves. The value is always 1.', [
+      [{ server_version: ETCD_API_VERSION }, 1],
+    ]),
+    gauge('etcd_cluster_version', 'The major and minor etcd API version of the cluster. The value is always 1.', [
+      [{ cluster_version: ETCD_API_VERSION.split('.', 2).join('.') }, 1],
+    ]),
+    gauge(
       'etcd_server_id',
       "This member's id in hexadecimal, as used in the To and From labels. The value is always 1.",
       [[{ server_id: memberId.toString(16) }, 1]],
-    ],
-    ['etcd_server_has_leader', 'Whether this member knows a leader (1) or not (0).', Number(leader !== null)],
-    ['etcd_server_is_leader', 'Whether this member is the leader (1) or not (0).', Number(leader === name)],
-    ['etcd_server_leader_changes_seen_total', 'Number of leader changes seen by this member.', monitor.leaderChanges],
-    [
+    ),
+    gauge('etcd_server_has_leader', 'Whether this member knows a leader (1) or not (0).', Number(leader !== null)),
+    gauge('etcd_server_is_leader', 'Whether this member is the leader (1) or not (0).', Number(leader === name)),
+    counter(
+      'etcd_server_leader_changes_seen_total',
+      'Number of leader changes seen by this member.',
+      monitor.leaderChanges,
+    ),
+    gauge(
       'coterie_leader_outside_domain',
       'Whether this member leads although it prefers leaders in another domain (1) or not (0).',
       Number(leader === name && monitor.sources.replica().preference.isOutsideDomain),
-    ],
-    ['etcd_server_is_learner', 'Whether this member is a learner (1) or a voter (0).', Number(isLearner)],
-    ['etcd_server_proposals_committed_total', 'Number of log slots committed on this member.', slots, 'gauge'],
-    [
+    ),
+    gauge('etcd_server_is_learner', 'Whether this member is a learner (1) or a voter (0).', Number(isLearner)),
+    gauge('etcd_server_proposals_committed_total', 'Number of log slots committed on this member.', slots),
+    gauge(
       'etcd_server_proposals_applied_total',
       'Number of log slots applied on this member. A slot is applied in the step that commits it.',
       slots,
-      'gauge',
-    ],
-    [
+    ),
+    gauge(
       'etcd_server_proposals_pending',
       'Number of writes that this member has received and that have no result yet.',
       monitor.sources.pendingWrites() + monitor.calls.pendingNativeWrites,
-    ],
-    [
+    ),
+    counter(
       'etcd_server_proposals_failed_total',
       'Number of writes that no leader accepted or answered in time.',
       monitor.calls.failedWrites,
-    ],
-    [
+    ),
+    gauge(
       'coterie_corrupt_replicas',
       'Number of replicas in the cluster whose data differs from that of other replicas: the CORRUPT alarms.',
       corruptReplicas.length,
-    ],
-    [
+    ),
+    counter(
       'coterie_consistency_checks_total',
       "Number of times that this member, as a group's leader, has compared all data of the group's replicas.",
       monitor.sources.completedChecks(),
-    ],
+    ),
   ];
 }
 
 function releaseMetrics({ version = '', certificates = [] }: MemberStatus): Family[] {
   return [
-    ['coterie_build_info', "This member's release of Coterie. The value is always 1.", [[{ version }, 1]]],
-    [
+    gauge('coterie_build_info', "This member's release of Coterie. The value is always 1.", [[{ version }, 1]]),
+    gauge(
       'coterie_certificate_expiry_timestamp_seconds',
       'When the client, peer or CA certificate, or the revocation list, of this member expires, in seconds since the Unix epoch.',
       certificates.map(({ kind, expiresAtMs }): Series => [{ kind }, expiresAtMs / 1000]),
-      'gauge',
-    ],
+    ),
   ];
 }
 
@@ -134,31 +124,31 @@ function storageMetrics(member: MemberStatus, { sources: { host, machine, diskSp
   // store could grow.
   const bytesMax = quotaBytes || storageBytes + (diskSpace()?.spareBytes ?? process.availableMemory());
   return [
-    [
+    gauge(
       'etcd_server_quota_backend_bytes',
       'Storage quota in bytes. Without a quota, the current size plus the available space.',
       bytesMax,
-    ],
-    ['etcd_mvcc_db_total_size_in_bytes', 'Total size of the storage files in bytes.', storageBytes],
-    [
+    ),
+    gauge('etcd_mvcc_db_total_size_in_bytes', 'Total size of the storage files in bytes.', storageBytes),
+    gauge(
       'etcd_mvcc_db_total_size_in_use_in_bytes',
       'Bytes of the storage files that are in use: their size without the free pages.',
       Math.max(0, storageBytes - host.reusableBytes),
-    ],
-    [
+    ),
+    histogram(
       'etcd_disk_wal_fsync_duration_seconds',
       'Latency of writing and syncing the write-ahead log, in seconds.',
       [[{}, host.logWrites]],
-    ],
-    [
+    ),
+    histogram(
       'etcd_disk_backend_commit_duration_seconds',
       'Latency of flushing state to the storage backend, in seconds.',
       [[{}, host.flushes]],
-    ],
-    ['coterie_history_bytes', 'Estimated size of the old revisions in bytes.', member.historyBytes ?? 0],
-    ['etcd_debugging_mvcc_current_revision', 'Current store revision on this member.', member.revision],
-    ['etcd_debugging_mvcc_keys_total', 'Number of keys in the store.', stats.stats().keys, 'gauge'],
-    ['etcd_debugging_mvcc_watcher_total', 'Number of open watches on this member.', machine().watchers, 'gauge'],
+    ),
+    gauge('coterie_history_bytes', 'Estimated size of the old revisions in bytes.', member.historyBytes ?? 0),
+    gauge('etcd_debugging_mvcc_current_revision', 'Current store revision on this member.', member.revision),
+    gauge('etcd_debugging_mvcc_keys_total', 'Number of keys in the store.', stats.stats().keys),
+    gauge('etcd_debugging_mvcc_watcher_total', 'Number of open watches on this member.', machine().watchers),
   ];
 }
 
@@ -166,18 +156,18 @@ function diskMetrics(status: MemberStatus): Family[] {
   const { disk } = status;
   if (disk === undefined) return [];
   return [
-    ['coterie_disk_free_bytes', "Free space on the disk that holds this member's data, in bytes.", disk.freeBytes],
-    ['coterie_disk_size_bytes', "Size of the disk that holds this member's data, in bytes.", disk.totalBytes],
-    [
+    gauge('coterie_disk_free_bytes', "Free space on the disk that holds this member's data, in bytes.", disk.freeBytes),
+    gauge('coterie_disk_size_bytes', "Size of the disk that holds this member's data, in bytes.", disk.totalBytes),
+    gauge(
       'coterie_disk_low',
       'Whether this member is too short of disk space to count towards the majority that a write needs (1) or not (0).',
       Number(disk.isLow),
-    ],
-    [
+    ),
+    gauge(
       'coterie_disk_stall_seconds',
       "While this member's disk is stalled, the longest time for which it has held up a write, finished or not. Otherwise 0.",
       (stallOf(status)?.stalledMs ?? 0) / 1000,
-    ],
+    ),
   ];
 }
 
@@ -186,20 +176,20 @@ function quotaMetrics(member: MemberStatus, monitor: Monitor): Family[] {
   // Only a write raises the alarm, so an idle store can exceed its quota without one.
   const isOverQuota = alarms.length > 0 || (quotaBytes > 0 && storageBytesInUse > quotaBytes);
   return [
-    [
+    gauge(
       'coterie_quota_used_bytes',
       'Bytes that count against the quota: the keys, values and history of the whole store.',
       storageBytesInUse,
-    ],
-    ['coterie_quota_bytes', 'Storage quota in bytes, if one is set.', quotaBytes > 0 ? quotaBytes : []],
-    [
+    ),
+    gauge('coterie_quota_bytes', 'Storage quota in bytes, if one is set.', quotaBytes > 0 ? quotaBytes : []),
+    gauge(
       'coterie_store_full',
       'Whether writes that need space fail or are about to (1) or not (0), by cause: the quota, or the disks.',
       [
         [{ cause: 'quota' }, Number(isOverQuota)],
         [{ cause: 'disk' }, Number(lacksDisk(member, monitor))],
       ],
-    ],
+    ),
   ];
 }
 
@@ -216,55 +206,54 @@ function lacksDisk(member: MemberStatus, { sources }: Monitor): boolean {
 
 function backupMetrics({ lastBackupServedAtMs = 0 }: MemberStatus): Family[] {
   return [
-    [
+    gauge(
       'coterie_backup_last_served_timestamp_seconds',
       'When this member last served a whole backup, in seconds since the Unix epoch, or 0 if it has not since it started.',
       lastBackupServedAtMs / 1000,
-      'gauge',
-    ],
+    ),
   ];
 }
 
 function groupMetrics({ name }: MemberStatus, { sources: { stats } }: Monitor): Family[] {
-  const leases: Family = ['coterie_leases', 'Number of leases in the store.', stats.leases];
+  const leases = gauge('coterie_leases', 'Number of leases in the store.', stats.leases);
   if (stats.overview === null) return [leases];
   const { groups, splits, merges = [] } = stats.overview;
   return [
     leases,
-    ['coterie_groups', 'Number of replica groups, excluding the core group.', groups.length],
-    [
+    gauge('coterie_groups', 'Number of replica groups, excluding the core group.', groups.length),
+    gauge(
       'coterie_groups_leaderless',
       'Number of groups without a leader. Their keys are unavailable.',
       stats.leaderless.size,
-    ],
-    [
+    ),
+    gauge(
       'coterie_groups_full',
       'Number of groups that reject writes, because no majority of their replicas has disk space.',
       findFullGroups(stats.overview).length,
-    ],
-    [
+    ),
+    gauge(
       'coterie_groups_moving',
       'Number of groups whose replicas are being moved.',
       groups.filter(({ move }) => move !== null).length,
-    ],
-    ['coterie_groups_splitting', 'Number of shard splits in progress.', splits.length],
-    ['coterie_groups_merging', 'Number of shard merges in progress.', merges.length],
-    [
+    ),
+    gauge('coterie_groups_splitting', 'Number of shard splits in progress.', splits.length),
+    gauge('coterie_groups_merging', 'Number of shard merges in progress.', merges.length),
+    gauge(
       'coterie_groups_held',
       'Number of groups with a replica on this member.',
       groups.filter(({ replicas }) => replicas.includes(name)).length,
-    ],
-    [
+    ),
+    gauge(
       'coterie_groups_led',
       'Number of groups led by this member.',
       groups.filter(({ leader }) => leader === name).length,
-    ],
+    ),
   ];
 }
 
 function peerMetrics({ name: own, members }: MemberStatus, { peers, sources: { host } }: Monitor): Family[] {
-  const each = (label: 'To' | 'From', of: (peer: string) => number | Histogram | undefined): Series[] =>
-    members.flatMap(({ id, name }): Series[] => {
+  const each = <Value>(label: 'To' | 'From', of: (peer: string) => Value | undefined): Series<Value>[] =>
+    members.flatMap(({ id, name }): Series<Value>[] => {
       const value = name === own ? undefined : of(name);
       return value === undefined ? [] : [[{ [label]: id.toString(16) }, value]];
     });
@@ -273,19 +262,23 @@ function peerMetrics({ name: own, members }: MemberStatus, { peers, sources: { h
   const sent = each('To', (peer) => host.trafficWith(peer)?.sentBytes);
   const received = each('From', (peer) => host.trafficWith(peer)?.receivedBytes);
   return [
-    ['etcd_network_peer_round_trip_time_seconds', 'Round-trip time of pings to each peer, in seconds.', roundTrips],
-    [
+    histogram(
+      'etcd_network_peer_round_trip_time_seconds',
+      'Round-trip time of pings to each peer, in seconds.',
+      roundTrips,
+    ),
+    counter(
       'etcd_network_peer_sent_failures_total',
       'Number of messages to each peer dropped because it was disconnected or its send buffer was full.',
       dropped,
-    ],
-    ['etcd_network_peer_sent_bytes_total', 'Total bytes sent to each peer.', sent],
-    ['etcd_network_peer_received_bytes_total', 'Total bytes received from each peer.', received],
+    ),
+    counter('etcd_network_peer_sent_bytes_total', 'Total bytes sent to each peer.', sent),
+    counter('etcd_network_peer_received_bytes_total', 'Total bytes received from each peer.', received),
   ];
 }
 
 function callMetrics(calls: CallCounts): Family[] {
-  const [started, handled, durations]: [Series[], Series[], Series[]] = [[], [], []];
+  const [started, handled, durations]: [Series[], Series[], Series<Histogram>[]] = [[], [], []];
   for (const { path } of COMMON_METHODS) calls.forPath(path);
   for (const [path, counts] of calls.byPath) {
     const [, service = '', method = ''] = path.split('/');
@@ -295,27 +288,27 @@ function callMetrics(calls: CallCounts): Family[] {
     durations.push([labels, counts.durations]);
   }
   const byType = [...calls.byType].flatMap(([type, series]) =>
-    Object.entries(series).map(([success, histogram]): Series => [{ success, type }, histogram]),
+    Object.entries(series).map(([success, latencies]): Series<Histogram> => [{ success, type }, latencies]),
   );
   return [
-    ['etcd_server_request_duration_seconds', 'Latency of requests in seconds, by type.', byType],
-    [
+    histogram('etcd_server_request_duration_seconds', 'Latency of requests in seconds, by type.', byType),
+    counter(
       'etcd_network_client_grpc_received_bytes_total',
       'Total bytes of requests received from clients.',
       calls.total('receivedBytes'),
-    ],
-    [
+    ),
+    counter(
       'etcd_network_client_grpc_sent_bytes_total',
       'Total bytes of responses sent to clients.',
       calls.total('sentBytes'),
-    ],
-    [
+    ),
+    counter(
       'grpc_server_started_total',
       'Number of calls started, over gRPC, the native protocol and request-reply.',
       started,
-    ],
-    ['grpc_server_handled_total', 'Number of calls completed, by gRPC status code.', handled],
-    ['grpc_server_handling_seconds', 'Latency of calls in seconds.', durations],
+    ),
+    counter('grpc_server_handled_total', 'Number of calls completed, by gRPC status code.', handled),
+    histogram('grpc_server_handling_seconds', 'Latency of calls in seconds.', durations),
   ];
 }
 
@@ -324,49 +317,22 @@ function processMetrics(): Family[] {
   const refused = refusalCounts().map(({ count, ...labels }): Series => [labels, count]);
   const dropped = Object.entries(droppedLogLines).map(([reason, count]): Series => [{ reason }, count]);
   return [
-    ['coterie_log_lines_dropped_total', 'Number of log lines that were not written, by reason.', dropped],
-    [
+    counter('coterie_log_lines_dropped_total', 'Number of log lines that were not written, by reason.', dropped),
+    counter(
       'coterie_refused_total',
       'Number of connections and requests refused, by listener (the door label) and reason.',
       refused,
-    ],
-    [
+    ),
+    gauge(
       'process_resident_memory_bytes',
       'Resident memory size in bytes, including memory-mapped files.',
       process.memoryUsage.rss(),
-    ],
-    ['process_cpu_seconds_total', 'Total user and system CPU time in seconds.', (user + system) / 1e6],
-    [
+    ),
+    counter('process_cpu_seconds_total', 'Total user and system CPU time in seconds.', (user + system) / 1e6),
+    gauge(
       'process_start_time_seconds',
       'Start time of the process in seconds since the Unix epoch.',
       performance.timeOrigin / 1e3,
-      'gauge',
-    ],
+    ),
   ];
-}
-
-function formatFamily([name, help, values, given]: Family): string {
-  const type = given ?? (name.endsWith('_total') ? 'counter' : name.endsWith('_seconds') ? 'histogram' : 'gauge');
-  const series: readonly Series[] = typeof values === 'number' ? [[{}, values]] : values;
-  return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${series.map((one) => formatSeries(name, ...one)).join('')}`;
-}
-
-function formatSeries(name: string, labels: Labels, value: number | Histogram): string {
-  if (typeof value !== 'number') return formatHistogram(name, labels, value);
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${labelValue(text)}"`);
-  return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}\n`;
-}
-
-/** Prometheus's text format has escapes for backslash, double quote and newline only. */
-function labelValue(text: string): string {
-  return printableLines(text).replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n');
-}
-
-function formatHistogram(name: string, labels: Labels, { bounds, counts, sumSeconds }: Histogram): string {
-  let [text, total] = ['', 0];
-  for (const [index, count] of counts.entries()) {
-    total += count;
-    text += formatSeries(`${name}_bucket`, { ...labels, le: String(bounds[index] ?? '+Inf') }, total);
-  }
-  return text + formatSeries(`${name}_sum`, labels, sumSeconds) + formatSeries(`${name}_count`, labels, total);
 }

@@ -1,6 +1,6 @@
 /** Labels the series of queues and crons, whose names are chosen by users. */
 import { printableLines } from '../../../kernel/text/printable.ts';
-import type { Labels } from './metrics.ts';
+import type { Labels } from './metric-family.ts';
 import type { InNamespace } from './sampler.ts';
 
 const NAME_LENGTH_MAX = 256;
