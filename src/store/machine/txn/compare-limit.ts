@@ -11,6 +11,7 @@ import type { StoreRequest } from '../../api/command_pb.ts';
 import type { Compare } from '../../api/kv_pb.ts';
 import { REQUEST_BYTES_HIGHEST } from '../../api/request-size.ts';
 import { justAfter, type Span, spanOf } from '../../api/span.ts';
+import { LATEST } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
 import { keysForBytes, needsValue } from './compare.ts';
 
@@ -84,7 +85,7 @@ function valuesExceed(keysLeft: number, spans: readonly Span[], versions: Versio
     if (!restMayExceed()) return false;
     const isOftenCompared = compares > COMPARE_LIMIT.passes;
     const rowsMax = isOftenCompared ? MEASURED_MAX.oftenComparedRows : MEASURED_MAX.rows;
-    for (const version of versions.index.within(span, versions.revision)) {
+    for (const version of versions.index.within(span, LATEST)) {
       if (rows >= rowsMax || bytes >= MEASURED_MAX.bytes) return isOftenCompared && restMayExceed();
       const rowBytes = version.rowBytes || versions.readEncoded(version).length;
       rows += 1;
