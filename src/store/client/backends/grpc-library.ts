@@ -7,8 +7,11 @@ import { localClock } from '../kv/clock.ts';
 /** Loaded on the first connection, because members and most native clients never need it. */
 export let grpc: typeof import('@grpc/grpc-js');
 
-/** The scheme of a target that we resolve. Its channel needs `LOOKUP_OPTION`. */
-export const SCHEME = 'coterie';
+/**
+ * The scheme of a target that we resolve. Its channel needs `LOOKUP_OPTION`. It is registered for the whole process, and
+ * grpc-js takes the host in `host:port` for a scheme if it knows one of that name. No host name has a `+`.
+ */
+export const SCHEME = 'coterie+lookup';
 /** The channel option that holds a `Lookup`. */
 export const LOOKUP_OPTION = 'coterie.lookup';
 /** The interval of grpc-js's own resolver. */
