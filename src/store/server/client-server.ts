@@ -36,8 +36,8 @@ export function createClientServer(
   const shutDown = async (): Promise<void> => {
     connections.stopAccepting();
     native?.close();
+    await httpConnections.end();
     services.stop();
-    httpConnections.end();
     await services.drain();
     await connections.close();
   };
@@ -58,9 +58,10 @@ export function createSiteServer(site: Site): ConnectionServer {
   const connections = new ConnectionSet({ http, grpc });
   return {
     accept: (socket) => connections.accept(socket),
-    close: () => {
-      httpConnections.end();
-      return connections.close();
+    close: async () => {
+      connections.stopAccepting();
+      await httpConnections.end();
+      await connections.close();
     },
   };
 }

@@ -8,8 +8,8 @@ export interface HttpConnection {
   chargeWork(frames: number): void;
   /** Counts work that produces no response. */
   chargeOverhead(frames: number): void;
-  /** Graceful shutdown: takes no new requests, and closes after the last response. */
-  end(): void;
+  /** Graceful shutdown: resolves once it takes no new requests. It closes after the last response. */
+  end(): Promise<void> | void;
   abort(error: ProtocolError): void;
 }
 
@@ -32,8 +32,8 @@ export class HttpConnections {
     return account;
   }
 
-  /** Makes each connection close after its last response. */
-  end(): void {
-    for (const { connection } of this.#budget.accounts) connection.end();
+  /** Makes each connection close after its last response. Resolves once none takes new requests. */
+  async end(): Promise<void> {
+    await Promise.all(Array.from(this.#budget.accounts, ({ connection }) => connection.end()));
   }
 }

@@ -49,7 +49,7 @@ import {
 import { HeaderReader, type Headers, NO_TABLE } from './headers.ts';
 import { readSettings } from './settings.ts';
 import { SLICE_BYTES, Stream, type StreamConnection } from './stream.ts';
-import { StreamIds } from './stream-ids.ts';
+import { STREAM_ID_MAX, StreamIds } from './stream-ids.ts';
 
 const HEADERS_BYTES_MAX = 64 * 1024;
 const HEADERS_PARTS_MAX = 64;
@@ -93,6 +93,9 @@ export const FRAMES_PER_TURN = 512;
 const ARRIVAL_SECONDS_MAX = 30;
 /** A complete response is dropped if the client reads nothing of it for this long. */
 const STALL_SECONDS_MAX = 60;
+/** The ping that follows the first GOAWAY of a graceful shutdown, and how long its acknowledgement may take. */
+const LAST_PING = Buffer.from('shutdown');
+const LAST_PING_MS_MAX = 500;
 
 interface PartialHeaders {
   readonly id: number;
@@ -131,6 +134,8 @@ export class Connection implements StreamConnection {
   #credit = CREDIT_MAX;
   #turnFrames = 0;
   #arrivalSeconds = 0;
+  /** Ends the wait for the acknowledgement of `LAST_PING`. */
+  #onLastRequest = (): void => {};
   #isEnding = false;
   #isClosed = false;
   #isFlushScheduled = false;
@@ -159,8 +164,24 @@ export class Connection implements StreamConnection {
     this.#write(WINDOW_UPDATE, 0, 0, numberPayload(CONNECTION_WINDOW - DEFAULT_WINDOW));
   }
 
-  /** Graceful shutdown: sends GOAWAY, refuses new streams, and closes after the last response. */
-  end(): void {
+  /**
+   * Graceful shutdown, in the two steps of RFC 9113, 6.8. The first GOAWAY refuses no stream, and a ping shows when the
+   * requests that crossed it have arrived. Refusing those would leave clients unsure whether their writes were executed.
+   */
+  async end(): Promise<void> {
+    if (this.#isEnding || this.#isClosed) return;
+    this.#write(GOAWAY, 0, 0, goAwayPayload(STREAM_ID_MAX, NO_ERROR));
+    this.#write(PING, 0, 0, LAST_PING);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = setTimeout(resolve, LAST_PING_MS_MAX);
+    this.#onLastRequest = resolve;
+    await promise;
+    clearTimeout(timer);
+    this.#refuseStreams();
+  }
+
+  /** Sends the final GOAWAY, refuses new streams, and closes after the last response. */
+  #refuseStreams(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
     this.#write(GOAWAY, 0, 0, goAwayPayload(this.#ids.last, NO_ERROR));
@@ -213,6 +234,7 @@ export class Connection implements StreamConnection {
 
   #close(): void {
     this.#isClosed = true;
+    this.#onLastRequest();
     for (const stream of this.#streams.values()) this.#closeStream(stream);
   }
 
@@ -409,6 +431,7 @@ export class Connection implements StreamConnection {
       case PING:
         if (content.length !== 8) throw wrongSize('PING', 8, content);
         if ((flags & ACK) === 0) this.#acknowledgePing(content);
+        else if (content.equals(LAST_PING)) this.#onLastRequest();
         return;
       case GOAWAY:
         if (content.length < 8) throw wrongSize('GOAWAY', 'at least 8', content);
@@ -431,7 +454,7 @@ export class Connection implements StreamConnection {
     this.#ids.onOpened(id);
     this.#openStream(block, headers);
     // Without a GOAWAY, grpc-js would keep this connection, and fail all further calls.
-    if (this.#ids.isExhausted) this.end();
+    if (this.#ids.isExhausted) this.#refuseStreams();
   }
 
   #openStream({ id, isLast, dependsOnItself }: PartialHeaders, headers: Headers): void {

@@ -1,6 +1,6 @@
 /** Number of reset streams that a connection remembers. */
 const RESET_STREAMS_MAX = 1_024;
-const STREAM_ID_MAX = 2 ** 31 - 1;
+export const STREAM_ID_MAX: number = 2 ** 31 - 1;
 
 /**
  * The state of a stream that is not open (RFC 9113, section 5.1):
