@@ -6,12 +6,18 @@ import type { ConnectOptions } from '../../store/client/connect.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../store/client/kv/errors.ts';
 import { programName } from '../program-name.ts';
 
+interface DiagnosisOptions {
+  readonly suggestsDirectory?: boolean;
+  /** Whether the command changes the members, which an operator may try in order to repair a lost quorum. */
+  readonly changesMembers?: boolean;
+}
+
 /** Replaces an availability error with one that names the cause, if probing the cluster finds one. */
 export async function diagnose(
   error: unknown,
   endpoints: readonly string[],
   options: ConnectOptions,
-  { suggestsDirectory = false }: { readonly suggestsDirectory?: boolean } = {},
+  { suggestsDirectory = false, changesMembers = false }: DiagnosisOptions = {},
 ): Promise<unknown> {
   if (!(error instanceof UnavailableError || error instanceof UnknownOutcomeError || error instanceof RejectedError)) {
     return error;
@@ -29,8 +35,9 @@ export async function diagnose(
   const problem = describeQuorumLoss(loss);
   if (error instanceof UnavailableError)
     return new UnavailableError(`${problem}; nothing was changed`, { ...cause, why: problem });
-  if (error instanceof UnknownOutcomeError) return new UnknownOutcomeError(problem, cause);
-  return new RejectedError(`${problem}. ${LOST_QUORUM_ADVICE}`, cause);
+  const advised = `${problem}. ${LOST_QUORUM_ADVICE}`;
+  if (error instanceof UnknownOutcomeError) return new UnknownOutcomeError(changesMembers ? advised : problem, cause);
+  return new RejectedError(advised, cause);
 }
 
 function describeQuorumLoss({ up, down, voters, quorum }: QuorumLoss): string {

@@ -126,7 +126,7 @@ async function withMembers<T>(given: Arguments, terminal: Terminal, use: (member
   try {
     return await use(members);
   } catch (error) {
-    throw await diagnose(error, endpoints, options);
+    throw await diagnose(error, endpoints, options, { changesMembers: true });
   }
 }
 

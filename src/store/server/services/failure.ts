@@ -15,9 +15,6 @@ import { CANCELLED, Failure, tooManyRequests } from '../transport/call.ts';
 
 export { Failure };
 
-/** Has the status of a refusal, which clients rely on, although the request may have had an effect. */
-export class UncertainFailure extends Failure {}
-
 export const NO_LEADER: Failure = new Failure(status.UNAVAILABLE, 'etcdserver: no leader', {
   type: 'notExecuted',
   why: 'etcdserver: no leader',

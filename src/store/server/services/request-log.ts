@@ -3,7 +3,6 @@ import { status } from '../../api/status-codes.ts';
 import { parsePrincipal, UNAUTHENTICATED } from '../../machine/auth/principal.ts';
 import type { CallRecord, Failure } from '../transport/call.ts';
 import { type AuditLevel, escapeText } from './audit.ts';
-import { UncertainFailure } from './failure.ts';
 
 export interface RequestLogOptions {
   readonly onLog?: Log | undefined;
@@ -73,7 +72,6 @@ function describeFailure(failure: Failure): { outcome: 'ok' | 'refused' | 'unkno
   const { code, outcome } = failure;
   const error = outcome?.type === 'refused' ? outcome.refusal.code : String(STATUS_NAMES[code]);
   if (outcome?.type === 'answerGone') return { outcome: 'ok', error };
-  if (failure instanceof UncertainFailure) return { outcome: 'unknown', error };
   const isRefused = outcome === null ? REFUSALS.includes(error) : outcome.type !== 'unknown';
   return { outcome: isRefused ? 'refused' : 'unknown', error };
 }
