@@ -68,11 +68,12 @@ export async function alarms(
   action: 'list' | 'disarm',
 ): Promise<readonly Alarm[]> {
   const backend = connectBackend(endpoints, options);
-  const send = (request: Partial<AlarmRequest>) =>
-    backend.request(maintenanceService.alarm, AlarmRequest.of(request), true);
+  const { alarm: method } = maintenanceService;
   try {
-    const found = (await send({ action: 'get' })).alarms;
-    if (action === 'disarm') for (const alarm of found) await send({ ...alarm, action: 'deactivate' });
+    const found = (await backend.request(method, AlarmRequest.of({ action: 'get' }), true)).alarms;
+    if (action === 'disarm')
+      for (const alarm of found)
+        await backend.requestIdempotent(method, AlarmRequest.of({ ...alarm, action: 'deactivate' }));
     return found;
   } finally {
     await backend.close();

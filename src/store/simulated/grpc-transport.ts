@@ -167,7 +167,7 @@ export class SimulatedEndpoint implements Endpoint {
         if (response.type === 'message') return resolve({ type: 'reply', reply: reply.decode(response.body) });
         const { failure } = response;
         if (failure === null) resolve({ type: 'unknown', why: 'the server ended the call without a response' });
-        else resolve(failure.outcome ?? failureFromText(failure.code, failure.details));
+        else resolve(failure.outcome ?? failureFromText(failure.code, failure.details, body.length));
       });
       signal?.addEventListener('abort', abort, { once: true });
     });

@@ -1,8 +1,6 @@
-/** A member with TLS behind HAProxy, which offers it both h2 and HTTP/1.1, and can forward gRPC only over h2. */
+/** Members behind HAProxy in HTTP mode. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
@@ -10,15 +8,31 @@ import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../../src/exports/coterie.ts';
 import { execute } from '../../support/command.ts';
 import { freePorts } from '../../support/ports.ts';
-import { TestNode } from '../../support/servers/cluster.ts';
-import { skipWithout, tool } from '../../support/tools.ts';
+import { TestCluster, TestNode } from '../../support/servers/cluster.ts';
+import { startHaproxy } from '../../support/servers/haproxy.ts';
+import type { Subprocess } from '../../support/subprocess.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { skipWithout } from '../../support/tools.ts';
 import { PATIENCE_MS, until } from '../../support/until.ts';
+import { assertCountsThroughKills } from './counters.fixture.ts';
 
+// When HAProxy loses a member, it sends REFUSED_STREAM for the requests that it has forwarded there.
+it('no increment runs twice while members are killed', { skip: skipWithout('haproxy') }, async (t) => {
+  const cluster = await TestCluster.start();
+  t.after(() => cluster.close());
+  const address = `127.0.0.1:${await freePorts(1)}`;
+  const servers = cluster.nodes.map(({ name, client }) => `server ${name} ${client} proto h2 check inter 200ms`);
+  await using _ = await startHaproxy(temporaryDirectory(t), [`bind ${address} proto h2`, ...servers].join('\n'));
+  await using store = connect(address, { discover: false });
+  await assertCountsThroughKills(t, cluster, store);
+});
+
+// HAProxy offers the member both h2 and HTTP/1.1, and can forward gRPC only over h2.
 describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') }, () => {
   let directory: string;
   let ca: string;
   let member: TestNode;
-  let haproxy: ChildProcess;
+  let haproxy: Subprocess;
   /** HAProxy's two frontends, for HTTP/2 and HTTP/1.1 without TLS. */
   let proxy: { h2: string; http1: string };
   const curl = (...typed: string[]) => execute('curl', ['-fsS', '--noproxy', '*', '--cacert', ca, ...typed]);
@@ -33,25 +47,15 @@ describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') 
     const security = ['--ca', ca, '--cert', path('a.pem'), '--key', path('a.key')];
     member = new TestNode({ name: 'a', client, calls: 0 }, path('data'), security);
     await member.start();
-    const config = `defaults
-  mode http
-  timeout connect 60s
-  timeout client 60s
-  timeout server 60s
-listen store
-  bind ${h2} proto h2
-  bind ${http1}
-  server a ${client} ssl verify required ca-file ${ca} alpn h2,http/1.1
-`;
-    await writeFile(path('haproxy.cfg'), config);
-    haproxy = spawn(tool('haproxy'), ['-db', '-n', '100', '-f', path('haproxy.cfg')], { stdio: 'ignore' });
+    const server = `server a ${client} ssl verify required ca-file ${ca} alpn h2,http/1.1`;
+    haproxy = await startHaproxy(directory, [`bind ${h2} proto h2`, `bind ${http1}`, server].join('\n'));
     await until(
       async () => (await curl(`http://${http1}/readyz`)).code === 0 || undefined,
       () => 'HAProxy to reach the member',
     );
   });
   after(async () => {
-    if (haproxy?.kill()) await once(haproxy, 'exit');
+    await haproxy?.kill();
     await member?.kill();
     await rm(directory, { recursive: true });
   });

@@ -11,19 +11,22 @@ import { startNginx } from '../../support/servers/nginx.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { skipWithout } from '../../support/tools.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
-import { assertOneCleanAttempt } from './attempts.ts';
+import { assertCountsThroughKills } from './counters.fixture.ts';
 import { Service } from './service.fixture.ts';
 
 const PATIENT = { timeoutMs: PATIENCE_MS };
 /** nginx cuts a stream after this long without traffic. */
 const QUIET_MS_MAX = 60_000;
+/** By default, nginx renews a connection after 1,000 requests. */
+const RARE_RENEWALS = 'keepalive_requests 1000000000; keepalive_time 1d;';
+const FREQUENT_RENEWALS = 'keepalive_requests 50;';
 
-async function connectThroughNginx(t: TestContext, endpoints: string[]): Promise<Store> {
+async function connectThroughNginx(t: TestContext, endpoints: string[], settings = ''): Promise<Store> {
   const address = `127.0.0.1:${await freePorts(1)}`;
   const nginx = await startNginx(
     temporaryDirectory(t),
-    `listen ${address} http2; location / { grpc_pass grpc://members; }`,
-    `upstream members { ${endpoints.map((endpoint) => `server ${endpoint};`).join(' ')} }`,
+    `listen ${address} http2; ${settings} location / { grpc_pass grpc://members; }`,
+    `upstream members { ${endpoints.map((endpoint) => `server ${endpoint} fail_timeout=1s;`).join(' ')} }`,
   );
   t.after(async () => {
     await nginx.kill();
@@ -82,31 +85,66 @@ describe("behind nginx's gRPC proxy", { skip: skipWithout('nginx') }, () => {
     assert.equal(lock.signal.aborted, false);
   });
 
-  for (const width of [50, 3_500]) {
-    it(`7,000 writes, ${width} at a time, succeed once each although connections are renewed`, async (t) => {
-      await using store = await connectThroughNginx(t, cluster.endpoints);
-      await assertOneCleanAttempt(t, async () => {
-        const key = `written/${randomUUID()}`;
-        const unknown: string[] = [];
-        const onError = (error) => {
-          // On a busy machine, a member's own timeout can pass. A burst can also last until a keepalive ping is due, at
-          // which grpc-js drops a connection that nginx is draining.
-          assert.match(error.message, /the leader did not respond before the timeout|Connection dropped/);
-          unknown.push(error.message);
-        };
-        const write = async () => {
-          for (let count = 0; count < 7_000 / width; count += 1) await putUntilAdmitted(store, key).catch(onError);
-        };
-        await Promise.all(Array.from({ length: width }, write));
-        const { version } = await store.get(key);
-        assert.ok(
-          version <= 7_000 && version >= 7_000 - unknown.length,
-          `${version} writes, ${unknown.length} unknown`,
-        );
-        return [...new Set(unknown.filter((message) => message.includes('Connection dropped')))];
-      });
+  for (const [settings, width] of ['', RARE_RENEWALS].flatMap((each) => [50, 3_500].map((width) => [each, width]))) {
+    it(`7,000 writes, ${width} at a time, run at most once each with ${settings || 'the defaults'}`, async (t) => {
+      await using store = await connectThroughNginx(t, cluster.endpoints, settings);
+      const key = `written/${randomUUID()}`;
+      const unknown: string[] = [];
+      const onError = (error) => {
+        assert.equal(error.code, 'unknownOutcome', error.message);
+        // Without renewals, only a member's own timeout can pass, on a busy machine.
+        if (settings === RARE_RENEWALS) assert.match(error.message, /the leader did not respond before the timeout/);
+        unknown.push(error.message);
+      };
+      const write = async () => {
+        for (let count = 0; count < 7_000 / width; count += 1) await putUntilAdmitted(store, key).catch(onError);
+      };
+      await Promise.all(Array.from({ length: width }, write));
+      const { version } = await store.get(key);
+      const counts = `${version} writes, ${unknown.length} unknown`;
+      t.diagnostic(counts);
+      assert.ok(version <= 7_000 && version >= 7_000 - unknown.length, counts);
     });
   }
+
+  it('locks, leases and reads outlast renewals', async (t) => {
+    await using store = await connectThroughNginx(t, cluster.endpoints, FREQUENT_RENEWALS);
+    const use = async (_, user: number) => {
+      for (let round = 0; round < 20; round += 1) {
+        // The next round would wait for the TTL of a lock that was not released.
+        await using _lock = await store.lock(`locks/${user % 10}`, {
+          ttlSeconds: 600,
+          signal: AbortSignal.timeout(PATIENCE_MS),
+        });
+        await using _lease = await store.lease(600);
+        await store.get('key');
+      }
+    };
+    await Promise.all(Array.from({ length: 20 }, use));
+  });
+
+  it('workers commit each job once although connections are renewed', async (t) => {
+    const JOBS = 500;
+    await using direct = connect(cluster.endpoints, PATIENT);
+    await using store = await connectThroughNginx(t, cluster.endpoints, FREQUENT_RENEWALS);
+    const name = randomUUID();
+    await direct.queue(name).addMany(Array.from({ length: JOBS }, (_, value) => ({ value })));
+    let runs = 0;
+    const handle = async (job) => {
+      runs += 1;
+      await job.transact(async (tx) => tx.put(`${name}/${job.value}`, ''));
+    };
+    for (let workers = 0; workers < 4; workers += 1) store.queue(name).work(handle, { concurrency: 5, onError() {} });
+    const committed = () => Array.fromAsync(direct.range({ prefix: `${name}/` }));
+    await eventually(async () => (await committed()).length === JOBS);
+    t.diagnostic(`${runs} runs`);
+    assert.ok((await committed()).every(({ version }) => version === 1));
+  });
+
+  it('no increment runs twice while members are killed and connections are renewed', async (t) => {
+    await using store = await connectThroughNginx(t, cluster.endpoints);
+    await assertCountsThroughKills(t, cluster, store);
+  });
 
   describe('a quiet watch outlasts the timeout', { concurrency: true }, () => {
     it('on Coterie', (t) => keepsQuietWatch(t, cluster.endpoints));

@@ -19,7 +19,12 @@ export type CallFailure =
       /** The member has cut itself off and refuses at once. It does so only while the others have a quorum. */
       readonly isCutOff?: true;
     }
-  | { readonly type: 'unknown'; readonly why: string };
+  | {
+      readonly type: 'unknown';
+      readonly why: string;
+      /** A proxy says that it has no route for the method. */
+      readonly isUnknownMethod?: true;
+    };
 
 const OUTCOME = 'coterie-outcome';
 const CODE = 'coterie-code';

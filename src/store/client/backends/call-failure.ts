@@ -9,33 +9,44 @@ type Status = Pick<ServiceError, 'code' | 'details'> & Partial<Pick<ServiceError
 
 /** How grpc-js reports Node's ERR_HTTP2_OUT_OF_STREAMS. It passes on the text of that error, but not its code. */
 const OUT_OF_STREAM_IDS =
-  '13 INTERNAL: Received RST_STREAM with code 2 triggered by internal client error: No stream ID is available';
+  'Received RST_STREAM with code 2 triggered by internal client error: No stream ID is available';
+/** How grpc-js reports a call for which it has opened no stream. */
+const NO_STREAM = [OUT_OF_STREAM_IDS, 'Failed to start HTTP/2 stream ', 'No connection established'];
+const STREAM_REFUSED = 'Stream refused by server';
 
-/** Whether a call got no stream, because its connection has used all stream ids. Nothing of that call was sent. */
-export function isOutOfStreamIds(error: unknown): boolean {
-  return isError(error) && error.message.startsWith(OUT_OF_STREAM_IDS);
+/** Whether a call got no stream, because its connection has used all stream ids. */
+export function isOutOfStreamIds(error: Status): boolean {
+  return isLocal(error) && error.details.startsWith(OUT_OF_STREAM_IDS);
 }
 
-/** How grpc-js reports HTTP/2's REFUSED_STREAM, and a request for which Node opened no stream. */
-const STREAM_REFUSED = /^(14 UNAVAILABLE: Stream refused by server$|13 INTERNAL: Failed to start HTTP\/2 stream )/;
-
 /**
- * Whether the connection did not take a call, so that nothing of it was processed (RFC 9113, 8.7). A proxy refuses the
- * calls that cross its GOAWAY. A dropped connection proves no such thing.
+ * Whether a call should be sent again at once, on the channel's next connection.
  *
- * If a GOAWAY itself had the code REFUSED_STREAM, Node would report that for all open streams, and grpc-js gives no way
- * to tell. That code is meant for single streams, and grpc-js's own retries rely on this too.
+ * A call that got no stream has never left this process. REFUSED_STREAM should prove as much (RFC 9113, 8.7), but
+ * HAProxy also sends it for a request that it has forwarded, and grpc-js does not show whether a GOAWAY covered the stream.
  */
-export function isStreamRefused(error: unknown): boolean {
-  return isOutOfStreamIds(error) || (isError(error) && STREAM_REFUSED.test(error.message));
+export function isResendable(error: Status, isIdempotent: boolean): boolean {
+  const { details } = error;
+  if (!isLocal(error)) return false;
+  return NO_STREAM.some((text) => details.startsWith(text)) || (isIdempotent && details === STREAM_REFUSED);
+}
+
+/** A proxy that is built on grpc-js has the same texts, but its status comes with headers. */
+function isLocal({ metadata }: Status): boolean {
+  return Object.keys(metadata?.getMap() ?? {}).length === 0;
+}
+
+export function isServiceError(error: unknown): error is ServiceError {
+  return isError(error) && 'details' in error;
 }
 
 /**
  * Classifies a gRPC error by its trailers. Errors from etcd, older members and grpc-js have none, and are classified by
  * their text.
+ * @param requestBytes  the size of the call's request
  */
-export function toCallFailure({ code, details, metadata }: Status): CallFailure {
+export function toCallFailure({ code, details, metadata }: Status, requestBytes?: number): CallFailure {
   // grpc-js ends some texts with a label that has nothing after it.
   const text = details.replace(/\s*Resolution note:\s*$/, '') || `gRPC status ${code} without a message`;
-  return fromTrailers((name) => metadata?.get(name)[0]?.toString(), text) ?? failureFromText(code, text);
+  return fromTrailers((name) => metadata?.get(name)[0]?.toString(), text) ?? failureFromText(code, text, requestBytes);
 }

@@ -5,11 +5,13 @@ import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createLocalServer } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { Client, credentials } from '@grpc/grpc-js';
 import { NameServer } from '../../../../test/support/name-server.ts';
 import { freePorts, listen } from '../../../../test/support/ports.ts';
 import { Link } from '../../../../test/support/servers/link.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually, PATIENCE_MS } from '../../../../test/support/until.ts';
+import { HealthResponse, healthService } from '../../api/health_pb.ts';
 import { kvService } from '../../api/kv_pb.ts';
 import { WatchCreate, WatchResponse, watchService } from '../../api/watch_pb.ts';
 import { put, range } from '../../machine/requests.ts';
@@ -17,12 +19,14 @@ import { serveMember } from '../../server/served.fixture.ts';
 import { connect, connectNatively } from '../connect.ts';
 import { localClock } from '../kv/clock.ts';
 import { encodeCall } from './endpoint.ts';
+import { GrpcChannel } from './grpc-channel.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
-import { loadGrpc } from './grpc-library.ts';
+import { loadGrpc, SCHEME } from './grpc-library.ts';
 import { RemoteBackend } from './remote.ts';
 
 const KEY = Buffer.from('key');
 const WRITE = encodeCall(kvService.put, put(KEY, KEY));
+const READ = { ...WRITE, isIdempotent: true };
 const WATCH = WatchCreate.of({ key: KEY });
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' };
 
@@ -30,18 +34,20 @@ function frameOf(message: Uint8Array): Buffer {
   return Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]);
 }
 
-function answer(stream: ServerHttp2Stream): void {
+function answer(stream: ServerHttp2Stream, message: Uint8Array = Buffer.of()): void {
   stream.respond(HEADERS, { waitForTrailers: true });
-  stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 })).end(frameOf(Buffer.of()));
+  stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 })).end(frameOf(message));
 }
 
 /** Serves gRPC without the native protocol. It confirms watches, answers health checks, and passes on puts. */
 async function serve(t: TestContext, onPut: (stream: ServerHttp2Stream) => void = answer) {
   const [sessions, puts, watches] = [new Set(), [], []];
+  const health = { status: 'serving' };
   const server = createServer().on('stream', (stream, { ':path': path }) => {
     const { session } = stream.on('error', () => {}).resume();
     if (!sessions.has(session)) sessions.add(session.once('close', () => sessions.delete(session)));
     if (path === kvService.put.path) return onPut(puts[puts.push(stream) - 1]);
+    if (path === healthService.check.path) return answer(stream, HealthResponse.encode(HealthResponse.of(health)));
     if (path !== watchService.watch.path) return stream.respond({ ...HEADERS, 'grpc-status': 12 }, { endStream: true });
     watches.push(stream);
     stream.respond(HEADERS);
@@ -52,7 +58,7 @@ async function serve(t: TestContext, onPut: (stream: ServerHttp2Stream) => void 
     for (const session of sessions) session.destroy();
     server.close();
   });
-  return { address: `127.0.0.1:${port}`, port, server, sessions, puts, watches };
+  return { address: `127.0.0.1:${port}`, port, server, sessions, puts, watches, health };
 }
 
 async function connectEndpoint(t: TestContext, address: string, native = null): Promise<GrpcEndpoint> {
@@ -62,7 +68,7 @@ async function connectEndpoint(t: TestContext, address: string, native = null): 
   return endpoint;
 }
 
-test('a write whose stream is refused is sent again, a bounded number of times', async (t) => {
+test('a read whose stream is refused is sent again, a bounded number of times', async (t) => {
   for (const [refusals, type, attempts] of [
     [3, 'reply', 4],
     [Number.POSITIVE_INFINITY, 'notExecuted', 9],
@@ -70,15 +76,24 @@ test('a write whose stream is refused is sent again, a bounded number of times',
     const { address, puts } = await serve(t, (stream) =>
       puts.length > refusals ? answer(stream) : stream.close(constants.NGHTTP2_REFUSED_STREAM),
     );
-    const outcome = await (await connectEndpoint(t, address)).send(WRITE, PATIENCE_MS, undefined);
+    const outcome = await (await connectEndpoint(t, address)).send(READ, PATIENCE_MS, undefined);
     assert.deepEqual([outcome.type, puts.length], [type, attempts]);
   }
 });
 
-test('a write is not sent again after a dropped connection, or any other reset', async (t) => {
+test('a stream that is refused after its first message does not start again', async (t) => {
+  const { address, watches } = await serve(t);
+  const watch = (await connectEndpoint(t, address)).watch(WATCH, new AbortController().signal, '');
+  await watch.next();
+  watches[0].session.goaway(constants.NGHTTP2_REFUSED_STREAM);
+  await assert.rejects(watch.next());
+});
+
+test('a write is not sent again after a dropped connection, or any reset', async (t) => {
   for (const fail of [
     (stream) => stream.session.destroy(),
     (stream) => stream.session.destroy(new Error('failed'), constants.NGHTTP2_INTERNAL_ERROR),
+    (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM),
     (stream) => stream.close(constants.NGHTTP2_CANCEL),
     (stream) => stream.close(constants.NGHTTP2_INTERNAL_ERROR),
   ]) {
@@ -104,19 +119,64 @@ test('only without the native protocol, a connection carries at most 100 watches
   }
 });
 
-test('a reconnect ends watches, moves reads, and lets writes finish on the old connection', async (t) => {
-  const { address, sessions, puts } = await serve(t, (stream) => puts.length > 2 && answer(stream));
+test('a reconnect without a leader ends watches, moves reads, and lets writes finish on the old connection', async (t) => {
+  const { address, sessions, puts, health } = await serve(t, (stream) => puts.length > 2 && answer(stream));
   const endpoint = await connectEndpoint(t, address);
   const watch = endpoint.watch(WATCH, new AbortController().signal, '');
   await watch.next();
-  const [write, read] = [WRITE, { ...WRITE, isIdempotent: true }].map((call) => endpoint.send(call, PATIENCE_MS));
+  const [write, read] = [WRITE, READ].map((call) => endpoint.send(call, PATIENCE_MS));
   await eventually(() => puts.length === 2);
+  health.status = 'notServing';
   endpoint.reconnect();
   await assert.rejects(watch.next(), /Cancelled/);
   assert.deepEqual([(await read).type, sessions.size], ['reply', 2]);
   answer(puts[0]);
   assert.deepEqual([(await write).type, puts.length], ['reply', 3]);
   await eventually(() => sessions.size === 1, 'the old connection to close');
+});
+
+test('a reconnect ends the watches of a connection that is silent', async (t) => {
+  await using nat = await Link.open((await serve(t)).port);
+  const endpoint = await connectEndpoint(t, nat.address);
+  const watch = endpoint.watch(WATCH, new AbortController().signal, '');
+  await watch.next();
+  nat.forget();
+  endpoint.reconnect();
+  await assert.rejects(watch.next(), /Cancelled/);
+});
+
+for (const [what, fault] of [
+  ['closed', 'reset'],
+  ['silent', 'forget'],
+])
+  test(`a quiet watch outlasts a compaction if only the native connection is ${what}`, async (t) => {
+    await using served = await serveMember();
+    await using native = await Link.open(served.port);
+    let target = native.port;
+    await using relay = await Link.open(() => target);
+    await using store = connect(relay.address, { discover: false, timeoutMs: PATIENCE_MS });
+    const { revision } = await store.put('quiet', 'first');
+    target = served.port;
+    const changes = store.watch('quiet', { revision })[Symbol.asyncIterator]();
+    await changes.next();
+    const next = changes.next();
+    next.catch(() => {}); // awaited below
+    await store.put('busy', '');
+    await store.compact((await store.put('busy', '')).revision);
+    const checks = t.mock.method(GrpcChannel.prototype, 'send');
+    native[fault]();
+    await store.put('busy', '');
+    await Promise.allSettled(checks.mock.calls.map(({ result }) => result));
+    await store.put('quiet', 'second');
+    assert.equal((await next).value.kv.valueText, 'second');
+  });
+
+test('another grpc-js client of the process can dial a host named coterie', async (t) => {
+  await loadGrpc();
+  const client = new Client('coterie:2379', credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
+  t.after(() => client.close());
+  assert.equal(client.getChannel().getTarget(), 'dns:coterie:2379');
+  assert.match(SCHEME, /[^\w.-]/, 'the scheme has a character that no host name has');
 });
 
 test('clients share the lookup of a name over both protocols, and remember no result', async (t) => {

@@ -12,7 +12,7 @@ import { maintenanceService } from '../../api/maintenance_pb.ts';
 import { type WatchCreate, type WatchResponse, watchService } from '../../api/watch_pb.ts';
 import { localClock } from '../kv/clock.ts';
 import { inBackground } from '../kv/traces.ts';
-import { isStreamRefused } from './call-failure.ts';
+import { isResendable, isServiceError } from './call-failure.ts';
 import type { Call, CallOutcome, ClientState, Endpoint, OnWatchOpen } from './endpoint.ts';
 import { GrpcChannel } from './grpc-channel.ts';
 import { grpc, LOOKUP_OPTION, type Lookup, loadGrpc, SCHEME } from './grpc-library.ts';
@@ -31,7 +31,7 @@ const PING_TIMEOUT_MS = 120_000;
  * between, and HTTP/2 lets it limit a connection's streams, to no fewer than 100 (RFC 9113, 6.5.2). nginx allows 128.
  */
 const WATCHES_PER_CHANNEL = 100;
-/** How often a call is sent again after its connection has refused it. In a burst, several connections in a row do. */
+/** How often a `Resendable` call is sent again. In a burst, several connections in a row refuse it. */
 const RESENDS_MAX = 8;
 const LOCAL_PREFIX = 'unix:';
 const MAY_WANT_TLS = 'the server closed the connection immediately: if it uses TLS, set the ca option';
@@ -120,7 +120,12 @@ export class GrpcEndpoint implements Endpoint {
 
   reconnect(): void {
     this.retire();
-    for (const channel of this.#retired) channel.moveCalls();
+    for (const channel of this.#retired) void inBackground(() => this.#moveCallsIfFailing(channel));
+  }
+
+  /** A watch that moves may find its revision compacted, so it stays on a channel that works. */
+  async #moveCallsIfFailing(channel: GrpcChannel): Promise<void> {
+    if (await this.#redialer?.isFailing(channel)) channel.moveCalls();
   }
 
   findLeader(): void {
@@ -197,6 +202,7 @@ export class GrpcEndpoint implements Endpoint {
       'grpc.default_authority': this.#onLocalSocket === undefined ? this.address : 'localhost',
       // Under `coterie etcd`, the user agent decides the format of a snapshot, and the size in a status.
       'grpc.primary_user_agent': `coterie/${VERSION}`,
+      // This also turns off the transparent retries, which would send a write again after REFUSED_STREAM.
       'grpc.enable_retries': 0,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.min_reconnect_backoff_ms': 50,
@@ -334,10 +340,15 @@ export class GrpcEndpoint implements Endpoint {
     for (let resends = 0; ; resends += 1) {
       signal.throwIfAborted();
       if (this.#isClosed) throw new Error('the connection was closed');
+      let hasBegun = false;
       try {
-        return yield* this.#channel.stream(method, request, signal, token, onOpen);
+        for await (const message of this.#channel.stream(method, request, signal, token, onOpen)) {
+          hasBegun = true;
+          yield message;
+        }
+        return;
       } catch (error) {
-        if (!isStreamRefused(error) || resends === RESENDS_MAX) throw error;
+        if (hasBegun || resends === RESENDS_MAX || !isServiceError(error) || !isResendable(error, true)) throw error;
       }
     }
   }

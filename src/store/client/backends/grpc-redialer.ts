@@ -24,7 +24,10 @@ const REFUSED_REDIAL_MS = 15_000;
 /** `unclear`: something has arrived, such as a proxy's error or other calls' responses. */
 type Health = 'serving' | 'leaderless' | 'unclear' | 'silent';
 
-type Channel = Pick<GrpcChannel, 'send' | 'resolved' | 'connected' | 'isBackingOff' | 'receivedBytes' | 'uploadMs'>;
+type Channel = Pick<
+  GrpcChannel,
+  'send' | 'resolved' | 'connected' | 'isReady' | 'isBackingOff' | 'receivedBytes' | 'uploadMs'
+>;
 
 export interface RedialerHost<C> {
   readonly address: string;
@@ -72,6 +75,22 @@ export class GrpcRedialer<C extends Channel> {
     }
   }
 
+  /**
+   * Whether a channel is silent or has no leader, in two checks. It dials nothing, because its caller already knows of a
+   * better connection. False once the redialer is closed.
+   */
+  async isFailing(channel: C): Promise<boolean> {
+    if (!channel.isReady) return true;
+    try {
+      const health = await this.#healthOf(channel);
+      if (health === 'serving' || health === 'unclear') return false;
+      return !channel.isReady || (await this.#isStill(channel, health));
+    } catch (error) {
+      if (!this.#closed.signal.aborted) throw error;
+      return false;
+    }
+  }
+
   close(): void {
     this.#closed.abort();
     this.#client.leaderlessMembers.delete(this.#host.address);
@@ -89,10 +108,12 @@ export class GrpcRedialer<C extends Channel> {
     const found = await this.#healthOf(candidate);
     const isBetter = health === 'silent' ? found !== 'silent' : found === 'serving';
     const isUsable =
-      isBetter &&
-      !(await this.#isOtherCluster(candidate, list)) &&
-      (await this.#healthOf(suspect, health === 'silent' ? RECHECK_MS : ANSWER_MS)) === health;
+      isBetter && !(await this.#isOtherCluster(candidate, list)) && (await this.#isStill(suspect, health));
     this.#host.onCandidateChecked(candidate, isUsable ? suspect : null);
+  }
+
+  async #isStill(channel: C, health: 'silent' | 'leaderless'): Promise<boolean> {
+    return (await this.#healthOf(channel, health === 'silent' ? RECHECK_MS : ANSWER_MS)) === health;
   }
 
   async #healthOf(channel: C, answerMs: number = ANSWER_MS): Promise<Health> {

@@ -79,7 +79,7 @@ describe('the remote store, when members fail', () => {
     assert.equal(members[1].calls.length, 1);
   });
 
-  it('goes on to the next member when one that shuts down refuses a write', async () => {
+  it('does not send a write to the next member after its stream was refused, as a proxy may have forwarded it', async () => {
     const leaving = createHttp2Server();
     leaving.on('stream', (stream) => stream.on('error', () => {}).close(http2.NGHTTP2_REFUSED_STREAM));
     await new Promise<void>((resolve) => leaving.listen(0, '127.0.0.1', resolve));
@@ -87,6 +87,7 @@ describe('the remote store, when members fail', () => {
     assert.ok(typeof address === 'object' && address !== null);
     try {
       await using careful = connect([`127.0.0.1:${address.port}`, servers[1]?.address ?? '']);
+      await assert.rejects(careful.put('a', '1'), { code: 'unknownOutcome' });
       assert.equal((await careful.put('a', '1')).revision, 2);
     } finally {
       leaving.close();
