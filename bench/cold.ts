@@ -17,7 +17,7 @@ import { measureCached } from './cold/cached.ts';
 import { removeAllCgroups, whyNoCgroups } from './cold/cgroups.ts';
 import { CLUSTER_SCENARIOS, measureCluster } from './cold/cluster.ts';
 import { VALUE_BYTES } from './cold/entries.ts';
-import { measureGets } from './cold/gets.ts';
+import { measureGets, measureHotGets } from './cold/gets.ts';
 import { measureSequential, SEQUENTIAL_SCENARIOS } from './cold/sequential.ts';
 import type { Setup, Side } from './cold/setup.ts';
 import { extractCommit, WORKING_TREE } from './cost/sources.ts';
@@ -31,7 +31,7 @@ const SCENARIOS = { sequential: Object.keys(SEQUENTIAL_SCENARIOS), cluster: Obje
 const flags = parseFlags({
   usage: `cold [flags]
 
-  --only NAMES         some of the parts gets, sequential, cluster and cached, or scenarios such as cluster/join
+  --only NAMES         some of the parts gets, hot, sequential, cluster and cached, or scenarios such as cluster/join
                        sequential/: ${SCENARIOS.sequential.join(', ')}
                        cluster/: ${SCENARIOS.cluster.join(', ')}
   --against ${DEFAULT_COMMIT}   the earlier commit; by default release 0.9
@@ -40,7 +40,7 @@ const flags = parseFlags({
   --keys 830000        values of 3 kB. All parts together need about 32 kB of disk for each
   --memory 512         MiB for each process
   --limit 120          seconds after which a scenario is given up
-  --seconds 15         length of the random gets, and of the idle cluster
+  --seconds 15         length of the random gets, and of the idle cluster. The part hot measures four times as long
   --rounds 5           of the store that fits in memory
 
 Needs Linux, root, and the memory and blkio controllers of cgroup v1.`,
@@ -59,6 +59,7 @@ Needs Linux, root, and the memory and blkio controllers of cgroup v1.`,
 });
 const only = someOf('--only', flags.only, [
   'gets',
+  'hot',
   ...Object.entries(SCENARIOS).flatMap(([part, names]) => [part, ...names.map((name) => `${part}/${name}`)]),
   'cached',
 ]);
@@ -99,6 +100,7 @@ process.env['NODE_COMPILE_CACHE'] ??= join(WORKING_TREE, '.tmp/bench-compile-cac
 
 console.log(`${figure(keys)} keys, ${figure((keys * VALUE_BYTES) / 1e6)} MB, ${flags.memory} MiB for each process\n`);
 if (only.includes('gets')) await measureGets(setup, sides);
+if (only.includes('hot')) await measureHotGets(setup, sides);
 await measureSequential(setup, sides, scenariosOf('sequential'));
 await measureCluster(setup, flags.sides === undefined ? [working] : sides, scenariosOf('cluster'));
 if (only.includes('cached')) await measureCached(setup, sides, rounds);

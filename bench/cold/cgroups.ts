@@ -39,8 +39,12 @@ export class Cgroups implements Disposable {
 
   /** Bytes read from the disk so far, by all threads. */
   get readBytes(): number {
-    const counters = readFileSync(join(this.#blkio, 'blkio.throttle.io_service_bytes'), 'latin1');
-    return Number(new RegExp(`^${this.#disk} Read (\\d+)`, 'm').exec(counters)?.[1] ?? 0);
+    return this.#readCounter('blkio.throttle.io_service_bytes');
+  }
+
+  /** Number of reads from the disk so far, by all threads. */
+  get reads(): number {
+    return this.#readCounter('blkio.throttle.io_serviced');
   }
 
   get hasRunOutOfMemory(): boolean {
@@ -49,6 +53,11 @@ export class Cgroups implements Disposable {
 
   [Symbol.dispose](): void {
     remove([this.#memory, this.#blkio]);
+  }
+
+  #readCounter(file: string): number {
+    const counters = readFileSync(join(this.#blkio, file), 'latin1');
+    return Number(new RegExp(`^${this.#disk} Read (\\d+)`, 'm').exec(counters)?.[1] ?? 0);
   }
 }
 

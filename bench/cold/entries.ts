@@ -6,6 +6,7 @@ export const VALUE_BYTES = 3_000;
 export const RANDOM_PREFIX = 'k/';
 export const ASCENDING_PREFIX = 's/';
 
+const KEYS_PER_HOT_KEY = 10;
 const LOAD_BATCH_KEYS = 100;
 const LOAD_CALLERS = 8;
 const OVERWRITE_CALLERS = 64;
@@ -17,6 +18,12 @@ export function randomKey(number: number): string {
 
 export function anyKey(keys: number): string {
   return randomKey(randomInt(keys));
+}
+
+/** Returns one of the hot keys with the probability `hotShare`, and otherwise any key. */
+export function skewedKey(keys: number, hotShare: number): string {
+  if (Math.random() >= hotShare) return anyKey(keys);
+  return randomKey(KEYS_PER_HOT_KEY * randomInt(Math.ceil(keys / KEYS_PER_HOT_KEY)));
 }
 
 export function ascendingKey(number: number): string {

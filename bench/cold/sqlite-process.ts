@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { serveParent } from '../child.ts';
-import { anyKey, newValue, randomKey, VALUE_BYTES } from './entries.ts';
+import { newValue, randomKey, skewedKey, VALUE_BYTES } from './entries.ts';
 
 export interface SqliteCalls {
   open(directory: string): Promise<void>;
   close(): Promise<void>;
   load(keys: number): Promise<void>;
   /** Gets random keys one by one, and returns how many. */
-  getFor(keys: number, durationMs: number): Promise<number>;
+  getFor(keys: number, hotShare: number, durationMs: number): Promise<number>;
 }
 
 /** The table has row ids, as SQLite advises for large rows. */
@@ -37,11 +37,11 @@ serveParent<SqliteCalls>({
       opened().exec('COMMIT');
     }
   },
-  async getFor(keys, durationMs) {
+  async getFor(keys, hotShare, durationMs) {
     const select = opened().prepare('SELECT value FROM entries WHERE key = ?');
     let gets = 0;
     for (const endMs = performance.now() + durationMs; performance.now() < endMs; gets += 1) {
-      const value = select.get(anyKey(keys))?.['value'];
+      const value = select.get(skewedKey(keys, hotShare))?.['value'];
       assert(value instanceof Uint8Array && value.length === VALUE_BYTES);
     }
     return gets;

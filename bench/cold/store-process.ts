@@ -6,7 +6,7 @@ import type * as Coterie from '../../src/exports/coterie.ts';
 import { ownCpuMicros } from '../../test/support/process-usage.ts';
 import { serveParent } from '../child.ts';
 import { entryPoint } from '../cost/sources.ts';
-import { anyKey, ascendingKey, load, RANDOM_PREFIX, randomKey } from './entries.ts';
+import { ascendingKey, load, RANDOM_PREFIX, randomKey, skewedKey } from './entries.ts';
 import { checkedGet, compactAll } from './operations.ts';
 import { observeSweeps } from './sweeps.ts';
 
@@ -17,7 +17,7 @@ export interface StoreCalls {
   close(): Promise<void>;
   load(randomKeys: number, ascendingKeys: number): Promise<void>;
   /** Gets random keys one by one, and returns how many. */
-  getFor(keys: number, durationMs: number): Promise<number>;
+  getFor(keys: number, hotShare: number, durationMs: number): Promise<number>;
   /** Gets each random key once, in key order, which is a random order in the file. */
   getEach(keys: number): Promise<void>;
   backup(): Promise<void>;
@@ -63,10 +63,10 @@ serveParent<StoreCalls>({
     await load(opened(), randomKeys, randomKey);
     await load(opened(), ascendingKeys, ascendingKey);
   },
-  async getFor(keys, durationMs) {
+  async getFor(keys, hotShare, durationMs) {
     let gets = 0;
     for (const endMs = performance.now() + durationMs; performance.now() < endMs; gets += 1) {
-      await checkedGet(opened(), anyKey(keys));
+      await checkedGet(opened(), skewedKey(keys, hotShare));
     }
     return gets;
   },
