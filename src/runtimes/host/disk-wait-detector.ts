@@ -5,7 +5,7 @@ import { realNow } from './time.ts';
 /** Work that is shorter than this makes no system call. Work that waits for the disk ends after two such periods. */
 const PERIOD_MS = 0.5;
 /**
- * Reading the clock at each check makes a page of cached rows about a tenth slower. So the number of checks from one
+ * Reading the clock at each check makes a page of cached rows several percent slower. So the number of checks from one
  * reading to the next doubles up to this, and starts again at 1 in each period. Cold rows that follow cached ones may
  * therefore wait this many times before it is noticed.
  */
