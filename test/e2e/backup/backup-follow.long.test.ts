@@ -7,6 +7,7 @@ import { RemoteStore } from '../../../src/store/admin/follow/remote-store.ts';
 import { BackgroundDestination } from '../../../src/store/backup/destinations/background.ts';
 import { BackupError } from '../../../src/store/server/maintenance/backup-error.ts';
 import { scrape } from '../../../src/store/server/monitoring/scrape.fixture.ts';
+import { serveMember } from '../../../src/store/server/served.fixture.ts';
 import { freePorts } from '../../support/ports.ts';
 import { sample } from '../../support/seeds.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
@@ -157,6 +158,31 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     await write(store, 3);
     assert.deepEqual(await uploader.stop(), { code: 0, stderr: '' });
     await assertRestores(to, store);
+  });
+
+  test('is not restored with authentication off, if it was enabled just before the uploader stopped', async (t) => {
+    const [address, to, directory] = [await startEtcd(t), newPath(), newPath()];
+    await etcdctl(address, 'user', 'add', 'root:secret');
+    await etcdctl(address, 'user', 'grant-role', 'root', 'root');
+    const uploader = await follow(t, to, '--endpoints', address, ...ROOT);
+    await etcdctl(address, 'auth', 'enable');
+    await etcdctl(address, ...ROOT, 'put', 'private', 'value');
+    assert.equal((await uploader.stop()).code, 0);
+    if ((await runRecorded(['restore', to, '--data', directory, '--name', 'a'])).code === 1) return;
+    await using restored = await serveMember({ directory });
+    assert.equal(restored.member.auth.state.isEnabled, true);
+  });
+
+  test('is not restored with a user who was deleted just before the uploader stopped', async (t) => {
+    const [address, to, directory] = [await startEtcd(t), newPath(), newPath()];
+    await etcdctl(address, 'user', 'add', 'leaver:secret');
+    const uploader = await follow(t, to, '--endpoints', address);
+    await etcdctl(address, 'user', 'delete', 'leaver');
+    await etcdctl(address, 'put', 'later', 'value');
+    assert.equal((await uploader.stop()).code, 0);
+    if ((await runRecorded(['restore', to, '--data', directory, '--name', 'a'])).code === 1) return;
+    await using restored = await serveMember({ directory });
+    assert.deepEqual([...restored.member.auth.state.users.keys()], []);
   });
 
   test('is not watched from the revision at which it compacted, whose deletions it has dropped', async (t) => {
