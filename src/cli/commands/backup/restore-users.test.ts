@@ -25,6 +25,14 @@ async function setUp(t, { shards = null } = {}) {
   const [destination, clock, newPath] = [new MemoryDestination(), new TestClock(), pathsIn(temporaryDirectory(t))];
   const follow = (options?) => new TestUploader(member, destination, clock, options);
   const pathsOf = (folder) => [...destination.objects.keys()].filter((path) => path.includes(`/${folder}/`)).sort();
+  const copyDestination = () => {
+    const source = newPath();
+    for (const [path, object] of destination.objects) {
+      mkdirSync(dirname(join(source, path)), { recursive: true });
+      writeFileSync(join(source, path), object);
+    }
+    return source;
+  };
   await write(member, 'early');
   await follow().close();
   clock.advance(1_000);
@@ -46,14 +54,11 @@ async function setUp(t, { shards = null } = {}) {
       object[40] ^= 1;
       destination.objects.set(path, object);
     },
+    run: (...flags) => runRecorded(['restore', copyDestination(), '--data', newPath(), ...flags]),
     /** Restores the destination as it is now. On success, returns the restored keys and roles too. */
     async restore(...flags) {
-      const [source, data] = [newPath(), newPath()];
-      for (const [path, object] of destination.objects) {
-        mkdirSync(dirname(join(source, path)), { recursive: true });
-        writeFileSync(join(source, path), object);
-      }
-      const result = await runRecorded(['restore', source, '--data', data, '--name', 'a', ...flags]);
+      const data = newPath();
+      const result = await runRecorded(['restore', copyDestination(), '--data', data, '--name', 'a', ...flags]);
       assert.equal(existsSync(data), result.code === 0);
       if (result.code !== 0) return result;
       await using restored = await serveMember({ directory: data });
@@ -224,4 +229,19 @@ test('an unreadable record stops no upload, and pruning deletes the records with
   await follow({ keepMs: 1_000 }).close();
   assert.deepEqual(pathsOf('users'), [pathsOf('full')[0].replace('/full/', '/users/')]);
   assert.deepEqual((await restore()).roles, ['late']);
+});
+
+test('the flags that a member of a cluster is told to add do not lead to older users', async (t) => {
+  const store = await setUp(t);
+  store.refuseParts();
+  await store.changeUsers();
+  await store.follow().close();
+  assert.match((await store.restore()).stderr, REFUSED);
+
+  const restoreMember = (...flags) => store.run('--name=a', '--cluster=a=127.0.0.1:1,b=127.0.0.1:2', ...flags);
+  const first = await restoreMember();
+  const advice = /add (--at .*) here/.exec(first.stderr);
+  const { code, stderr } = advice === null ? first : await restoreMember(...advice[1].split(' '));
+  assert.equal(code, 1, `${advice?.[1]} has restored the older users`);
+  assert.match(stderr, REFUSED);
 });
