@@ -245,3 +245,18 @@ test('the flags that a member of a cluster is told to add do not lead to older u
   assert.equal(code, 1, `${advice?.[1]} has restored the older users`);
   assert.match(stderr, REFUSED);
 });
+
+test('the loss of the record of a change does not date that change later', async (t) => {
+  const store = await setUp(t);
+  const { member, destination, clock, follow, pathsOf, restore } = store;
+  await store.changeUsers();
+  const secret = await write(member, 'secret');
+  const takeSnapshot = () => Promise.reject(new Error('no space for the snapshot'));
+  await follow({ store: { ...followMember(member), takeSnapshot } }).close();
+  clock.advance(1_000);
+  await write(member, 'later');
+  await follow().close();
+  assert.match((await restore('--at', `${secret}`)).stderr, REFUSED);
+  destination.objects.delete(pathsOf('users')[1]);
+  assert.equal((await restore('--at', `${secret}`)).code, 1);
+});
