@@ -260,3 +260,27 @@ test('the loss of the record of a change does not date that change later', async
   destination.objects.delete(pathsOf('users')[1]);
   assert.equal((await restore('--at', `${secret}`)).code, 1);
 });
+
+test('changes that were uploaded while the version of the users was unknown do not date a change of it', async (t) => {
+  const store = await setUp(t);
+  const { member, clock, follow, pathsOf, restore } = store;
+  const real = followMember(member);
+  const crash = Promise.withResolvers<never>();
+  let isCrashing = false;
+  const readHead = (signal) => (isCrashing ? crash.promise : real.readHead(signal));
+  const uploader = follow({ store: { ...real, readHead }, intervalMs: 0 });
+  await uploader.reaches(await write(member, 'public'));
+  isCrashing = true;
+  clock.advance(1_000);
+  await store.changeUsers();
+  const secret = await write(member, 'secret');
+  const segments = pathsOf('changes').length;
+  crash.reject(new Error('the store has crashed'));
+  await eventually(() => pathsOf('changes').length > segments || uploader.warnings.length > 0);
+  await uploader.close(0);
+
+  await write(member, 'later');
+  await follow().close();
+  const { code, roles } = await restore('--at', `${secret}`);
+  assert(code === 1 || roles.includes('late'), 'a revision after the change has the users before it');
+});
