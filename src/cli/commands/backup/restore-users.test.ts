@@ -284,3 +284,12 @@ test('changes that were uploaded while the version of the users was unknown do n
   const { code, roles } = await restore('--at', `${secret}`);
   assert(code === 1 || roles.includes('late'), 'a revision after the change has the users before it');
 });
+
+test('in a chain without records, an unfinished full backup with the same users refuses nothing', async (t) => {
+  const { member, destination, clock, follow, pathsOf, restore } = await setUp(t);
+  clock.advance(DAY_MS);
+  await write(member, 'later');
+  await follow().close();
+  for (const path of [...pathsOf('users'), pathsOf('full')[1]]) destination.objects.delete(path);
+  assert.partialDeepStrictEqual(await restore(), { code: 0, stderr: '' });
+});
