@@ -293,3 +293,18 @@ test('in a chain without records, an unfinished full backup with the same users 
   for (const path of [...pathsOf('users'), pathsOf('full')[1]]) destination.objects.delete(path);
   assert.partialDeepStrictEqual(await restore(), { code: 0, stderr: '' });
 });
+
+test('the moment that another refusal names is not refused for its users', async (t) => {
+  const store = await setUp(t);
+  const { member, clock, follow, pathsOf, flipBit, restore } = store;
+  store.refuseParts();
+  await store.changeUsers();
+  for (const key of ['secret', 'lost']) {
+    clock.advance(1_000);
+    await write(member, key);
+    await follow().close();
+  }
+  flipBit(pathsOf('changes').at(-1));
+  const named = /nearest earlier moment .*? --at (\d[^ ]*[\dZ])/.exec((await restore()).stderr)[1];
+  assert.partialDeepStrictEqual(await restore('--at', named), { code: 0, stderr: '' });
+});
