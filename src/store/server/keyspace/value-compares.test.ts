@@ -93,3 +93,18 @@ test('the recipes are not refused beside large values', async () => {
     assert.equal((await store.get('sums/0')).valueText, total);
   }
 });
+
+async function putSmall(store, count: number): Promise<string[]> {
+  const keys = Array.from({ length: count }, (_, at) => `small/${at}`);
+  for (let at = 0; at < count; at += 100)
+    await store.commit({ success: keys.slice(at, at + 100).map((key) => op.put(key, 'x')) });
+  return keys;
+}
+
+test('large values that a write does not compare do not count against it', async () => {
+  await using store = await open(':memory:', LONG_TIMEOUT);
+  await putSmall(store, 10_001);
+  for (let count = 0; count < 30; count += 1) await store.put('large', LARGE);
+  // 1,000,100 keys, which is a quarter of the limit.
+  await store.commit(writeWith(100, compare.value({ prefix: 'small/' }).notEquals('')));
+});
