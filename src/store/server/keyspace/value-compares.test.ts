@@ -108,3 +108,20 @@ test('large values that a write does not compare do not count against it', async
   // 1,000,100 keys, which is a quarter of the limit.
   await store.commit(writeWith(100, compare.value({ prefix: 'small/' }).notEquals('')));
 });
+
+test('500 small values do not hide large ones that are compared 16 times each', async () => {
+  await using store = await open(':memory:', LONG_TIMEOUT);
+  await putSmall(store, 500);
+  const large = Array.from({ length: 210 }, (_, at) => `value/${at}`);
+  for (const key of large) await store.put(key, LARGE);
+  const ofLarge = large.map((key) => compare.value(key).notEquals(''));
+  const compares = Array(16)
+    .fill([compare.value({ prefix: 'small/' }).notEquals(''), ...ofLarge])
+    .flat();
+  const operations = [];
+  while (compares.length > 0) operations.push(op.txn({ compares: compares.splice(0, 40) }));
+  // 3,360 compares of large values count as 4,200,000 keys.
+  await assert.rejects(store.commit({ success: [op.put('a', ''), ...nested(operations, 40)] }), {
+    code: 'tooManyOperations',
+  });
+});
