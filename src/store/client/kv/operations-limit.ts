@@ -17,7 +17,8 @@ export function describeOperationsLimit(request: StoreRequest | undefined): stri
   return `${LIST_LIMITS}; and ${compareLimit}`;
 }
 
-function describeCompareLimit(compares: readonly Compare[]): string {
+/** @param compares  those of a write that `mayExceedCompareLimit` */
+export function describeCompareLimit(compares: readonly Compare[]): string {
   const { keys, passes } = COMPARE_LIMIT;
   const limit = `may together cover at most ${keys} keys, or ${passes} times all keys if that is more`;
   const values = compares.filter(({ target }) => needsValue(target)).length;

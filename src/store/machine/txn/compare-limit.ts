@@ -20,10 +20,11 @@ export const COMPARE_LIMIT = { keys: 4_000_000, passes: 16 } as const;
 /** This many value compares of single keys stay within the limit, however large the values are. */
 const SINGLE_VALUES_MAX = Math.floor(COMPARE_LIMIT.keys / (1 + keysForBytes(REQUEST_BYTES_HIGHEST)));
 /**
- * The check runs in one step, so it measures a limited number of rows. Only unusual writes compare a value more than
- * `passes` times, whereas a large `transact` compares thousands of values once or twice.
+ * The check runs in one step, so it measures a limited number of rows. The index knows the sizes of recently written
+ * rows, and the others must be read. Only unusual writes compare a value more than `passes` times, so those get more
+ * reads than a large `transact`, which compares thousands of values once or twice.
  */
-const MEASURED_MAX = { oftenComparedRows: 10_000, rows: 500, bytes: 256 * 2 ** 20 } as const;
+const MEASURED_MAX = { rows: 250_000, reads: 500, oftenComparedReads: 10_000, readBytes: 256 * 2 ** 20 } as const;
 
 /** The keys that a write compares. */
 export interface Compared {
@@ -79,15 +80,21 @@ export function exceedsCompareLimit({ spans, valueCompares }: Compared, versions
  * compares than that, they count as if they were all the remaining data of the group.
  */
 function valuesExceed(keysLeft: number, spans: readonly Span[], versions: Versions): boolean {
-  let [keys, rows, bytes] = [0, 0, 0];
+  let [keys, rows, bytes, reads, readBytes] = [0, 0, 0, 0, 0];
   for (const { span, compares } of splitByCoverage(spans).sort((a, b) => b.compares - a.compares)) {
     const restMayExceed = (): boolean => keys + compares * keysForBytes(versions.bytes - bytes) > keysLeft;
     if (!restMayExceed()) return false;
     const isOftenCompared = compares > COMPARE_LIMIT.passes;
-    const rowsMax = isOftenCompared ? MEASURED_MAX.oftenComparedRows : MEASURED_MAX.rows;
+    const readsMax = isOftenCompared ? MEASURED_MAX.oftenComparedReads : MEASURED_MAX.reads;
     for (const version of versions.index.within(span, LATEST)) {
-      if (rows >= rowsMax || bytes >= MEASURED_MAX.bytes) return isOftenCompared && restMayExceed();
-      const rowBytes = version.rowBytes || versions.readEncoded(version).length;
+      let { rowBytes } = version;
+      const mayRead = reads < readsMax && readBytes < MEASURED_MAX.readBytes;
+      if (rows >= MEASURED_MAX.rows || !(rowBytes || mayRead)) return isOftenCompared && restMayExceed();
+      if (!rowBytes) {
+        rowBytes = versions.readEncoded(version).length;
+        reads += 1;
+        readBytes += rowBytes;
+      }
       rows += 1;
       bytes += rowBytes;
       keys += compares * keysForBytes(rowBytes);

@@ -125,3 +125,13 @@ test('500 small values do not hide large ones that are compared 16 times each', 
     code: 'tooManyOperations',
   });
 });
+
+test('transact names the limit on compares', async () => {
+  await using store = await open(':memory:', LONG_TIMEOUT);
+  await store.put('large', LARGE);
+  const conditions = Array(COMPARES_MAX + 1).fill(OF_LARGE);
+  await assert.rejects(
+    store.transact((tx) => tx.put('a', ''), { if: conditions }),
+    REFUSED,
+  );
+});
