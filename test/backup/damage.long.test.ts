@@ -135,8 +135,7 @@ test('a restore is exact or names a moment, whichever object is lost', {
           assert(revision >= latest - 1, stderr);
         } else if (code === 0) {
           assert.equal(revision, latest);
-          // Only the newest full backup has the role.
-          if (key === lastOfKinds[1] || key === lastOfKinds[2]) assert.match(stderr, /users and roles/);
+          assert(key !== lastOfKinds[1] && key !== lastOfKinds[2], 'only the newest full backup has the role');
         } else {
           assert.equal(code, 1);
           assert.match(stderr, symptom);

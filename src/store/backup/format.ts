@@ -137,11 +137,17 @@ export interface UsersRecord {
   readonly chainId: string;
   /** Begins with the number of the next segment. */
   readonly name: string;
-  readonly authVersion: string;
-  /** Up to this revision and time, the store had the users of the chain's earlier records. */
-  readonly afterRevision: number;
-  readonly afterMs: number;
+  /** Null if the store did not respond, so that the next segment may follow a change that nobody has seen. */
+  readonly authVersion: string | null;
+  /** The version in the chain's earlier records, or null if the uploader could not tell it. */
+  readonly previousVersion: string | null;
+  /** Up to this revision and time, the store had no later version than `previousVersion`. */
+  readonly untilRevision: number;
+  readonly untilMs: number;
 }
+
+/** Bounds the number of segments that a restore reads. */
+export const FULL_BACKUP_INTERVAL_MS: number = 24 * 3_600_000;
 
 const CHAIN_ID = { chainId: ['chainId', text] } as const;
 const leasesV1 = list(tuple<LeaseTtl>(bigint, count));
@@ -204,9 +210,10 @@ export const manifestV1: Schema<Manifest> = record<Manifest>({
 export const usersRecordV1: Schema<UsersRecord> = record<UsersRecord>({
   ...CHAIN_ID,
   name: ['name', text],
-  authVersion: ['authVersion', text],
-  afterRevision: ['afterRevision', count],
-  afterMs: ['afterMs', count],
+  authVersion: ['authVersion', nullable(text)],
+  previousVersion: ['previousVersion', nullable(text)],
+  untilRevision: ['untilRevision', count],
+  untilMs: ['untilMs', count],
 });
 
 /** Compresses in the caller's thread, so it is for small objects. */

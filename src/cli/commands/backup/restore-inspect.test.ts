@@ -113,9 +113,9 @@ for (const recordsUsers of [true, false]) {
     writer.nowMs += DAY_MS - 1;
     await beginBackup();
     assert.deepEqual(await codesOf(restore), [0, 0, 0]);
-    assert.match((await restore('--check')).stdout, /is due, and may still be running: the newest full backup/);
+    assert.match((await restore('--check')).stderr, /is due, and may still be running: the newest full backup/);
     writer.nowMs += 1;
-    assert.deepEqual(await codesOf(restore), [1, 1, recordsUsers ? 0 : 1]);
+    assert.deepEqual(await codesOf(restore), [1, 1, 0]);
   });
 }
 
@@ -127,7 +127,11 @@ test('every check fails once a change of the users has had no full backup for an
   await writer.upload();
   writer.nowMs += HOUR_MS - 1;
   assert.deepEqual(await codesOf(restore), [0, 0, 0]);
-  assert.match((await restore('--check')).stdout, /may still be running: the users or roles changed after/);
+  for (const flags of [['--check'], ['--check', '--json'], ['--max-age', '2h']]) {
+    const { stdout, stderr } = await restore(...flags);
+    assert.match(stderr, /may still be running: the users or roles changed after/);
+    assert.doesNotMatch(stdout, /intact/);
+  }
   writer.nowMs += 1;
   assert.deepEqual(await codesOf(restore), [1, 1, 1]);
   assert.match((await restore('--check')).stderr, /the latest moment needs --accept-older-users/);
@@ -135,7 +139,7 @@ test('every check fails once a change of the users has had no full backup for an
   await rm(join(path, folder.manifestPath((await writer.backUp({ authVersion: '2' })).backup)));
   assert.deepEqual(await codesOf(restore), [0, 0, 0]);
   await writer.backUp({ authVersion: '2' });
-  assert.doesNotMatch((await restore('--check')).stdout, /is due/);
+  assert.doesNotMatch((await restore('--check')).stderr, /is due/);
 });
 
 test('a file that cannot be read is a problem with its error, and nothing advises to move or delete it', async (t) => {

@@ -101,6 +101,7 @@ for (const folder of ['parts', 'full']) {
     await follow().close();
     assert.deepEqual((await restore()).roles, ['late']);
     flipBit(pathsOf(folder).at(-1));
+    assert.match((await restore()).stderr, /checksum is wrong.* The earlier moment has .* authentication was off/);
     assert.deepEqual(await assertRefused(store, ['early', 'same', 'secret']), ['early', 'same']);
   });
 }
@@ -307,4 +308,13 @@ test('the moment that another refusal names is not refused for its users', async
   flipBit(pathsOf('changes').at(-1));
   const named = /nearest earlier moment .*? --at (\d[^ ]*[\dZ])/.exec((await restore()).stderr)[1];
   assert.partialDeepStrictEqual(await restore('--at', named), { code: 0, stderr: '' });
+});
+
+test('in a chain without records, a full backup that began early and has lost its manifest is refused', async (t) => {
+  const store = await setUp(t);
+  await store.changeUsers();
+  await write(store.member, 'secret');
+  await store.follow().close();
+  for (const path of [...store.pathsOf('users'), store.pathsOf('full')[1]]) store.destination.objects.delete(path);
+  assert.deepEqual(await assertRefused(store, ['early', 'secret']), ['early']);
 });

@@ -3,10 +3,13 @@ import { hash } from 'node:crypto';
 import { realNow } from '../../../runtimes/host/time.ts';
 import { authService } from '../../api/auth_pb.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
+import type { Method } from '../../api/codec.ts';
 import { Empty } from '../../api/header_pb.ts';
 import type { WatchResponse } from '../../api/watch_pb.ts';
+import { inBatches } from '../../backup/uploader/context.ts';
 import {
   type ChangeStream,
+  type HeadOptions,
   READ_REVISION,
   type Snapshot,
   type SourceStore,
@@ -18,7 +21,7 @@ import { CoterieWatch } from './coterie-watch.ts';
 import { watchEtcd } from './etcd-watch.ts';
 import { readLatestSnapshot } from './latest-snapshot.ts';
 
-/** etcd passes each request about users through its log, so it is asked less often. */
+/** etcd passes each request about users through its log, so the probes between segments ask less often. */
 const ETCD_AUTH_INTERVAL_MS = 5_000;
 
 export interface MemberConnection {
@@ -44,12 +47,12 @@ export class RemoteMember implements SourceStore {
     this.#backend = connection.backend;
   }
 
-  async readHead(signal: AbortSignal): Promise<StoreHead> {
+  async readHead(signal: AbortSignal, { allowsCachedAuth = false }: HeadOptions = {}): Promise<StoreHead> {
     const response = await this.#backend.call(READ_REVISION, signal);
     if (response.type === 'refused') throw new RefusedError(response.code, response.message);
     const { clusterId, revision } = response;
     if (!clusterId) throw notExecuted('the cluster has not chosen its id yet');
-    return { clusterId, revision, ...(await this.#readAuthVersion(signal)) };
+    return { clusterId, revision, ...(await this.#readAuthVersion(allowsCachedAuth, signal)) };
   }
 
   watch(startRevision: number, signal: AbortSignal): ChangeStream {
@@ -86,11 +89,14 @@ export class RemoteMember implements SourceStore {
     return this.#server;
   }
 
-  async #readAuthVersion(signal: AbortSignal): Promise<Pick<StoreHead, 'authVersion' | 'isAuthCached'>> {
+  async #readAuthVersion(
+    allowsCache: boolean,
+    signal: AbortSignal,
+  ): Promise<Pick<StoreHead, 'authVersion' | 'isAuthCached'>> {
     const { isEtcd, hasAuthStatus } = await this.#identify(signal);
     const readStatus = () => this.#backend.request(authService.authStatus, Empty.of(), true, signal);
     if (!isEtcd) return { authVersion: String((await readStatus()).authRevision), isAuthCached: false };
-    const isAuthCached = realNow() - this.#etcdAuth.readAtMs < ETCD_AUTH_INTERVAL_MS;
+    const isAuthCached = allowsCache && realNow() - this.#etcdAuth.readAtMs < ETCD_AUTH_INTERVAL_MS;
     if (!isAuthCached) {
       const state = hasAuthStatus
         ? await readStatus().then(({ authRevision, enabled }) => [authRevision, enabled])
@@ -103,13 +109,21 @@ export class RemoteMember implements SourceStore {
   /** It does not show a changed password, which therefore reaches the backup only with the next full one. */
   async #listUsersAndRoles(signal: AbortSignal): Promise<unknown[]> {
     const backend = this.#backend;
-    const found: unknown[] = [];
-    for (const name of (await backend.request(authService.userList, Empty.of(), true, signal)).users)
-      found.push({ user: name, roles: (await backend.request(authService.userGet, { name }, true, signal)).roles });
-    for (const name of (await backend.request(authService.roleList, Empty.of(), true, signal)).roles) {
-      const { permissions } = await backend.request(authService.roleGet, { name }, true, signal);
-      found.push({ role: name, permissions });
-    }
-    return found;
+    const read = <Request, Reply>(method: Method<Request, Reply>, request: Request): Promise<Reply> =>
+      backend.request(method, request, true, signal);
+    const [{ users }, { roles }] = await Promise.all([
+      read(authService.userList, Empty.of()),
+      read(authService.roleList, Empty.of()),
+    ]);
+    const found = await Promise.all([
+      inBatches(users, async (name) => ({ user: name, roles: (await read(authService.userGet, { name })).roles })),
+      inBatches(roles, async (name) => ({
+        role: name,
+        permissions: (await read(authService.roleGet, { name })).permissions,
+      })),
+    ]);
+    // A login gives the empty token while authentication is off, and it cannot be on without the user root.
+    const canBeEnabled = users.includes('root') && (await backend.login?.token(signal)) === '';
+    return [...found.flat(), ...(canBeEnabled ? ['disabled'] : [])];
   }
 }

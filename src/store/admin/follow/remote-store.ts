@@ -6,7 +6,13 @@ import { assert } from '../../../kernel/assert.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Credentials } from '../../../runtimes/host/tls/credentials.ts';
-import type { ChangeStream, Snapshot, SourceStore, StoreHead } from '../../backup/uploader/source-store.ts';
+import type {
+  ChangeStream,
+  HeadOptions,
+  Snapshot,
+  SourceStore,
+  StoreHead,
+} from '../../backup/uploader/source-store.ts';
 import { GrpcEndpoint } from '../../client/backends/grpc-endpoint.ts';
 import { cannotConnect, NO_MEMBER, noMember } from '../../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../../client/connect.ts';
@@ -30,11 +36,11 @@ export class RemoteStore implements SourceStore, AsyncDisposable {
     this.#members = this.#connections.map((connection) => new RemoteMember(connection));
   }
 
-  async readHead(signal: AbortSignal): Promise<StoreHead> {
+  async readHead(signal: AbortSignal, options?: HeadOptions): Promise<StoreHead> {
     const failures: string[] = [];
     for (const member of this.#members) {
       try {
-        const head = await member.readHead(signal);
+        const head = await member.readHead(signal, options);
         this.#use(member);
         return head;
       } catch (error) {

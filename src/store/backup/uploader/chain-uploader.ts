@@ -8,7 +8,7 @@ import type { DifferingChains } from './differing-chains.ts';
 import { SegmentWriter, type WriterOptions } from './segment-writer.ts';
 import type { StoreHead } from './source-store.ts';
 import { backoffMs } from './timing.ts';
-import { UsersRecorder } from './users-recorder.ts';
+import { type KnownUsers, UsersRecorder } from './users-recorder.ts';
 
 /** Only a takeover ends a refusal, so it is retried less often. */
 const REFUSAL_RETRY_MS = 10_000;
@@ -28,8 +28,8 @@ export class ChainUploader {
   /** The chain that the last search found to be this store's newest, even if it could not start the next. Or null. */
   ownChain: Chain | null = null;
   latestProbe: Probe | null = null;
-  /** The version of the users that the chain has at `tail`. Null until a writer has found or recorded the store's. */
-  tailAuthVersion: string | null = null;
+  /** The users that the chain has at `tail`. Null until a writer has found or recorded the store's version. */
+  tailUsers: KnownUsers | null = null;
   isRefused = false;
   readonly #context: UploaderContext;
   readonly #options: ChainUploaderOptions;
@@ -54,7 +54,7 @@ export class ChainUploader {
 
   /** Whether the chain has recorded the latest version of the users that the store has reported. */
   get hasRecordedUsers(): boolean {
-    return this.#latestAuthVersion === this.tailAuthVersion;
+    return this.#latestAuthVersion === this.tailUsers?.authVersion;
   }
 
   /** The failures in a row since `ownChain` was found. Those of the search before it were reads. */
@@ -119,7 +119,7 @@ export class ChainUploader {
     signal.throwIfAborted();
     this.isRefused = false;
     this.tail = attachment;
-    this.tailAuthVersion = users.hasChange ? null : probe.authVersion;
+    this.tailUsers = users.known;
     this.#setOwnChain(attachment.chain);
     this.writer = new SegmentWriter(this.#context, attachment, probe, {
       intervalMs,
@@ -129,9 +129,9 @@ export class ChainUploader {
       onHead: ({ authVersion }) => {
         this.#latestAuthVersion = authVersion;
       },
-      onUploaded: (tail, authVersion) => {
+      onUploaded: (tail, tailUsers) => {
         this.tail = tail;
-        this.tailAuthVersion = authVersion;
+        this.tailUsers = tailUsers;
         this.#attempts = 0;
         this.#found = { chainId: tail.chain.start.chainId, failures: 0 };
         failures.clear();

@@ -1,6 +1,6 @@
 /** Takes a chain's full backups when they are due. Segments are written meanwhile. */
 import { assert } from '../../../kernel/assert.ts';
-import { encodeObject, isDamage, type Manifest, manifestV1, orDamage } from '../format.ts';
+import { encodeObject, FULL_BACKUP_INTERVAL_MS, isDamage, type Manifest, manifestV1, orDamage } from '../format.ts';
 import { type Chain, listChains } from '../layout.ts';
 import { openNewestFirst, type Tail } from './attach.ts';
 import type { ChainUploader } from './chain-uploader.ts';
@@ -8,9 +8,8 @@ import { type Failures, type UploaderContext, uploadNew } from './context.ts';
 import { uploadParts } from './full-backup.ts';
 import { LISTING_INTERVAL_MS, untilHole } from './holes.ts';
 import { backoffMs } from './timing.ts';
+import type { KnownUsers } from './users-recorder.ts';
 
-/** Bounds the number of segments that a restore reads. */
-const FULL_BACKUP_INTERVAL_MS = 24 * 3_600_000;
 /** The uploader checks this often that the objects for a restore of the latest moment still exist. */
 const CHECK_INTERVAL_MS = 3_600_000;
 /** Each attempt may read the whole store, so the backoff is longer than for segments. */
@@ -59,14 +58,14 @@ export class FullBackups {
     const { changed } = this.#context;
     const uploader = this.#uploader;
     for (;;) {
-      await changed.until(() => uploader.writer !== null && uploader.tailAuthVersion !== null, signal);
-      const { tail, tailAuthVersion } = uploader;
+      await changed.until(() => uploader.writer !== null && uploader.tailUsers !== null, signal);
+      const { tail, tailUsers } = uploader;
       assert(tail !== null, 'a writer has started, but the end of its chain is unknown');
-      if (tailAuthVersion === null) continue; // another writer has started meanwhile
+      if (tailUsers === null) continue; // another writer has started meanwhile
       this.#isBusy = true;
       try {
         await this.#check(tail);
-        if (this.#isDue(tailAuthVersion)) await this.#take(tail, tailAuthVersion, signal);
+        if (this.#isDue(tailUsers)) await this.#take(tail, tailUsers, signal);
         this.#options.attempts.clear();
       } catch (error) {
         signal.throwIfAborted();
@@ -125,15 +124,15 @@ export class FullBackups {
   }
 
   /** Users and roles are not in a watch, so only a full backup can save them. */
-  #isDue(authVersion: string | null = this.#uploader.tailAuthVersion): boolean {
+  #isDue(users: KnownUsers | null = this.#uploader.tailUsers): boolean {
     if (this.newest === null || !this.isRestorable) return true;
     const ageMs = Math.abs(this.#context.clock.wallMs() - this.newest.takenAtMs);
-    return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== authVersion;
+    return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== users?.authVersion;
   }
 
-  async #take(start: Tail, authVersion: string, signal: AbortSignal): Promise<void> {
+  async #take(start: Tail, users: KnownUsers, signal: AbortSignal): Promise<void> {
     const { chain } = start;
-    const manifest = await uploadParts(this.#context, start, authVersion, this.#options.uploads, signal);
+    const manifest = await uploadParts(this.#context, start, users, this.#options.uploads, signal);
     // The chain may have been continued by a copy of the store. Only if it reaches the snapshot is that the chain's own.
     const isOther = (tail: Tail | null): boolean => tail?.chain.start.chainId !== chain.start.chainId;
     const hasReached = (tail: Tail | null): boolean =>

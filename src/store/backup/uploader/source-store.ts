@@ -9,7 +9,7 @@ import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
  */
 export interface SourceStore {
   /** A linearizable read. */
-  readHead(signal: AbortSignal): Promise<StoreHead>;
+  readHead(signal: AbortSignal, options?: HeadOptions): Promise<StoreHead>;
   /**
    * Watches all keys from a revision on, with fragments and without previous values. etcd may have dropped the changes of
    * the revision at which it compacted, so a watch from there must end with `compactRevision` too.
@@ -19,6 +19,11 @@ export interface SourceStore {
   readLeaseTtl(id: bigint, signal: AbortSignal): Promise<number | null>;
   /** Contains every write that was acknowledged before the call. */
   takeSnapshot(signal: AbortSignal): Promise<Snapshot>;
+}
+
+export interface HeadOptions {
+  /** Whether `authVersion` may be a few seconds old, if reading it is expensive. Default: false. */
+  readonly allowsCachedAuth?: boolean;
 }
 
 export interface StoreHead {

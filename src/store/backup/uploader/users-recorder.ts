@@ -2,7 +2,8 @@
  * Records the version of the store's users and roles in a chain. A watch does not show their changes, and the full backup
  * that follows a change may fail or be damaged. Without a record, a restore would take older users for current ones.
  *
- * Invariant: a segment is written after a record of each change that precedes its commits, if the store still responds.
+ * Invariant: a segment is written after a record of each change that precedes its commits. If the store no longer
+ * responds, a record says so instead, and the next uploader dates a change that it finds before that segment.
  */
 import { encodeObject, type UsersRecord, usersRecordV1 } from '../format.ts';
 import { type Chain, firstSegmentOf, newBackupName } from '../layout.ts';
@@ -11,23 +12,30 @@ import type { Probe } from './change-buffer.ts';
 import { type Failures, type UploaderContext, uploadNew } from './context.ts';
 import type { StoreHead } from './source-store.ts';
 
+/** A version of the users, and a probe up to which the store had no later one. */
+export interface KnownUsers {
+  readonly authVersion: string;
+  readonly until: Probe;
+}
+
 export class UsersRecorder {
   /** The version in the chain's latest records. Null stands for any version but the store's. */
   #recorded: string | null;
   /** The version in the store's latest response. */
   #seen: string;
-  /** The latest probe at which the store is known to have had the recorded version. */
-  #unchangedAt: Probe;
+  /** The latest probe up to which the store had no later version than the recorded one. */
+  #until: Probe;
 
-  private constructor(recorded: string | null, unchangedAt: Probe, probe: Probe & StoreHead) {
+  private constructor(recorded: string | null, until: Probe, probe: Probe & StoreHead) {
     this.#recorded = recorded;
-    this.#unchangedAt = unchangedAt;
+    this.#until = until;
     this.#seen = probe.authVersion;
     this.observe(probe);
   }
 
   /** Reads what the chain has recorded last. The users may have changed while no uploader ran. */
-  static async resume({ chain, position }: Tail, probe: Probe & StoreHead): Promise<UsersRecorder> {
+  static async resume(tail: Tail, probe: Probe & StoreHead): Promise<UsersRecorder> {
+    const { chain, position } = tail;
     const end = { revision: position.revision, atMs: position.completeAtMs };
     try {
       const [records, manifests] = await Promise.all([chain.folder.listUsersRecords(), chain.folder.listManifests()]);
@@ -38,11 +46,14 @@ export class UsersRecorder {
         const { authVersion, revision, takenAtMs } = await chain.readManifest(backup);
         return new UsersRecorder(authVersion, { revision, atMs: takenAtMs }, probe);
       }
-      // Records before the same segment have no order, so each of them must have the store's version.
+      // Records before the same segment have no order, so they give a version only if they agree.
       const last = records.filter((name) => firstSegmentOf(name) === segment);
       const found = await Promise.all(last.map((name) => chain.readUsersRecord(name)));
-      const isCurrent = found.every(({ authVersion }) => authVersion === probe.authVersion);
-      return new UsersRecorder(isCurrent ? probe.authVersion : null, end, probe);
+      const versions = new Set(found.map(({ authVersion, previousVersion }) => authVersion ?? previousVersion));
+      const [version = probe.authVersion] = versions;
+      const unread = segment < tail.segment ? undefined : found.find(({ authVersion }) => authVersion === null);
+      const until = unread === undefined ? end : { revision: unread.untilRevision, atMs: unread.untilMs };
+      return new UsersRecorder(versions.size > 1 ? null : version, until, probe);
     } catch {
       return new UsersRecorder(null, end, probe); // one unreadable object must not stop the segments
     }
@@ -53,30 +64,47 @@ export class UsersRecorder {
     return this.#seen !== this.#recorded;
   }
 
-  observe({ authVersion, isAuthCached, revision, atMs }: Probe & StoreHead): void {
-    this.#seen = authVersion;
-    if (!this.hasChange && !isAuthCached) this.#unchangedAt = { revision, atMs };
+  /** What the chain has, or null while it lacks the record of a change. */
+  get known(): KnownUsers | null {
+    return this.hasChange ? null : { authVersion: this.#seen, until: this.#until };
   }
 
-  /** Call it before writing the segment after `tail`. Returns the version that the chain has then. */
-  async record(context: UploaderContext, tail: Tail, failures: Failures, signal: AbortSignal): Promise<string> {
-    const authVersion = this.#seen;
-    if (!this.hasChange) return authVersion;
-    const { revision: afterRevision, atMs: afterMs } = this.#unchangedAt;
-    const record = { name: newBackupName(tail.segment + 1), authVersion, afterRevision, afterMs };
-    await uploadUsersRecord(context, tail.chain, record, failures, signal);
-    this.#recorded = authVersion;
-    return authVersion;
+  observe({ authVersion, isAuthCached, revision, atMs }: Probe & StoreHead): void {
+    this.#seen = authVersion;
+    if (!this.hasChange && !isAuthCached) this.#until = { revision, atMs };
+  }
+
+  /**
+   * Call it before writing the segment after `tail`. Returns what the chain has then.
+   * @param isCurrent  whether the store has reported its version since that segment's last commit
+   */
+  async record(
+    context: UploaderContext,
+    tail: Tail,
+    isCurrent: boolean,
+    failures: Failures,
+    signal: AbortSignal,
+  ): Promise<KnownUsers> {
+    const [authVersion, until] = [this.#seen, this.#until];
+    if (this.hasChange || !isCurrent) {
+      const name = newBackupName(tail.segment + 1);
+      const record = { name, authVersion: this.hasChange ? authVersion : null, previousVersion: this.#recorded };
+      await uploadUsersRecord(context, tail.chain, record, until, failures, signal);
+      this.#recorded = authVersion;
+    }
+    return { authVersion, until };
   }
 }
 
 export async function uploadUsersRecord(
   context: UploaderContext,
   { folder, start }: Chain,
-  record: Omit<UsersRecord, 'chainId'>,
+  record: Pick<UsersRecord, 'name' | 'authVersion' | 'previousVersion'>,
+  until: Probe,
   failures: Failures,
   signal: AbortSignal,
 ): Promise<void> {
-  const object = await encodeObject(usersRecordV1, { chainId: start.chainId, ...record });
+  const whole = { chainId: start.chainId, ...record, untilRevision: until.revision, untilMs: until.atMs };
+  const object = await encodeObject(usersRecordV1, whole);
   await uploadNew(context, folder.usersRecordPath(record.name), object, failures, signal);
 }

@@ -41,6 +41,7 @@ export class ChainWriter {
   commits: Commit[] = [];
   leases: LeaseTtl[] = [];
   #previousRevision: number;
+  #authVersion: string | null = null;
 
   private constructor(chain: Chain, revision: number) {
     this.chain = chain;
@@ -109,8 +110,10 @@ export class ChainWriter {
   /** Records that the users have had this version since the last segment. */
   async recordUsers(authVersion: string, name: string = newBackupName(this.segments + 1)): Promise<string> {
     const { folder, start } = this.chain;
-    const after = { afterRevision: this.#previousRevision, afterMs: this.completeAtMs };
-    const object = await encodeObject(usersRecordV1, { chainId: start.chainId, name, authVersion, ...after });
+    const until = { untilRevision: this.#previousRevision, untilMs: this.completeAtMs };
+    const record = { chainId: start.chainId, name, authVersion, previousVersion: this.#authVersion, ...until };
+    const object = await encodeObject(usersRecordV1, record);
+    this.#authVersion = authVersion;
     await this.#create(folder.usersRecordPath(name), object);
     return name;
   }

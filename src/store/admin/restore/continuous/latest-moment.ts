@@ -12,7 +12,7 @@ import { type ChainEntry, readCatalog, wasPruned } from './catalog.ts';
 import { chooseChain, describeDoubt, findDoubts, onlyChain } from './choose-chain.ts';
 import { requireParts } from './full-backup.ts';
 import type { Moment } from './moment.ts';
-import { findDueByUsers, NO_FULL_BACKUP_CAUSES } from './overdue.ts';
+import { describeRunning, findDueByUsers, NO_FULL_BACKUP_CAUSES } from './overdue.ts';
 import { numbersBetween } from './read-ahead.ts';
 import { type RetryOptions, retryReads } from './retry-reads.ts';
 import { isUnreadable } from './unreadable.ts';
@@ -52,7 +52,7 @@ export async function findLatestMoment(destination: Destination, options: Option
     }
     const due = await findDueByUsers(entry, Date.now());
     if (due?.isOverdue) throw refuse('backupUnusable', `${due.why}. ${NO_FULL_BACKUP_CAUSES}`);
-    return { moment, warnings };
+    return { moment, warnings: due === null ? warnings : [...warnings, describeRunning(due)] };
   }
 }
 

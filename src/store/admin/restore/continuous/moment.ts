@@ -26,6 +26,11 @@ export function describeMoment({ revision, timeMs }: Moment): string {
   return timeMs === null ? `revision ${revision}` : `${formatTime(timeMs)} (revision ${revision})`;
 }
 
+/** Returns the target by which errors name a moment. */
+export function targetOf({ revision, timeMs }: Moment): Target {
+  return timeMs === null ? { type: 'revision', revision } : { type: 'time', timeMs };
+}
+
 export function describeTarget(target: Target): string {
   switch (target.type) {
     case 'latest':

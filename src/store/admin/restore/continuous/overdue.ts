@@ -26,6 +26,11 @@ export interface DueBackup {
   readonly isOverdue: boolean;
 }
 
+/** Returns the warning for a full backup that is not overdue yet. */
+export function describeRunning({ why }: DueBackup): string {
+  return `a full backup is due, and may still be running: ${why}`;
+}
+
 /** The age is by the uploader's clock, so it does not grow while the store is closed. */
 export async function findDueByAge(entry: ChainEntry, nowMs: number): Promise<DueBackup | null> {
   const base = newestBackup(entry);
@@ -43,7 +48,7 @@ export async function findDueByUsers(entry: ChainEntry, nowMs: number): Promise<
   const [unknown] = history.unknown;
   const segment = unknown?.segment ?? firstSegmentAmong(history.changes);
   if (segment === Number.POSITIVE_INFINITY) return null;
-  const doubt = describeUsersDoubt(base, history.changes.length > 0 ? undefined : unknown?.error);
+  const doubt = describeUsersDoubt(base, history.changes.length > 0 ? undefined : unknown?.error, history.unusable);
   const why = `${doubt}. Until the next one is complete, a restore of the latest moment needs --accept-older-users`;
   const isStarting = (await elapsedSinceMs(entry, segment, nowMs)) < START_MS_MAX;
   return { why, isOverdue: !isStarting && !(await isRunning(entry, base, nowMs)) };

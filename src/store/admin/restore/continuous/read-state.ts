@@ -25,12 +25,13 @@ import {
   type Moment,
   type Nearest,
   type Target,
+  targetOf,
   unreachable,
 } from './moment.ts';
 import { findEndOfLag, findNearest } from './nearest.ts';
 import { replay } from './replay.ts';
 import { isUnreadable } from './unreadable.ts';
-import { beforeChanges, findUsersDoubt, mayPrecedeTarget, type Restored, readUsersHistory } from './users.ts';
+import { findUsersDoubt, mayPrecedeTarget, type Restored, readUsersHistory } from './users.ts';
 
 /** A chain that has been chosen for a target. Nothing has been downloaded yet. */
 export interface Selection {
@@ -112,26 +113,36 @@ export async function withState<T>(
     }
     const history = await readUsersHistory(entry, base);
     const segments = entry.lastSegment + 1 - base.firstSegment;
-    const replayed = await replay(entry, base, target, beforeChanges(history), versions, (number) =>
+    const replayed = await replay(entry, base, target, history.watermark, versions, (number) =>
       onProgress('changes', number + 1 - base.firstSegment, segments),
     );
-    const { lastSegment } = replayed;
-    if (replayed.type === 'unreachable') {
-      const isLag = replayed.cause === 'lag' && target.type === 'time';
-      const after = isLag ? await findEndOfLag(entry, base, lastSegment, target.timeMs) : null;
-      throw await explain(selection, damaged, [replayed.why], { before: replayed.before, after });
-    }
-    const restored = { entry, base, target, reached: replayed, skipped: damaged.map(({ backup }) => backup) };
-    const warnings = await describeDetours(restored, damaged);
+    const isReached = replayed.type === 'reached';
+    const restored = {
+      entry,
+      base,
+      // The moment that an error names instead of the target must have its users too.
+      target: isReached ? target : targetOf(replayed.moment),
+      reached: replayed,
+      skipped: damaged.map(({ backup }) => backup),
+    };
     const doubt = await findUsersDoubt(history, restored);
-    if (doubt !== null) {
-      const older = describeUsers(base, versions.users);
-      if (!acceptsOlderUsers) {
-        const { code, message } = await explain(selection, damaged, [doubt.why], { before: doubt.before });
-        throw new BackupError(code, `${message}. To restore the keys with ${older}, add --accept-older-users`);
-      }
-      warnings.push(`${doubt.why}. The store has ${older}. Repeat the later changes before any client can reach it`);
+    const olderUsers = describeUsers(base, versions.users);
+    if (doubt !== null && !acceptsOlderUsers) {
+      const reasons = isReached ? [doubt.why] : [replayed.why, doubt.why];
+      const { code, message } = await explain(selection, damaged, reasons, { before: doubt.before });
+      const advice = `The earlier moment has ${olderUsers}. To restore later keys with those users, add --accept-older-users`;
+      throw new BackupError(code, `${message}. ${advice}`);
     }
+    if (!isReached) {
+      const isLag = replayed.cause === 'lag' && target.type === 'time';
+      const after = isLag ? await findEndOfLag(entry, base, replayed.lastSegment, target.timeMs) : null;
+      throw await explain(selection, damaged, [replayed.why], { before: replayed.moment, after });
+    }
+    const warnings = await describeDetours(restored, damaged);
+    if (doubt !== null)
+      warnings.push(
+        `${doubt.why}. The store has ${olderUsers}. Repeat the later changes before any client can reach it`,
+      );
     const source = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
     return await use({ source, moment: replayed.moment, completeAtMs: replayed.completeAtMs, warnings });
   }

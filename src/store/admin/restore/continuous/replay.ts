@@ -13,25 +13,18 @@ export interface Watermark {
   readonly timeMs: number;
 }
 
-export interface Reached {
-  readonly type: 'reached';
+/** How far a replay has come. */
+export interface Progress {
   readonly moment: Moment;
-  readonly completeAtMs: number;
   readonly lastSegment: number;
   /** The last change passed that is not after the watermark, or else the full backup. */
   readonly atWatermark: Moment;
 }
 
 export type Replayed =
-  | Reached
-  /** Neither this full backup nor an earlier one leads to the target. */
-  | {
-      readonly type: 'unreachable';
-      readonly cause: Cause;
-      readonly why: string;
-      readonly before: Moment;
-      readonly lastSegment: number;
-    };
+  | (Progress & { readonly type: 'reached'; readonly completeAtMs: number })
+  /** Neither this full backup nor an earlier one leads to the target. `moment` is the last one before it. */
+  | (Progress & { readonly type: 'unreachable'; readonly cause: Cause; readonly why: string });
 
 type Cause = 'lag' | 'end' | 'damage';
 
@@ -56,8 +49,8 @@ export async function replay(
     return { type: 'reached', moment, completeAtMs, lastSegment, atWatermark: atWatermark ?? lastChange };
   };
   const unreachable = (cause: Cause, why: string): Replayed => {
-    const before = target.type === 'time' ? timeline.lastTimed : timeline.moment;
-    return { type: 'unreachable', cause, why, before, lastSegment };
+    const moment = target.type === 'time' ? timeline.lastTimed : timeline.moment;
+    return { type: 'unreachable', cause, why, moment, lastSegment, atWatermark: atWatermark ?? timeline.lastChange };
   };
   const isInGap = (): boolean => target.type === 'time' && timeline.isInGap(target.timeMs);
 
