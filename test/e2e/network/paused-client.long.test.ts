@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { connect } from '../../../src/exports/coterie.ts';
+import { connect, open, type Store } from '../../../src/exports/coterie.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
 /** A member closes a native connection after 30 seconds of silence. */
@@ -11,10 +12,7 @@ const PAUSE_MS = 36_000;
 /** Longer than the health checks of the watch's connection. */
 const CHECKS_MS = 5_000;
 
-test('a client that was paused keeps its quiet watch, although the history is compacted', async (t) => {
-  const cluster = await TestCluster.start(1);
-  t.after(() => cluster.close());
-  await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+async function assertKeepsQuietWatch(store: Store): Promise<void> {
   const { revision } = await store.put('quiet', 'first');
   const changes = store.watch('quiet', { revision })[Symbol.asyncIterator]();
   await changes.next();
@@ -27,4 +25,17 @@ test('a client that was paused keeps its quiet watch, although the history is co
   await setTimeout(CHECKS_MS);
   await store.put('quiet', 'second');
   assert.equal((await next).value.kv.valueText, 'second');
+}
+
+test('a client that was paused keeps its quiet watch, although the history is compacted', async (t) => {
+  const cluster = await TestCluster.start(1);
+  t.after(() => cluster.close());
+  await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+  await assertKeepsQuietWatch(store);
+});
+
+// The member runs in a thread of its own, which goes on during the pause.
+test('a paused client of a shared directory keeps its quiet watch', async (t) => {
+  await using store = await open(temporaryDirectory(t), { shared: true, timeoutMs: PATIENCE_MS });
+  await assertKeepsQuietWatch(store);
 });

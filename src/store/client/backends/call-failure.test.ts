@@ -4,14 +4,15 @@ import { constants, createServer, connect as dial, type ServerHttp2Stream } from
 import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { listen } from '../../../../test/support/ports.ts';
-import { PATIENCE_MS } from '../../../../test/support/until.ts';
+import { eventually, PATIENCE_MS } from '../../../../test/support/until.ts';
 import { alarms } from '../../admin/maintenance.ts';
 import { Shards } from '../../admin/shards.ts';
-import { LeaseRevokeRequest } from '../../api/lease_pb.ts';
+import { LeaseRevokeRequest, LeasesRequest } from '../../api/lease_pb.ts';
 import { status } from '../../api/status-codes.ts';
 import { serveMember } from '../../server/served.fixture.ts';
 import { BackedStore } from '../backed-store.ts';
-import { connectBackend } from '../connect.ts';
+import { connect, connectBackend } from '../connect.ts';
+import { localClock } from '../kv/clock.ts';
 import { Members } from '../members.ts';
 
 type Fault = (stream: ServerHttp2Stream, requestBytes: number) => void;
@@ -24,6 +25,12 @@ const refuse = reset(constants.NGHTTP2_REFUSED_STREAM);
 const httpStatus = (code: number) => (stream) => stream.respond({ ':status': code }, { endStream: true });
 const grpcStatus = (code: number, text: string) => (stream) =>
   stream.respond({ ...HEADERS, 'grpc-status': code, 'grpc-message': encodeURI(text) }, { endStream: true });
+const statusAfterHeaders = (code: number, text: string) => (stream) => {
+  stream.respond(HEADERS, { waitForTrailers: true });
+  stream
+    .once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': code, 'grpc-message': encodeURI(text) }))
+    .end();
+};
 
 /** Forwards every call to a member. If `faultOf` returns a fault for the method, that replaces the member's response. */
 async function serveBehindProxy(t: TestContext, faultOf: (method: string) => Fault | undefined) {
@@ -75,7 +82,10 @@ const NO_PROOF: Record<string, Fault> = {
       [status.UNKNOWN, 'the last attempt failed: raft proposal dropped'],
       [status.INTERNAL, 'coterie: internal error: not executed: a later step'],
       [status.RESOURCE_EXHAUSTED, 'grpc: received message larger than max (5000000 vs. 4194304)'],
-    ].map(([code, text]) => [`"${text}"`, grpcStatus(code, text)]),
+    ].flatMap(([code, text]) => [
+      [`"${text}"`, grpcStatus(code, text)],
+      [`"${text}" after headers`, statusAfterHeaders(code, text)],
+    ]),
   ),
 };
 
@@ -123,14 +133,41 @@ test("increments go on behind a proxy that routes only etcd's methods", async (t
   assert.equal(await store.increment('second'), 1);
 });
 
+test('a method that a proxy does not route fails no further write, and is used again once it is routed', async (t) => {
+  let [fault, calls] = [httpStatus(404), 0];
+  const { address } = await serveBehindProxy(t, (method) => (method === 'Increment' && ++calls ? fault : undefined));
+  await using store = new BackedStore(connectBackend([address], PATIENT));
+  await assert.rejects(store.increment('first'), { code: 'unknownOutcome' });
+  let skippedMs = 0;
+  const { now } = localClock;
+  t.mock.method(localClock, 'now', () => now() + skippedMs);
+  skippedMs += 61_000;
+  assert.equal(await store.increment('second'), 1);
+  await eventually(() => calls === 2);
+  fault = undefined;
+  skippedMs += 61_000;
+  await eventually(async () => (await store.increment('second')) && calls > 3);
+});
+
+test('a grant that a proxy has forwarded and refused makes one lease', async (t) => {
+  const faults = [refuse, httpStatus(502)];
+  const { address, direct } = await serveBehindProxy(t, (method) =>
+    method === 'LeaseGrant' ? faults.pop() : undefined,
+  );
+  await using store = connect(address, PATIENT);
+  await using lease = await store.lease(600);
+  const { leases } = await direct.queryLeases(LeasesRequest.of());
+  assert.deepEqual([leases.map(({ id }) => id), lease.ttlSeconds], [[lease.id], 600]);
+});
+
 test('a lock is acquired and released although each kind of call is refused at first', async (t) => {
   const seen = new Set();
   const { address, direct } = await serveBehindProxy(t, (method) =>
     seen.has(method) ? undefined : seen.add(method) && refuse,
   );
-  await using store = new BackedStore(connectBackend([address], PATIENT));
+  await using store = connect(address, PATIENT);
   await (await store.lock('lock', { ttlSeconds: 600 })).release();
-  assert.deepEqual([...seen].sort(), ['LeaseGrant', 'LeaseRevoke', 'Txn']);
+  for (const method of ['LeaseGrant', 'LeaseRevoke', 'Txn']) assert.ok(seen.has(method), method);
   assert.notEqual(await direct.lock('lock', { ifAvailable: true }), null);
 });
 
