@@ -31,7 +31,7 @@ export function isResendable(error: Status, isIdempotent: boolean): boolean {
   return NO_STREAM.some((text) => details.startsWith(text)) || (isIdempotent && details === STREAM_REFUSED);
 }
 
-/** A proxy that is built on grpc-js has the same texts, but its status comes with headers. */
+/** A proxy that is built on grpc-js has the same texts, but a status that is its whole response comes with headers. */
 function isLocal({ metadata }: Status): boolean {
   return Object.keys(metadata?.getMap() ?? {}).length === 0;
 }
