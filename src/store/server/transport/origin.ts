@@ -12,9 +12,13 @@ export function trust(socket: Socket): Socket {
   return socket;
 }
 
+export function isTrusted(socket: Duplex): boolean {
+  return trusted.has(socket);
+}
+
 /** Returns a client's address, and the user that its TLS certificate names, if it presented one. */
 export function socketOrigin(socket: Duplex): Origin {
-  if (trusted.has(socket)) return { address: '', principal: TRUSTED };
+  if (isTrusted(socket)) return { address: '', principal: TRUSTED };
   if (!(socket instanceof Socket)) return { address: '', principal: UNAUTHENTICATED };
   const name = certifiedName(socket);
   // A listener on both IPv6 and IPv4 reports an IPv4 client as ::ffff:10.0.0.1.

@@ -3,6 +3,7 @@ import { Channel } from '../../../../runtimes/host/net/channel.ts';
 import { countRefusal, type RefusalReason } from '../../../../runtimes/host/net/refusals.ts';
 import { FRAME_BYTES_MAX, isToMember, type ToClient, type ToMember } from '../../../api/calls/native-messages.ts';
 import { type MemoryAccount, MemoryBudget } from '../memory-budget.ts';
+import { isTrusted } from '../origin.ts';
 import type { NativeHandler, NativeLink } from './link.ts';
 
 /**
@@ -32,7 +33,8 @@ const READ_BYTES = 4_096;
 const SESSION_OPENS_PER_SECOND_MAX = 16;
 /**
  * Idle timeout. Healthy clients send a frame every second, so this catches dead clients, unfinished handshakes or
- * frames, and clients that never read.
+ * frames, and clients that never read. A data directory's local socket is exempt: it closes when its client dies, and
+ * a client that is only paused would lose its watches with it.
  */
 const SILENT_SECONDS_MAX = 30;
 /**
@@ -86,6 +88,7 @@ export class NativeLimits {
  */
 export class NativeConnection implements NativeLink {
   readonly #isMemberBusy: () => boolean;
+  readonly #hasIdleTimeout: boolean;
   readonly #channel: Channel<ToClient>;
   readonly #limits: NativeLimits;
   readonly #account: MemoryAccount<NativeConnection>;
@@ -98,6 +101,7 @@ export class NativeConnection implements NativeLink {
 
   constructor(socket: Socket, limits: NativeLimits, { isMemberBusy, isSharded, onMessage, onClosed }: NativeHandler) {
     this.#isMemberBusy = isMemberBusy;
+    this.#hasIdleTimeout = !isTrusted(socket);
     this.#limits = limits;
     this.#account = limits.budget.open(this);
     this.#channel = new Channel(socket, {
@@ -148,7 +152,7 @@ export class NativeConnection implements NativeLink {
    * disconnected because this process was paused, or because the member was too busy to read from it.
    */
   onSecond(): void {
-    if (!this.#limits.waiting.has(this)) this.#silentSeconds += 1;
+    if (this.#hasIdleTimeout && !this.#limits.waiting.has(this)) this.#silentSeconds += 1;
     if (this.#silentSeconds > SILENT_SECONDS_MAX) return this.disconnect('tooSlow');
     this.#inFlight = 0;
     this.#sessionOpens = 0;
