@@ -22,7 +22,10 @@ it('no increment runs twice while members are killed', { skip: skipWithout('hapr
   t.after(() => cluster.close());
   const address = `127.0.0.1:${await freePorts(1)}`;
   const servers = cluster.nodes.map(({ name, client }) => `server ${name} ${client} proto h2 check inter 200ms`);
-  await using _ = await startHaproxy(temporaryDirectory(t), [`bind ${address} proto h2`, ...servers].join('\n'));
+  await using _ = await startHaproxy(
+    temporaryDirectory(t),
+    [`bind ${address} proto h2`, 'option redispatch 1', ...servers].join('\n'),
+  );
   await using store = connect(address, { discover: false });
   await assertCountsThroughKills(t, cluster, store);
 });

@@ -25,8 +25,8 @@ async function connectThroughNginx(t: TestContext, endpoints: string[], settings
   const address = `127.0.0.1:${await freePorts(1)}`;
   const nginx = await startNginx(
     temporaryDirectory(t),
-    `listen ${address} http2; ${settings} location / { grpc_pass grpc://members; }`,
-    `upstream members { ${endpoints.map((endpoint) => `server ${endpoint} fail_timeout=1s;`).join(' ')} }`,
+    `listen ${address} http2; location / { grpc_pass grpc://members; }`,
+    `${settings} upstream members { ${endpoints.map((endpoint) => `server ${endpoint} fail_timeout=1s;`).join(' ')} }`,
   );
   t.after(async () => {
     await nginx.kill();
