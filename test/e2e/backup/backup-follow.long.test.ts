@@ -28,8 +28,10 @@ async function succeed(...words: string[]): Promise<string> {
 async function follow(t: TestContext, to: string, ...flags: string[]) {
   const [interruption, following] = [Promise.withResolvers<void>(), Promise.withResolvers<null>()];
   const lines: string[] = [];
+  const warnings: string[] = [];
   const ended = runRecorded(['backup', to, '--follow', ...flags], {
     interrupted: () => interruption.promise,
+    warn: (line) => void warnings.push(line),
     write: async (line) => {
       lines.push(String(line));
       if (String(line).startsWith('following')) following.resolve(null);
@@ -37,12 +39,11 @@ async function follow(t: TestContext, to: string, ...flags: string[]) {
   });
   const stop = async () => {
     interruption.resolve();
-    const { code, stderr } = await ended;
-    return { code, stderr };
+    return { code: (await ended).code, stderr: warnings.join('\n') };
   };
   t.after(stop);
-  assert.equal(await Promise.race([following.promise, ended]), null);
-  return { lines, stop };
+  assert.equal(await Promise.race([following.promise, ended]), null, warnings.join('\n'));
+  return { lines, warnings, stop };
 }
 
 async function readAll(store) {
@@ -59,6 +60,13 @@ async function restore(to: string): Promise<string> {
   const directory = newPath();
   await succeed('restore', to, '--data', directory);
   return directory;
+}
+
+async function restoresAuthentication(to: string): Promise<boolean> {
+  const directory = newPath();
+  await succeed('restore', to, '--data', directory, '--name', 'a');
+  await using restored = await serveMember({ directory });
+  return restored.member.auth.state.isEnabled;
 }
 
 async function assertRestores(to: string, store): Promise<void> {
@@ -171,6 +179,33 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     if ((await runRecorded(['restore', to, '--data', directory, '--name', 'a'])).code === 1) return;
     await using restored = await serveMember({ directory });
     assert.equal(restored.member.auth.state.isEnabled, true);
+  });
+
+  test('is restored with authentication on, after the uploader was given a user because of it', async (t) => {
+    const [address, to] = [await startEtcd(t), newPath()];
+    await etcdctl(address, 'user', 'add', 'root:secret');
+    await etcdctl(address, 'user', 'grant-role', 'root', 'root');
+    await (await follow(t, to, '--endpoints', address)).stop();
+    await etcdctl(address, 'auth', 'enable');
+    await etcdctl(address, ...ROOT, 'put', 'private', 'value');
+    assert.equal((await (await follow(t, to, '--endpoints', address, ...ROOT)).stop()).code, 0);
+    assert.equal(await restoresAuthentication(to), true);
+  });
+
+  test('is not restored with authentication off, if enabling it locked the uploader out', async (t) => {
+    const [address, to] = [await startEtcd(t), newPath()];
+    await etcdctl(address, 'user', 'add', 'root:secret');
+    await etcdctl(address, 'user', 'grant-role', 'root', 'root');
+    const uploader = await follow(t, to, '--endpoints', address, '--interval', '1h');
+    await etcdctl(address, 'auth', 'enable');
+    await etcdctl(address, ...ROOT, 'put', 'private', 'value');
+    await eventually(() => uploader.warnings.some((warning) => warning.includes('user name is empty')));
+    await uploader.stop();
+    const { code, stderr } = await runRecorded(['restore', to, '--data', newPath()]);
+    assert.equal(code, 1);
+    assert.match(stderr, /add --accept-older-users/);
+    await (await follow(t, to, '--endpoints', address, ...ROOT)).stop();
+    assert.equal(await restoresAuthentication(to), true);
   });
 
   test('is not restored with a user who was deleted just before the uploader stopped', async (t) => {
