@@ -318,3 +318,27 @@ test('in a chain without records, a full backup that began early and has lost it
   for (const path of [...store.pathsOf('users'), store.pathsOf('full')[1]]) store.destination.objects.delete(path);
   assert.deepEqual(await assertRefused(store, ['early', 'secret']), ['early']);
 });
+
+test("a change of the users that is undone during a full backup causes another, as etcd 3.4's version comes back", async (t) => {
+  const store = await setUp(t);
+  const { member, clock, follow, restore } = store;
+  const real = followMember(member);
+  let { authVersion } = await real.readHead(t.signal);
+  const readHead = async (signal) => ({ ...(await real.readHead(signal)), authVersion });
+  const [hasBegun, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const takeSnapshot = async (signal) => {
+    const snapshot = await real.takeSnapshot(signal);
+    hasBegun.resolve();
+    return mayEnd.promise.then(() => snapshot);
+  };
+  clock.advance(DAY_MS);
+  await using uploader = follow({ store: { ...real, readHead, takeSnapshot } });
+  await hasBegun.promise;
+  for (const version of ['with a temporary user', authVersion]) {
+    authVersion = version;
+    await uploader.reaches(await write(member, 'later'));
+  }
+  mayEnd.resolve();
+  assert.equal(await uploader.close(), true);
+  assert.partialDeepStrictEqual(await restore(), { code: 0, stderr: '' });
+});
