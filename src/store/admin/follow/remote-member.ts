@@ -122,8 +122,8 @@ export class RemoteMember implements SourceStore {
         permissions: (await read(authService.roleGet, { name })).permissions,
       })),
     ]);
-    // A login gives the empty token while authentication is off, and it cannot be on without the user root.
-    const canBeEnabled = users.includes('root') && (await backend.login?.token(signal)) === '';
+    // These requests need no token while authentication is off, and it cannot be on without the user root.
+    const canBeEnabled = users.includes('root') && !(await backend.login?.token(signal));
     return [...found.flat(), ...(canBeEnabled ? ['disabled'] : [])];
   }
 }
