@@ -1,7 +1,7 @@
 /** Takes a chain's full backups when they are due. Segments are written meanwhile. */
 import { assert } from '../../../kernel/assert.ts';
 import { encodeObject, FULL_BACKUP_INTERVAL_MS, isDamage, type Manifest, manifestV1, orDamage } from '../format.ts';
-import { type Chain, listChains } from '../layout.ts';
+import { type Chain, firstSegmentOf, listChains } from '../layout.ts';
 import { openNewestFirst, type Tail } from './attach.ts';
 import type { ChainUploader } from './chain-uploader.ts';
 import { type Failures, type UploaderContext, uploadNew } from './context.ts';
@@ -37,6 +37,8 @@ export class FullBackups {
   #repair: { readonly atMs: number; readonly pauseMs: number } | null = null;
   /** Whether a check has found a loss since the last full backup. */
   #hasLoss = false;
+  /** Whether a change of the users follows `newest`. Its version may have come back since, as that of etcd 3.4 can. */
+  #hasLaterChange = false;
 
   constructor(context: UploaderContext, uploader: ChainUploader, options: FullBackupOptions) {
     this.#context = context;
@@ -110,6 +112,7 @@ export class FullBackups {
     const known = this.newest?.chainId === start.chainId ? this.newest : null;
     const found = await orDamage(readNewestManifest(tail));
     this.newest = isDamage(found) ? null : found;
+    this.#hasLaterChange = this.newest !== null && (await hasLaterChange(tail.chain, this.newest));
     if (isDamage(found)) this.#onLoss(found);
     if (found === null) {
       if (known !== null) this.#onLoss(folder.missing(folder.manifestPath(known.backup)));
@@ -125,7 +128,7 @@ export class FullBackups {
 
   /** Users and roles are not in a watch, so only a full backup can save them. */
   #isDue(users: KnownUsers | null = this.#uploader.tailUsers): boolean {
-    if (this.newest === null || !this.isRestorable) return true;
+    if (this.newest === null || !this.isRestorable || this.#hasLaterChange) return true;
     const ageMs = Math.abs(this.#context.clock.wallMs() - this.newest.takenAtMs);
     return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== users?.authVersion;
   }
@@ -145,7 +148,18 @@ export class FullBackups {
     this.newest = manifest;
     if (this.#hasLoss) this.#onRepaired();
     this.#options.onTaken(manifest);
+    this.#hasLaterChange = await hasLaterChange(chain, manifest);
   }
+}
+
+/** Whether a record makes a restore refuse the users of this full backup. What cannot be read shows no change. */
+async function hasLaterChange(chain: Chain, { backup, firstSegment, authVersion }: Manifest): Promise<boolean> {
+  const names = await chain.folder.listUsersRecords().catch(() => []);
+  for (const name of names.filter((name) => name !== backup && firstSegmentOf(name) >= firstSegment)) {
+    const record = await chain.readUsersRecord(name).catch(() => null);
+    if ((record?.authVersion ?? authVersion) !== authVersion) return true;
+  }
+  return false;
 }
 
 /**
