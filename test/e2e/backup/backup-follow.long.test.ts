@@ -197,6 +197,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     await etcdctl(address, 'user', 'add', 'root:secret');
     await etcdctl(address, 'user', 'grant-role', 'root', 'root');
     const uploader = await follow(t, to, '--endpoints', address, '--interval', '1h');
+    await etcdctl(address, 'put', 'public', 'value');
     await etcdctl(address, 'auth', 'enable');
     await etcdctl(address, ...ROOT, 'put', 'private', 'value');
     await eventually(() => uploader.warnings.some((warning) => warning.includes('user name is empty')));

@@ -5,6 +5,8 @@
  * Invariant: a segment is written after a record of each change that precedes its commits. If the store no longer
  * responds, a record says so instead, and the next uploader dates a change that it finds before that segment.
  */
+import { isError } from '../../../kernel/realms.ts';
+import type { StoreErrorCode } from '../../api/command_pb.ts';
 import { encodeObject, type UsersRecord, usersRecordV1 } from '../format.ts';
 import { type Chain, firstSegmentOf, newBackupName } from '../layout.ts';
 import type { Tail } from './attach.ts';
@@ -17,6 +19,10 @@ export interface KnownUsers {
   readonly authVersion: string;
   readonly until: Probe;
 }
+
+/** Stands for the version of users that no longer admit the uploader. */
+const LOCKED_OUT_VERSION = 'locked out';
+const LOCKOUT_CODES: readonly unknown[] = ['noUser', 'wrongPassword', 'permissionDenied'] satisfies StoreErrorCode[];
 
 export class UsersRecorder {
   /** The version in the chain's latest records. Null stands for any version but the store's. */
@@ -72,6 +78,11 @@ export class UsersRecorder {
   observe({ authVersion, isAuthCached, revision, atMs }: Probe & StoreHead): void {
     this.#seen = authVersion;
     if (!this.hasChange && !isAuthCached) this.#until = { revision, atMs };
+  }
+
+  /** A store that has admitted the uploader, and now refuses it, has other users. Its watch may go on all the same. */
+  observeFailure(error: unknown): void {
+    if (isError(error) && 'code' in error && LOCKOUT_CODES.includes(error.code)) this.#seen = LOCKED_OUT_VERSION;
   }
 
   /**
