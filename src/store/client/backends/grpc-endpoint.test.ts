@@ -86,7 +86,7 @@ test('a stream that is refused after its first message does not start again', as
   const watch = (await connectEndpoint(t, address)).watch(WATCH, new AbortController().signal, '');
   await watch.next();
   watches[0].session.goaway(constants.NGHTTP2_REFUSED_STREAM);
-  await assert.rejects(watch.next());
+  await assert.rejects(watch.next(), /Stream refused by server/);
 });
 
 test('a write is not sent again after a dropped connection, or any reset', async (t) => {
