@@ -1,8 +1,7 @@
-import type { ServiceError } from '@grpc/grpc-js';
 import { isError } from '../../kernel/realms.ts';
 import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import { type Alarm, AlarmRequest, maintenanceService } from '../api/maintenance_pb.ts';
-import { toCallFailure } from '../client/backends/call-failure.ts';
+import { isServiceError, toCallFailure } from '../client/backends/call-failure.ts';
 import { GrpcEndpoint } from '../client/backends/grpc-endpoint.ts';
 import { cannotConnect, noMember, type RemoteBackend } from '../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../client/connect.ts';
@@ -35,7 +34,7 @@ export async function downloadBackup<Received>(
       signal.throwIfAborted();
       if (error instanceof BackupError || error instanceof RefusedError || !isError(error)) throw error;
       failures.push(`${address}: ${reasonOf(error)}`);
-      if ('details' in error && (await hasLeaderlessGroup(backend, signal))) break;
+      if (isServiceError(error) && (await hasLeaderlessGroup(backend, signal))) break;
     } finally {
       endpoint.close();
       await backend.close();
@@ -54,8 +53,8 @@ async function hasLeaderlessGroup(backend: RemoteBackend, signal: AbortSignal): 
  * Returns a message that explains why a request to one member failed.
  * @throws RefusedError  if the request was rejected, in which case trying another member is pointless
  */
-function reasonOf(error: Error | ServiceError): string {
-  if (!('details' in error)) return error.message;
+function reasonOf(error: Error): string {
+  if (!isServiceError(error)) return error.message;
   const failure = toCallFailure(error);
   if (failure.type === 'refused') throw new RefusedError(failure.refusal.code, failure.refusal.message);
   return failure.why;

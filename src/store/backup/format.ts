@@ -19,6 +19,7 @@ import {
   tuple,
 } from '../../kernel/data/schema.ts';
 import { describeMismatch, encodeStored } from '../../kernel/data/stored.ts';
+import { DAY_MS } from '../../kernel/duration.ts';
 import { type Users, usersRowV6 } from '../machine/auth/users.ts';
 import { BackupError } from '../server/maintenance/backup-file.ts';
 import type { Destination } from './destinations/destination.ts';
@@ -130,7 +131,7 @@ export interface Manifest {
 
 /**
  * Records which users and roles the store has, because only a full backup holds them. One is written before the next
- * segment when they change. Each full backup has one too, under its own name, which tells its version if the manifest is
+ * segment when they change. Each full backup has one too, under its own name, which keeps its version if the manifest is
  * damaged or was never written. Releases before 0.11 ignore these objects, and write none.
  */
 export interface UsersRecord {
@@ -139,15 +140,20 @@ export interface UsersRecord {
   readonly name: string;
   /** Null if the store did not respond, so that the next segment may follow a change that nobody has seen. */
   readonly authVersion: string | null;
-  /** The version in the chain's earlier records, or null if the uploader could not tell it. */
+  /** The version in the chain's earlier records, or null if those were unreadable or disagreed. */
   readonly previousVersion: string | null;
   /** Up to this revision and time, the store had no later version than `previousVersion`. */
   readonly untilRevision: number;
   readonly untilMs: number;
 }
 
+/** Whether a record shows other users than those of a full backup. A restore refuses that one, so the uploader takes another. */
+export function showsOtherUsers({ authVersion }: UsersRecord, backup: Manifest): boolean {
+  return authVersion !== null && authVersion !== backup.authVersion;
+}
+
 /** Bounds the number of segments that a restore reads. */
-export const FULL_BACKUP_INTERVAL_MS: number = 24 * 3_600_000;
+export const FULL_BACKUP_INTERVAL_MS: number = DAY_MS;
 
 const CHAIN_ID = { chainId: ['chainId', text] } as const;
 const leasesV1 = list(tuple<LeaseTtl>(bigint, count));

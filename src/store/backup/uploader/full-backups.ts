@@ -1,6 +1,14 @@
 /** Takes a chain's full backups when they are due. Segments are written meanwhile. */
 import { assert } from '../../../kernel/assert.ts';
-import { encodeObject, FULL_BACKUP_INTERVAL_MS, isDamage, type Manifest, manifestV1, orDamage } from '../format.ts';
+import {
+  encodeObject,
+  FULL_BACKUP_INTERVAL_MS,
+  isDamage,
+  type Manifest,
+  manifestV1,
+  orDamage,
+  showsOtherUsers,
+} from '../format.ts';
 import { type Chain, firstSegmentOf, listChains } from '../layout.ts';
 import { openNewestFirst, type Tail } from './attach.ts';
 import type { ChainUploader } from './chain-uploader.ts';
@@ -153,11 +161,12 @@ export class FullBackups {
 }
 
 /** Whether a record makes a restore refuse the users of this full backup. What cannot be read shows no change. */
-async function hasLaterChange(chain: Chain, { backup, firstSegment, authVersion }: Manifest): Promise<boolean> {
+async function hasLaterChange(chain: Chain, manifest: Manifest): Promise<boolean> {
+  const { backup, firstSegment } = manifest;
   const names = await chain.folder.listUsersRecords().catch(() => []);
   for (const name of names.filter((name) => name !== backup && firstSegmentOf(name) >= firstSegment)) {
     const record = await chain.readUsersRecord(name).catch(() => null);
-    if ((record?.authVersion ?? authVersion) !== authVersion) return true;
+    if (record !== null && showsOtherUsers(record, manifest)) return true;
   }
   return false;
 }

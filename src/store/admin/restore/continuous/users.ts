@@ -10,6 +10,7 @@ import {
   isDamage,
   type Manifest,
   orDamage,
+  showsOtherUsers,
   type UsersRecord,
 } from '../../../backup/format.ts';
 import { firstSegmentOf } from '../../../backup/layout.ts';
@@ -65,7 +66,7 @@ async function readEvidence(entry: ChainEntry, base: Manifest): Promise<UsersHis
   };
   await Promise.all(names.filter((name) => name !== base.backup).map(read));
 
-  const changes = records.filter(({ authVersion }) => authVersion !== null && authVersion !== base.authVersion);
+  const changes = records.filter((record) => showsOtherUsers(record, base));
   const changedAt = firstSegmentAmong(changes);
   // Nothing has changed before an object that still has the version.
   const unchangedUntil = [...records, ...backups.map(({ backup, authVersion }) => ({ name: backup, authVersion }))]
