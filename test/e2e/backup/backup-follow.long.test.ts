@@ -168,10 +168,14 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     await assertRestores(to, store);
   });
 
-  test('is not restored with authentication off, if it was enabled just before the uploader stopped', async (t) => {
-    const [address, to, directory] = [await startEtcd(t), newPath(), newPath()];
+  async function addRoot(address: string): Promise<void> {
     await etcdctl(address, 'user', 'add', 'root:secret');
     await etcdctl(address, 'user', 'grant-role', 'root', 'root');
+  }
+
+  test('is not restored with authentication off, if it was enabled just before the uploader stopped', async (t) => {
+    const [address, to, directory] = [await startEtcd(t), newPath(), newPath()];
+    await addRoot(address);
     const uploader = await follow(t, to, '--endpoints', address, ...ROOT);
     await etcdctl(address, 'auth', 'enable');
     await etcdctl(address, ...ROOT, 'put', 'private', 'value');
@@ -183,8 +187,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
 
   test('is restored with authentication on, after the uploader was given a user because of it', async (t) => {
     const [address, to] = [await startEtcd(t), newPath()];
-    await etcdctl(address, 'user', 'add', 'root:secret');
-    await etcdctl(address, 'user', 'grant-role', 'root', 'root');
+    await addRoot(address);
     await (await follow(t, to, '--endpoints', address)).stop();
     await etcdctl(address, 'auth', 'enable');
     await etcdctl(address, ...ROOT, 'put', 'private', 'value');
@@ -194,8 +197,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
 
   test('is not restored with authentication off, if enabling it locked the uploader out', async (t) => {
     const [address, to] = [await startEtcd(t), newPath()];
-    await etcdctl(address, 'user', 'add', 'root:secret');
-    await etcdctl(address, 'user', 'grant-role', 'root', 'root');
+    await addRoot(address);
     const uploader = await follow(t, to, '--endpoints', address, '--interval', '1h');
     await etcdctl(address, 'put', 'public', 'value');
     await etcdctl(address, 'auth', 'enable');

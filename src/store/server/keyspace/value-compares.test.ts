@@ -16,14 +16,14 @@ const COMPARES_MAX = 3_200;
 const OF_LARGE = compare.value('large').notEquals('');
 const REFUSED = { code: 'tooManyOperations', message: /its 3201 value compares .* each KiB/ };
 
-/** Returns operations that evaluate a compare this many times. */
-function repeated(count: number, one: Compare) {
-  const compares = Array(count).fill(one);
+/** Returns operations that evaluate more compares than one list may have. */
+function evaluating([...compares]: Compare[]) {
   const operations = [];
   while (compares.length > 0) operations.push(op.txn({ compares: compares.splice(0, 40) }));
   return nested(operations, 40);
 }
 
+const repeated = (count: number, one: Compare) => evaluating(Array(count).fill(one));
 const writeWith = (count: number, one: Compare, key = 'a') => ({ success: [op.put(key, ''), ...repeated(count, one)] });
 
 for (const [name, bounds, key] of [
@@ -118,10 +118,8 @@ test('500 small values do not hide large ones that are compared 16 times each', 
   const compares = Array(16)
     .fill([compare.value({ prefix: 'small/' }).notEquals(''), ...ofLarge])
     .flat();
-  const operations = [];
-  while (compares.length > 0) operations.push(op.txn({ compares: compares.splice(0, 40) }));
   // 3,360 compares of large values count as 4,200,000 keys.
-  await assert.rejects(store.commit({ success: [op.put('a', ''), ...nested(operations, 40)] }), {
+  await assert.rejects(store.commit({ success: [op.put('a', ''), ...evaluating(compares)] }), {
     code: 'tooManyOperations',
   });
 });
