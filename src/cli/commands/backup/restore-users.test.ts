@@ -232,7 +232,7 @@ test('an unreadable record stops no upload, and pruning deletes the records with
   assert.deepEqual((await restore()).roles, ['late']);
 });
 
-test('the flags that a member of a cluster is told to add do not lead to older users', async (t) => {
+test('the flags that a restore suggests for a member of a cluster do not lead to older users', async (t) => {
   const store = await setUp(t);
   store.refuseParts();
   await store.changeUsers();
