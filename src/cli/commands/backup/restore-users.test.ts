@@ -268,13 +268,19 @@ test('changes that were uploaded while the version of the users was unknown do n
   const real = followMember(member);
   const crash = Promise.withResolvers<never>();
   let isCrashing = false;
-  const readHead = (signal) => (isCrashing ? crash.promise : real.readHead(signal));
+  let isReadPending = false;
+  const readHead = (signal) => {
+    if (!isCrashing) return real.readHead(signal);
+    isReadPending = true;
+    return crash.promise;
+  };
   const uploader = follow({ store: { ...real, readHead }, intervalMs: 0 });
   await uploader.reaches(await write(member, 'public'));
   isCrashing = true;
   clock.advance(1_000);
   await store.changeUsers();
   const secret = await write(member, 'secret');
+  await eventually(() => isReadPending);
   const segments = pathsOf('changes').length;
   crash.reject(new Error('the store has crashed'));
   await eventually(() => pathsOf('changes').length > segments || uploader.warnings.length > 0);
