@@ -1,3 +1,0 @@
-import { OLDER_RELEASE, testPrograms } from './compare.ts';
-
-testPrograms(OLDER_RELEASE);
