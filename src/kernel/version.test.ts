@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { VERSION } from './version.ts';
+import { isSupportedRelease, VERSION } from './version.ts';
 
 const read = (file: string): string => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
 
@@ -33,4 +33,12 @@ test('the package, the README, the manual and the help say in the same words wha
   const description = JSON.parse(read('package.json')).description.replace(/^A/, 'a');
   for (const file of ['README.md', 'docs/README.md', 'src/cli/golden/help.txt'])
     assert.ok(read(file).replace(/\s+/g, ' ').includes(description), file);
+});
+
+test('the previous release and all later ones are supported', () => {
+  const [major, minor] = VERSION.split('.').map(Number);
+  const previous = (steps: number): string => `${major}.${Number(minor) - steps}.3`;
+  for (const version of [previous(1), VERSION, `${VERSION}-rc.1`, '0.100.0', '1.0.0'])
+    assert.equal(isSupportedRelease(version), true, version);
+  for (const version of [previous(2), '0.2.0', '', 'latest']) assert.equal(isSupportedRelease(version), false, version);
 });
