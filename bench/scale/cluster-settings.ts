@@ -2,7 +2,7 @@
 import { membershipOf } from '../../src/exports/protocols.ts';
 import { FORMAT } from '../../src/kernel/version.ts';
 import type { RunObserver } from '../../src/runtimes/sim/options.ts';
-import type { Store } from '../../src/store/client/store.ts';
+import type { Store } from '../../src/store/facade/store.ts';
 import { defineMemberNode } from '../../src/store/server/member/node-definition.ts';
 import { connectFrom } from '../../src/store/simulated/client.ts';
 import { clientAddress } from '../../src/store/simulated/member.ts';

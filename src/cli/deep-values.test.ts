@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { visitor } from '../store/client/console/console.fixture.ts';
+import { visitor } from '../store/console/console.fixture.ts';
 import { servedCollections } from './commands/collections/served-collections.fixture.ts';
 
 const { store, cli } = await servedCollections();

@@ -1,3 +1,3 @@
 import '../../bin/check-node.cjs';
 
-export { type ConsoleHandler, type ConsoleOptions, createConsole } from '../store/client/console/handler.ts';
+export { type ConsoleHandler, type ConsoleOptions, createConsole } from '../store/console/handler.ts';

@@ -33,8 +33,7 @@ export type {
 } from '../store/api/member-status.ts';
 export type { SecurityOptions } from '../store/api/security/options.ts';
 export type { BackupOptions, SavedBackup, StoreStatus } from '../store/client/backends/backend.ts';
-export { type ConnectOptions, connect } from '../store/client/connect.ts';
-export type { OpenConsoleOptions } from '../store/client/console/open-option.ts';
+export { type ConnectOptions, connect } from '../store/client/connection.ts';
 export type { Bytes } from '../store/client/kv/bytes.ts';
 export type { Change, WatchOptions, WatchProgress, WatchProgressOptions } from '../store/client/kv/change.ts';
 export type { Clock } from '../store/client/kv/clock.ts';
@@ -89,9 +88,11 @@ export type { DeleteResult, OperationResult, PutResult, TxnResult } from '../sto
 export type { Selection } from '../store/client/kv/selection.ts';
 export type { Transaction, TransactionRangeOptions, TransactOptions } from '../store/client/kv/transact/transaction.ts';
 export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
-export { open } from '../store/client/open.ts';
-export type { OpenOptions } from '../store/client/open-options.ts';
-export type { BulkFilterOptions, BulkOptions, BulkWriter } from '../store/client/recipes/collection/bulk-types.ts';
+export { open } from '../store/embedded/open.ts';
+export type { OpenConsoleOptions } from '../store/embedded/options/console-option.ts';
+export type { OpenOptions } from '../store/embedded/options/open-options.ts';
+export type { Namespace, Store } from '../store/facade/store.ts';
+export type { BulkFilterOptions, BulkOptions, BulkWriter } from '../store/recipes/collection/bulk-types.ts';
 export type {
   Collection,
   CollectionInTransaction,
@@ -101,7 +102,7 @@ export type {
   EntryPutOptions,
   InvalidEntryOptions,
   UpdateOptions,
-} from '../store/client/recipes/collection/collection.ts';
+} from '../store/recipes/collection/collection.ts';
 export type {
   AnyIndexDefinition,
   CollectionIndex,
@@ -113,18 +114,18 @@ export type {
   IndexProblem,
   IndexQuery,
   IndexReader,
-} from '../store/client/recipes/collection/indexes/types.ts';
+} from '../store/recipes/collection/indexes/types.ts';
 export type {
   EntryCountOptions,
   FilterOptions,
   Page,
   PageOptions,
-} from '../store/client/recipes/collection/queries.ts';
-export type { Bounds } from '../store/client/recipes/collection/query-range.ts';
-export type { CronOptions, Run } from '../store/client/recipes/cron/cron.ts';
-export type { CronStatus } from '../store/client/recipes/cron/cron-admin.ts';
-export type { SkippedRuns } from '../store/client/recipes/cron/skipped-runs.ts';
-export type { ListOptions } from '../store/client/recipes/listing.ts';
+} from '../store/recipes/collection/queries.ts';
+export type { Bounds } from '../store/recipes/collection/query-range.ts';
+export type { CronOptions, Run } from '../store/recipes/cron/cron.ts';
+export type { CronStatus } from '../store/recipes/cron/cron-admin.ts';
+export type { SkippedRuns } from '../store/recipes/cron/skipped-runs.ts';
+export type { ListOptions } from '../store/recipes/listing.ts';
 export type {
   ElectOptions,
   Held,
@@ -132,30 +133,30 @@ export type {
   IfAvailable,
   Semaphore,
   Term,
-} from '../store/client/recipes/lock/lock.ts';
-export type { JobDetails, JobStatus } from '../store/client/recipes/queue/admin/job-status.ts';
-export type { ResultOptions } from '../store/client/recipes/queue/producer/job-results.ts';
+} from '../store/recipes/lock/lock.ts';
+export type { JobDetails, JobStatus } from '../store/recipes/queue/admin/job-status.ts';
+export type { ResultOptions } from '../store/recipes/queue/producer/job-results.ts';
 export type {
   AddOptions,
   DebounceOption,
   DuplicateOption,
   NewJob,
-} from '../store/client/recipes/queue/producer/new-jobs.ts';
-export type { QueueInTransaction } from '../store/client/recipes/queue/producer/queue-in-transaction.ts';
+} from '../store/recipes/queue/producer/new-jobs.ts';
+export type { QueueInTransaction } from '../store/recipes/queue/producer/queue-in-transaction.ts';
 export type {
   JobHandler,
   ListJobsOptions,
   Queue,
   QueueOptions,
   WorkOptions,
-} from '../store/client/recipes/queue/queue.ts';
-export type { JobState } from '../store/client/recipes/queue/records/job-keys.ts';
-export type { Job } from '../store/client/recipes/queue/worker/job.ts';
-export type { WorkerEvents } from '../store/client/recipes/queue/worker/job-events.ts';
-export type { CloseOptions, Worker } from '../store/client/recipes/queue/worker/worker.ts';
-export type { RateLimit } from '../store/client/recipes/rate-limiter/permits.ts';
-export type { RateLimiter, RateLimitResult } from '../store/client/recipes/rate-limiter/rate-limiter.ts';
-export type { SchemaResult, StandardSchema } from '../store/client/recipes/standard-schema.ts';
+} from '../store/recipes/queue/queue.ts';
+export type { JobState } from '../store/recipes/queue/records/job-keys.ts';
+export type { Job } from '../store/recipes/queue/worker/job.ts';
+export type { WorkerEvents } from '../store/recipes/queue/worker/job-events.ts';
+export type { CloseOptions, Worker } from '../store/recipes/queue/worker/worker.ts';
+export type { RateLimit } from '../store/recipes/rate-limiter/permits.ts';
+export type { RateLimiter, RateLimitResult } from '../store/recipes/rate-limiter/rate-limiter.ts';
+export type { SchemaResult, StandardSchema } from '../store/recipes/standard-schema.ts';
 export type {
   Message,
   PossibleGap,
@@ -163,5 +164,4 @@ export type {
   Topic,
   TopicInTransaction,
   TopicOptions,
-} from '../store/client/recipes/topic/topic.ts';
-export type { Namespace, Store } from '../store/client/store.ts';
+} from '../store/recipes/topic/topic.ts';

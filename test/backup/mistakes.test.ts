@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../src/exports/coterie.ts';
 import { givenPath } from '../../src/runtimes/host/given-path.ts';
-import { toBackupSettings } from '../../src/store/client/embedded/backup-option.ts';
+import { toBackupSettings } from '../../src/store/embedded/options/backup-option.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { ROOT } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';

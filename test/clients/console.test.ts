@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { createConsole } from '../../src/exports/console.ts';
 import { open } from '../../src/exports/coterie.ts';
-import { actionOf, send, toForm } from '../../src/store/client/console/console.fixture.ts';
+import { actionOf, send, toForm } from '../../src/store/console/console.fixture.ts';
 import { skipWithoutClients } from '../support/tools.ts';
 
 const skip = skipWithoutClients();

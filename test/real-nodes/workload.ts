@@ -3,8 +3,8 @@ import { setTimeout } from 'node:timers/promises';
 import { type Change, connect, type KeyValue, op, type Store } from '../../src/exports/coterie.ts';
 import type { Random } from '../../src/exports/kernel.ts';
 import type { MicroOperation, Transaction } from '../../src/lab/histories/index.ts';
-import { BackedStore } from '../../src/store/client/backed-store.ts';
-import { connectBackend } from '../../src/store/client/connect.ts';
+import { connectBackend } from '../../src/store/client/connection.ts';
+import { BackedStore } from '../../src/store/facade/backed-store.ts';
 import { until } from '../support/until.ts';
 import { FENCE, type Observations } from './verdict.ts';
 

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { open } from '../../src/exports/coterie.ts';
-import { queueKeys } from '../../src/store/client/console/job-links.ts';
-import { reader } from '../../src/store/client/recipes/listing.ts';
-import { LIMITS } from '../../src/store/client/recipes/queue/limits.ts';
-import { STRIPES, ThroughputCounter } from '../../src/store/client/recipes/queue/records/throughput.ts';
+import { queueKeys } from '../../src/store/console/job-links.ts';
+import { reader } from '../../src/store/recipes/listing.ts';
+import { LIMITS } from '../../src/store/recipes/queue/limits.ts';
+import { STRIPES, ThroughputCounter } from '../../src/store/recipes/queue/records/throughput.ts';
 import { ROOT } from '../support/paths.ts';
 import { unpackRelease } from './archives.ts';
 

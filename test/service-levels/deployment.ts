@@ -7,9 +7,9 @@ import { type Address, address, type NodeId, nodeOf } from '../../src/kernel/add
 import type { Message } from '../../src/kernel/process.ts';
 import { NODE_TICK_MS } from '../../src/runtimes/host/tick.ts';
 import type { DiskOptions } from '../../src/runtimes/sim/options.ts';
-import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { RemoteBackend } from '../../src/store/client/backends/remote.ts';
-import type { Store } from '../../src/store/client/store.ts';
+import { BackedStore } from '../../src/store/facade/backed-store.ts';
+import type { Store } from '../../src/store/facade/store.ts';
 import { ConsistencyCheck } from '../../src/store/server/consistency/check.ts';
 import type { RunningMember } from '../../src/store/server/member/member.ts';
 import { defineMemberNode } from '../../src/store/server/member/node-definition.ts';

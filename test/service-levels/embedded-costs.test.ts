@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { coterieDatabase } from '../../bench/embedded/coterie-database.ts';
 import { Workloads } from '../../bench/embedded/workloads.ts';
-import { BackedStore } from '../../src/store/client/backed-store.ts';
-import { EmbeddedBackend } from '../../src/store/client/backends/embedded.ts';
+import { EmbeddedBackend } from '../../src/store/embedded/member/embedded.ts';
+import { BackedStore } from '../../src/store/facade/backed-store.ts';
 
 const ENTRIES = 1_000;
 const END_KEY = 'end';

@@ -1,7 +1,7 @@
 /** What the instances of the service do. In a sharded store, `a/`, `k/` and `t/` are in different shards. */
 import assert from 'node:assert/strict';
 import { op } from '../../src/store/client/kv/operations.ts';
-import type { Store } from '../../src/store/client/store.ts';
+import type { Store } from '../../src/store/facade/store.ts';
 import { type Instance, MIB } from './deployment.ts';
 import type { Load } from './load.ts';
 

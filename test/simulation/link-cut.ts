@@ -4,7 +4,7 @@ import { Replica } from '../../src/exports/protocols.ts';
 import type { DirectedLink, Simulation } from '../../src/exports/sim.ts';
 import { simulate } from '../../src/exports/testing.ts';
 import { op } from '../../src/store/client/kv/operations.ts';
-import type { Store } from '../../src/store/client/store.ts';
+import type { Store } from '../../src/store/facade/store.ts';
 import { REPLICA } from '../../src/store/machine/process-names.ts';
 import { CoreReplica } from '../../src/store/sharding/core/replica.ts';
 import { ROUTER } from '../../src/store/sharding/map.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isCoterieError, type Store } from '../../src/exports/coterie.ts';
 import type { Random } from '../../src/kernel/random.ts';
-import { isTransient, retryTransient } from '../../src/store/client/recipes/retry.ts';
+import { isTransient, retryTransient } from '../../src/store/recipes/retry.ts';
 import { Deployment, TOPOLOGIES } from '../service-levels/deployment.ts';
 import { type FaultyRun, runWithFaults, SEEDS } from './faults.ts';
 import { REQUEST_DELAY_MS_MAX } from './queue/request-faults.ts';

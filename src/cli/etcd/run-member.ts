@@ -3,7 +3,7 @@
 import { asError } from '../../kernel/realms.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import { CONSOLE_MODES } from '../../store/api/console.ts';
-import { memberConsole } from '../../store/client/console/member.ts';
+import { memberConsole } from '../../store/console/member.ts';
 import { type EtcdConfig, parseConfig } from '../../store/etcd/config.ts';
 import { findEtcdData } from '../../store/etcd/etcd-data.ts';
 import type { FlagValues } from '../../store/etcd/flag-values.ts';

@@ -1,8 +1,8 @@
 /** The arguments that the `collection` commands share. */
 import { existsSync, statSync } from 'node:fs';
 import { argumentWords, shellLine } from '../../runtimes/host/shell/words.ts';
-import { reservedFor } from '../../store/client/recipes/collection/transfer/reserved-keys.ts';
-import type { Namespace } from '../../store/client/store.ts';
+import type { Namespace } from '../../store/facade/store.ts';
+import { reservedFor } from '../../store/recipes/collection/transfer/reserved-keys.ts';
 import type { Arguments } from '../arguments.ts';
 import { CommandFailure, UsageError } from '../command.ts';
 import { SuggestedCommands } from '../output/suggestions.ts';

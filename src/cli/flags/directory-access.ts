@@ -1,9 +1,9 @@
 /** Opens a data directory for a command. Client commands import this lazily, because it loads the storage engine. */
 import { dataPath } from '../../runtimes/host/directory/data-path.ts';
 import { acceptsConnections, findPrivateSocket } from '../../runtimes/host/directory/private-socket.ts';
-import { findOtherUser, requireStore } from '../../store/client/shared/directory-checks.ts';
-import { openForCommand } from '../../store/client/shared/open-shared.ts';
-import type { SharedBackend } from '../../store/client/shared/shared-backend.ts';
+import { findOtherUser, requireStore } from '../../store/embedded/shared/directory-checks.ts';
+import { openForCommand } from '../../store/embedded/shared/open-shared.ts';
+import type { SharedBackend } from '../../store/embedded/shared/shared-backend.ts';
 import type { Arguments } from '../arguments.ts';
 import { printWarning } from '../output/json.ts';
 import type { Terminal } from '../terminal.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { credentialsFor, toEndpoint, toEndpoints } from '../../store/client/connect.ts';
+import { credentialsFor, toEndpoint, toEndpoints } from '../../store/client/connection.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
 import { parseCluster, parseHostPort } from './host-port.ts';
 

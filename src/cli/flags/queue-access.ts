@@ -1,7 +1,7 @@
 import { namePrefix } from '../../store/api/queue-keys.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
-import type { Queue, QueueOptions } from '../../store/client/recipes/queue/queue.ts';
-import type { Namespace } from '../../store/client/store.ts';
+import type { Namespace } from '../../store/facade/store.ts';
+import type { Queue, QueueOptions } from '../../store/recipes/queue/queue.ts';
 import type { Arguments } from '../arguments.ts';
 import { UsageError } from '../command.ts';
 import type { Terminal } from '../terminal.ts';

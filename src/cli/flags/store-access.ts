@@ -1,11 +1,11 @@
 import { schemesOf, splitList } from '../../runtimes/host/net/endpoint.ts';
-import { BackedStore } from '../../store/client/backed-store.ts';
 import type { Backend } from '../../store/client/backends/backend.ts';
-import { type ConnectOptions, connectNatively } from '../../store/client/connect.ts';
+import { type ConnectOptions, connectNatively } from '../../store/client/connection.ts';
 import type { Bytes } from '../../store/client/kv/bytes.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
-import type { SharedBackend } from '../../store/client/shared/shared-backend.ts';
-import type { Namespace, Store } from '../../store/client/store.ts';
+import type { SharedBackend } from '../../store/embedded/shared/shared-backend.ts';
+import { BackedStore } from '../../store/facade/backed-store.ts';
+import type { Namespace, Store } from '../../store/facade/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, settings, UsageError } from '../command.ts';
 import { diagnose } from '../output/diagnosis.ts';

@@ -1,5 +1,5 @@
 import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
-import type { ConnectOptions } from '../../store/client/connect.ts';
+import type { ConnectOptions } from '../../store/client/connection.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';
 import type { Terminal } from '../terminal.ts';

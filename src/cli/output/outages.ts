@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { UnavailableError } from '../../store/client/kv/errors.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
-import type { Namespace } from '../../store/client/store.ts';
+import type { Namespace } from '../../store/facade/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
 import { withProgramName } from '../program-name.ts';

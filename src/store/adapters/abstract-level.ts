@@ -4,7 +4,7 @@ import type { KeyValue } from '../client/kv/key-value.ts';
 import { op } from '../client/kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { scan } from '../client/kv/scan.ts';
-import type { Namespace } from '../client/store.ts';
+import type { Namespace } from '../facade/store.ts';
 
 export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {
   /** Prefix for all keys. Default: `level/`. */

@@ -7,7 +7,7 @@ import { compare, op } from '../client/kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
-import type { Namespace } from '../client/store.ts';
+import type { Namespace } from '../facade/store.ts';
 
 export interface CoterieSessionsOptions {
   /** Prefix for all keys. Default: `sessions/`. */

@@ -1,7 +1,7 @@
 import { compare, op } from '../client/kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
-import type { Namespace } from '../client/store.ts';
+import type { Namespace } from '../facade/store.ts';
 
 /**
  * Minimum TTL of the key that records that an instance has claimed a scheduled run. An instance whose clock is behind

@@ -5,7 +5,7 @@ import { CallError, CancelledError, RejectedError, UnknownOutcomeError, Unreacha
 import { createClient, methodName } from '../../rpc/stub.ts';
 import { KeyValue } from '../../rpc/stubs/key_value_pb.ts';
 import type { NativeBackend } from '../client/backends/native.ts';
-import { type ConnectOptions, connectNatively } from '../client/connect.ts';
+import { type ConnectOptions, connectNatively } from '../client/connection.ts';
 import { UnavailableError } from '../client/kv/errors.ts';
 import { keyHandlers } from '../server/services/request-reply/key-value-service.ts';
 

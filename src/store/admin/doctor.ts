@@ -1,5 +1,5 @@
 /** Checks whether a machine, and its network paths to a cluster's members, are fast enough to run a member. */
-import type { ConnectOptions } from '../client/connect.ts';
+import type { ConnectOptions } from '../client/connection.ts';
 import {
   checkCertificates,
   checkDisks,

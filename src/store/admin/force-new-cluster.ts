@@ -3,7 +3,7 @@
  * of a cluster with a new ID. Acknowledged writes that this member had not received are lost.
  */
 import type { MemberStatus } from '../api/member-status.ts';
-import type { ConnectOptions } from '../client/connect.ts';
+import type { ConnectOptions } from '../client/connection.ts';
 import { Members } from '../client/members.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import type { RunningMember } from '../server/index.ts';

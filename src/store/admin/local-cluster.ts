@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { CHECKING_DATA } from '../../runtimes/host/log.ts';
 import { WITHOUT_TLS } from '../api/security/options.ts';
-import type { ConnectOptions } from '../client/connect.ts';
+import type { ConnectOptions } from '../client/connection.ts';
 import { AdminError } from './errors.ts';
 import { type Exit, type LocalNode, LocalNodeProcess } from './local-member.ts';
 import { probe } from './status.ts';

@@ -4,7 +4,7 @@ import { type Alarm, AlarmRequest, maintenanceService } from '../api/maintenance
 import { isServiceError, toCallFailure } from '../client/backends/call-failure.ts';
 import { GrpcEndpoint } from '../client/backends/grpc-endpoint.ts';
 import { cannotConnect, noMember, type RemoteBackend } from '../client/backends/remote.ts';
-import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../client/connect.ts';
+import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../client/connection.ts';
 import { RefusedError } from '../client/kv/errors.ts';
 import { BackupError } from '../server/maintenance/backup-file.ts';
 

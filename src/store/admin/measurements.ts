@@ -9,7 +9,7 @@ import { DEFAULT_TIMING } from '../../replication/options.ts';
 import { spaceOf } from '../../runtimes/host/disk.ts';
 import { descriptorsMax } from '../../runtimes/host/net/admission.ts';
 import { parseEndpoint } from '../../runtimes/host/net/endpoint.ts';
-import type { ConnectOptions } from '../client/connect.ts';
+import type { ConnectOptions } from '../client/connection.ts';
 import { Members } from '../client/members.ts';
 import { type Finding, note, PAGE_FAULTS_REMEDY, problem } from './findings.ts';
 import type { MemberReport } from './status.ts';

@@ -11,7 +11,7 @@ import { hasNameOrId } from '../api/member-status.ts';
 import { checkNewName } from '../machine/member-checks.ts';
 import type { StoreStatus } from './backends/backend.ts';
 import { RejectedError, type RemoteBackend } from './backends/remote.ts';
-import { type ConnectOptions, connectBackend, credentialsFor } from './connect.ts';
+import { type ConnectOptions, connectBackend, credentialsFor } from './connection.ts';
 
 /** Client for the cluster membership API: lists, adds, removes and promotes members. */
 export class Members implements AsyncDisposable {

@@ -6,8 +6,8 @@ import { temporaryDirectory } from '../../../test/support/temporary-directory.ts
 import { eventually } from '../../../test/support/until.ts';
 import { connect } from '../../exports/coterie.ts';
 import { OWN_PROCESS } from '../api/calls/pending-calls.ts';
-import { BackedStore } from '../client/backed-store.ts';
-import { connectBackend } from '../client/connect.ts';
+import { connectBackend } from '../client/connection.ts';
+import { BackedStore } from '../facade/backed-store.ts';
 import { put, range } from '../machine/requests.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from './served.fixture.ts';
 import { withSlowLookups } from './slow-lookups.fixture.ts';

@@ -4,8 +4,8 @@ import { createServer, connect as dial, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { listen } from '../../../test/support/ports.ts';
 import { PATIENCE_MS } from '../../../test/support/until.ts';
-import { BackedStore } from '../client/backed-store.ts';
-import { connectBackend } from '../client/connect.ts';
+import { connectBackend } from '../client/connection.ts';
+import { BackedStore } from '../facade/backed-store.ts';
 import { serveEtcd } from './etcd.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
 

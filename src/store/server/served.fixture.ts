@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { freePorts } from '../../../test/support/ports.ts';
 import { until } from '../../../test/support/until.ts';
-import { memberConsole } from '../client/console/member.ts';
+import { memberConsole } from '../console/member.ts';
 import { range } from '../machine/requests.ts';
 import { CORE } from '../sharding/map.ts';
 import { serveEtcd } from './etcd.ts';

@@ -1,10 +1,10 @@
 import type { NodeId } from '../../kernel/address.ts';
-import { BackedStore } from '../client/backed-store.ts';
 import type { Backend } from '../client/backends/backend.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from '../client/backends/native.ts';
 import { RemoteBackend } from '../client/backends/remote.ts';
-import type { ConnectSettings } from '../client/simulated-connect.ts';
-import type { Store } from '../client/store.ts';
+import { BackedStore } from '../facade/backed-store.ts';
+import type { ConnectSettings } from '../facade/simulated-connect.ts';
+import type { Store } from '../facade/store.ts';
 import { SimulatedEndpoint } from './grpc-transport.ts';
 import type { Incarnation } from './incarnation.ts';
 import { clientAddress } from './member.ts';

@@ -9,8 +9,8 @@ import { beforeCallback, finishWatch } from '../../runtimes/programs/modules/pat
 import { handleUncaught } from '../../runtimes/programs/process.ts';
 import { Program, type ProgramFile } from '../../runtimes/programs/program.ts';
 import type { Simulation } from '../../runtimes/sim/simulation.ts';
-import type { ConnectSettings, OpenSettings, SimulatedConnect } from '../client/simulated-connect.ts';
-import type { Store } from '../client/store.ts';
+import type { ConnectSettings, OpenSettings, SimulatedConnect } from '../facade/simulated-connect.ts';
+import type { Store } from '../facade/store.ts';
 import { connectFrom } from './client.ts';
 import type { EmbeddedStores } from './embedded/stores.ts';
 import type { FaultPlan } from './faults/plan.ts';

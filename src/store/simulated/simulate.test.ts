@@ -5,7 +5,7 @@ import { describe, it } from 'node:test';
 import { simulate } from '../../exports/testing.ts';
 import { WatchCreate } from '../api/watch_pb.ts';
 import { op } from '../client/kv/operations.ts';
-import type { Store } from '../client/store.ts';
+import type { Store } from '../facade/store.ts';
 import { SimulatedEndpoint } from './grpc-transport.ts';
 import { Incarnation } from './incarnation.ts';
 import { hostingNode } from './machine.ts';

@@ -8,7 +8,7 @@ import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
 import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
-import { SIMULATED_CONNECT } from '../client/simulated-connect.ts';
+import { SIMULATED_CONNECT } from '../facade/simulated-connect.ts';
 import { runOnce, type TestFunction } from './cluster.ts';
 import type { FaultPoint } from './points/calls.ts';
 import { nameOf } from './points/choice.ts';

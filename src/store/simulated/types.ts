@@ -3,7 +3,7 @@ import type { SequentialModel } from '../../lab/histories/sequential-model.ts';
 import type { DirectedLink, Fault } from '../../runtimes/sim/faults.ts';
 import type { Simulation } from '../../runtimes/sim/simulation.ts';
 import type { FaultKind } from '../../runtimes/sim/swarm.ts';
-import type { Store } from '../client/store.ts';
+import type { Store } from '../facade/store.ts';
 
 /** A fault in the `faults` option: a `Fault` that may use the short forms of a scenario file. */
 export type GivenFault<F = Fault> = {

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { connect } from '../../../src/exports/coterie.ts';
 import { Empty } from '../../../src/store/api/header_pb.ts';
 import { maintenanceService } from '../../../src/store/api/maintenance_pb.ts';
-import { connectBackend } from '../../../src/store/client/connect.ts';
+import { connectBackend } from '../../../src/store/client/connection.ts';
 import { coterie } from '../../support/command.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { PATIENCE_MS, until } from '../../support/until.ts';

@@ -14,12 +14,12 @@ import {
 } from '../../../src/store/api/election_pb.ts';
 import { LeaseGrantRequest, leaseService } from '../../../src/store/api/lease_pb.ts';
 import { LockRequest, lockService, UnlockRequest } from '../../../src/store/api/lock_pb.ts';
-import { storeInNamespace } from '../../../src/store/client/namespace.fixture.ts';
-import { embedded } from '../../../src/store/client/recipes/embedded.fixture.ts';
-import { lockSuite } from '../../../src/store/client/recipes/lock/lock.suite.ts';
-import { queueSuite } from '../../../src/store/client/recipes/queue/queue.suite.ts';
-import { recipesSuite } from '../../../src/store/client/recipes/recipes.suite.ts';
-import { storeSuite } from '../../../src/store/client/store.suite.ts';
+import { storeInNamespace } from '../../../src/store/facade/namespaces/namespace.fixture.ts';
+import { storeSuite } from '../../../src/store/facade/store.suite.ts';
+import { embedded } from '../../../src/store/recipes/embedded.fixture.ts';
+import { lockSuite } from '../../../src/store/recipes/lock/lock.suite.ts';
+import { queueSuite } from '../../../src/store/recipes/queue/queue.suite.ts';
+import { recipesSuite } from '../../../src/store/recipes/recipes.suite.ts';
 import { TestClient } from '../../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { coterie } from '../../support/command.ts';
 import { MAIN } from '../../support/paths.ts';

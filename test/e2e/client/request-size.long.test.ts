@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, open, type Store } from '../../../src/exports/coterie.ts';
-import { ANY_JSON } from '../../../src/store/client/recipes/collection/indexes/catalog.ts';
+import { ANY_JSON } from '../../../src/store/recipes/collection/indexes/catalog.ts';
 import { coterie } from '../../support/command.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

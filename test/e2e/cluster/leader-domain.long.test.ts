@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { open } from '../../../src/exports/coterie.ts';
 import { maintenanceService } from '../../../src/store/api/maintenance_pb.ts';
-import { connectBackend } from '../../../src/store/client/connect.ts';
+import { connectBackend } from '../../../src/store/client/connection.ts';
 import { LONG_TIMEOUT, serveMembers } from '../../../src/store/server/served.fixture.ts';
 import { freePorts } from '../../support/ports.ts';
 import { eventually } from '../../support/until.ts';

@@ -10,7 +10,7 @@ import { BASE_FORMAT } from '../../../src/runtimes/host/directory/format.ts';
 import { DirectoryLock } from '../../../src/runtimes/host/directory/lock.ts';
 import { findPrivateSocket } from '../../../src/runtimes/host/directory/private-socket.ts';
 import { CALL_TIMEOUT_MS } from '../../../src/store/client/backends/native.ts';
-import { openForCommand } from '../../../src/store/client/shared/open-shared.ts';
+import { openForCommand } from '../../../src/store/embedded/shared/open-shared.ts';
 import { unpack } from '../../releases/archives.ts';
 import { ROOT } from '../../support/paths.ts';
 import { Program } from '../../support/program.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { parseEndpoint } from '../../../src/runtimes/host/net/endpoint.ts';
-import { join as joinCluster } from '../../../src/store/client/embedded/join.ts';
+import { join as joinCluster } from '../../../src/store/embedded/member/join.ts';
 import { startMember } from '../../../src/store/server/index.ts';
 import { IS_WIDE, sample } from '../../support/seeds.ts';
 import { Subprocess } from '../../support/subprocess.ts';

@@ -2,10 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Store } from '../../../src/exports/coterie.ts';
-import { BackedStore } from '../../../src/store/client/backed-store.ts';
 import type { Backend } from '../../../src/store/client/backends/backend.ts';
-import { ThreadedBackend } from '../../../src/store/client/backends/threaded.ts';
-import { outliving } from '../../../src/store/client/recipes/embedded.fixture.ts';
+import { ThreadedBackend } from '../../../src/store/embedded/member/threaded.ts';
+import { BackedStore } from '../../../src/store/facade/backed-store.ts';
+import { outliving } from '../../../src/store/recipes/embedded.fixture.ts';
 import { freePorts } from '../../support/ports.ts';
 
 /** Runs three instances of a service as their users have them, but all in this process. */

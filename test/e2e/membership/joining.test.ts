@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join as pathOf } from 'node:path';
 import { test } from 'node:test';
 import type { MemberStatus } from '../../../src/store/api/member-status.ts';
-import { join } from '../../../src/store/client/embedded/join.ts';
+import { join } from '../../../src/store/embedded/member/join.ts';
 import { serveEtcd } from '../../../src/store/server/etcd.ts';
 import { FakeMember } from '../../../src/store/server/member/fake-member.fixture.ts';
 

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { maintenanceService } from '../../../src/store/api/maintenance_pb.ts';
-import { connectBackend } from '../../../src/store/client/connect.ts';
+import { connectBackend } from '../../../src/store/client/connection.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { ROOT } from '../../support/paths.ts';
 import { sample } from '../../support/seeds.ts';

@@ -14,7 +14,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect, op, UnavailableError } from '../../../src/exports/coterie.ts';
 import { asOutageOf } from '../../../src/store/client/kv/outage-errors.ts';
-import { leftovers, steppedWorker } from '../../../src/store/client/recipes/queue/producer/debounce.fixture.ts';
+import { leftovers, steppedWorker } from '../../../src/store/recipes/queue/producer/debounce.fixture.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { eventually, PATIENCE_MS, until } from '../../support/until.ts';

@@ -7,7 +7,7 @@ import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { CertificateAuthority } from '../../../src/store/admin/certificate-authority.ts';
 import { WatchCreate } from '../../../src/store/api/watch_pb.ts';
 import { proxyFor } from '../../../src/store/client/backends/proxy.ts';
-import { connect, connectBackend } from '../../../src/store/client/connect.ts';
+import { connect, connectBackend } from '../../../src/store/client/connection.ts';
 import { collectWarnings } from '../../../src/store/client/kv/warnings.fixture.ts';
 import { loadSecurity } from '../../../src/store/server/security.ts';
 import { serveMember } from '../../../src/store/server/served.fixture.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import type { TestContext } from 'node:test';
 import { type ConnectOptions, connect, type Store } from '../../../src/exports/coterie.ts';
-import { BackedStore } from '../../../src/store/client/backed-store.ts';
-import { connectBackend } from '../../../src/store/client/connect.ts';
+import { connectBackend } from '../../../src/store/client/connection.ts';
+import { BackedStore } from '../../../src/store/facade/backed-store.ts';
 import type { TestNode } from '../../support/servers/cluster.ts';
 import { eventually } from '../../support/until.ts';
 

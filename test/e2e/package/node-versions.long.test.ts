@@ -8,7 +8,7 @@ import { sample } from '../../support/seeds.ts';
 const SUITES = {
   "the simulator's replacements of Node": ['src/runtimes/programs/**/*.test.ts'],
   'simulated programs': ['src/store/simulated/{isolation.long,embedded/stores}.test.ts'],
-  'the store': ['src/store/client/open.test.ts'],
+  'the store': ['src/store/embedded/open.test.ts'],
 };
 
 for (const { name, node, skip } of NODES.filter(({ node }) => node !== process.execPath)) {

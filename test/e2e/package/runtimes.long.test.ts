@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, wri
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CHECKED_MS } from '../../../src/store/client/embedded/lost-directory.fixture.ts';
+import { CHECKED_MS } from '../../../src/store/embedded/lost-directory.fixture.ts';
 import { execute } from '../../support/command.ts';
 import { ROOT } from '../../support/paths.ts';
 import { eventually } from '../../support/until.ts';

@@ -24,7 +24,7 @@ import { largeRows, removeStamps } from '../../../src/runtimes/host/lmdb/large-f
 import { isStorageOpen } from '../../../src/runtimes/host/lmdb/users.ts';
 import { localClock } from '../../../src/store/client/kv/clock.ts';
 import { collectWarnings } from '../../../src/store/client/kv/warnings.fixture.ts';
-import { TAKEOVER_MS_MAX } from '../../../src/store/client/shared/owner-link.ts';
+import { TAKEOVER_MS_MAX } from '../../../src/store/embedded/shared/owner-link.ts';
 import { MAIN, ROOT } from '../../support/paths.ts';
 import { freePorts } from '../../support/ports.ts';
 import { Subprocess } from '../../support/subprocess.ts';

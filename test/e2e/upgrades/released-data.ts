@@ -15,7 +15,7 @@ import {
   FORMAT_0_6,
   FORMAT_0_7,
 } from '../../../src/runtimes/host/directory/format.ts';
-import { connectNatively } from '../../../src/store/client/connect.ts';
+import { connectNatively } from '../../../src/store/client/connection.ts';
 import { type Commit, unpack } from '../../releases/archives.ts';
 import { SESSION_STORES, sendFirstCommand, type UnacknowledgedWrite } from '../../releases/client-sessions.ts';
 import {

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../../src/exports/coterie.ts';
 import { FORMAT } from '../../../src/runtimes/host/directory/format.ts';
-import { connectNatively } from '../../../src/store/client/connect.ts';
+import { connectNatively } from '../../../src/store/client/connection.ts';
 import { CORE } from '../../../src/store/sharding/map.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers } from '../../releases/contents.ts';

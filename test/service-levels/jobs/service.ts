@@ -2,7 +2,7 @@
 
 import type { Job, Store } from '../../../src/exports/coterie.ts';
 import { Random } from '../../../src/kernel/random.ts';
-import { STALLS_BEFORE_ISOLATION } from '../../../src/store/client/recipes/queue/worker/recovery/isolation.ts';
+import { STALLS_BEFORE_ISOLATION } from '../../../src/store/recipes/queue/worker/recovery/isolation.ts';
 import type { Deployment, Instance } from '../deployment.ts';
 import { Load } from '../load.ts';
 

@@ -1,5 +1,5 @@
 /** Three members in three regions, with real sizes and default settings, and an instance of a service beside each. */
-import type { Store } from '../../../src/store/client/store.ts';
+import type { Store } from '../../../src/store/facade/store.ts';
 import { Deployment, type DeploymentOptions, type Instance, type Topology } from '../deployment.ts';
 
 export const REGIONS = ['a', 'b', 'c'] as const;

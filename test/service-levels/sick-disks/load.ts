@@ -1,12 +1,12 @@
 /** A fixed-rate load that fills every buffer, with clients that start at the sick member. */
 import { mock } from 'node:test';
 import { Random } from '../../../src/kernel/random.ts';
-import { BackedStore } from '../../../src/store/client/backed-store.ts';
-import { EmbeddedBackend } from '../../../src/store/client/backends/embedded.ts';
 import { MemberChoice } from '../../../src/store/client/backends/member-choice.ts';
 import { CALL_TIMEOUT_MS } from '../../../src/store/client/backends/native.ts';
 import { RemoteBackend } from '../../../src/store/client/backends/remote.ts';
-import type { Store } from '../../../src/store/client/store.ts';
+import { EmbeddedBackend } from '../../../src/store/embedded/member/embedded.ts';
+import { BackedStore } from '../../../src/store/facade/backed-store.ts';
+import type { Store } from '../../../src/store/facade/store.ts';
 import type { RunningMember } from '../../../src/store/server/member/member.ts';
 import { connectFrom } from '../../../src/store/simulated/client.ts';
 import { SimulatedEndpoint } from '../../../src/store/simulated/grpc-transport.ts';

@@ -1,7 +1,7 @@
 /** One client offers a fixed rate of small calls, and its path becomes slow and stays so. */
 import { SendQueue } from '../../../src/replication/flow-control/send-queue.ts';
 import { DEFAULT_DISK } from '../../../src/runtimes/sim/options.ts';
-import type { Store } from '../../../src/store/client/store.ts';
+import type { Store } from '../../../src/store/facade/store.ts';
 import { quantile } from '../../support/quantile.ts';
 import type { Deployment, Topology } from '../deployment.ts';
 import { REGIONS, Regions } from '../pressure/regions.ts';

@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
-import { retryTransient } from '../../../src/store/client/recipes/retry.ts';
+import { retryTransient } from '../../../src/store/recipes/retry.ts';
 import type { Topology } from '../../service-levels/deployment.ts';
 import { type FaultyRun, runWithFaults } from '../faults.ts';
 import { REQUEST_DELAY_MS_MAX } from '../queue/request-faults.ts';

@@ -1,7 +1,7 @@
 /** Compares the stored rows of indexes, and lookups through them, with a scan of the collection at the same revision. */
 import assert from 'node:assert/strict';
 import { isCoterieError, type Store } from '../../../src/exports/coterie.ts';
-import { encodeValue } from '../../../src/store/client/recipes/collection/indexes/encoding.ts';
+import { encodeValue } from '../../../src/store/recipes/collection/indexes/encoding.ts';
 
 /** In the sharded store, the entries and the rows are in different shards. */
 export const PREFIX = 'users/';

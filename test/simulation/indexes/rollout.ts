@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { isCoterieError } from '../../../src/exports/coterie.ts';
-import { retryTransient } from '../../../src/store/client/recipes/retry.ts';
+import { retryTransient } from '../../../src/store/recipes/retry.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import type { Topology } from '../../service-levels/deployment.ts';
 import { type FaultyRun, runWithFaults } from '../faults.ts';

@@ -1,6 +1,6 @@
 /** What the scenarios of this folder share: the pace of their tasks, and the errors that faults may cause. */
 import { isCoterieError } from '../../../src/exports/coterie.ts';
-import { isTransient } from '../../../src/store/client/recipes/retry.ts';
+import { isTransient } from '../../../src/store/recipes/retry.ts';
 import type { FaultyRun } from '../faults.ts';
 import { METADATA, PREFIX } from './checks.ts';
 

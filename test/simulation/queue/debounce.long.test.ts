@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '../../../src/exports/coterie.ts';
-import { JobOutcomes } from '../../../src/store/client/recipes/queue/records/job-outcomes.ts';
+import { JobOutcomes } from '../../../src/store/recipes/queue/records/job-outcomes.ts';
 import { simulateDebounce } from './debounce-run.ts';
 
 test('simulation catches a retry of a job that was superseded while it ran', async (t) => {

@@ -2,7 +2,7 @@
 
 import type { QueueOptions } from '../../../src/exports/coterie.ts';
 import type { Random } from '../../../src/kernel/random.ts';
-import { LIMITS } from '../../../src/store/client/recipes/queue/limits.ts';
+import { LIMITS } from '../../../src/store/recipes/queue/limits.ts';
 import { DEAD_LETTERS } from './history.ts';
 import { REQUEST_FAULTS } from './request-faults.ts';
 

@@ -1,6 +1,6 @@
 /** What must hold for the complete history of a run. */
 import assert from 'node:assert/strict';
-import { STALLS_BEFORE_ISOLATION } from '../../../src/store/client/recipes/queue/worker/recovery/isolation.ts';
+import { STALLS_BEFORE_ISOLATION } from '../../../src/store/recipes/queue/worker/recovery/isolation.ts';
 import { describeJob, isUnfinished, type Step, type StoredJob, stateAt, WRITES } from './history.ts';
 import type { Attempt, Scenario } from './scenario.ts';
 

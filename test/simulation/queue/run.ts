@@ -8,8 +8,8 @@ import assert from 'node:assert/strict';
 import type { Change, Store } from '../../../src/exports/coterie.ts';
 import { simulate } from '../../../src/exports/testing.ts';
 import { Random } from '../../../src/kernel/random.ts';
-import { LIMITS } from '../../../src/store/client/recipes/queue/limits.ts';
-import { retryTransient } from '../../../src/store/client/recipes/retry.ts';
+import { LIMITS } from '../../../src/store/recipes/queue/limits.ts';
+import { retryTransient } from '../../../src/store/recipes/retry.ts';
 import { Consumer } from './consumer.ts';
 import {
   COUNTERS,

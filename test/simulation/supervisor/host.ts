@@ -3,8 +3,8 @@ import type { Random } from '../../../src/kernel/random.ts';
 import type { Endpoint } from '../../../src/runtimes/host/net/endpoint.ts';
 import { CALL_TIMEOUT_MS } from '../../../src/store/client/backends/native.ts';
 import { RemoteBackend } from '../../../src/store/client/backends/remote.ts';
-import { clusterClient } from '../../../src/store/client/embedded/join.ts';
 import { Members } from '../../../src/store/client/members.ts';
+import { clusterClient } from '../../../src/store/embedded/member/join.ts';
 import type { RunningMember } from '../../../src/store/server/member/member.ts';
 import {
   type InstanceRuntime,

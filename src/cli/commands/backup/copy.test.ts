@@ -10,7 +10,7 @@ import { Etcd, isEtcdMissing } from '../../../../test/support/servers/etcd.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { copyToNewDirectory } from '../../../store/admin/copy.ts';
-import { connectNatively } from '../../../store/client/connect.ts';
+import { connectNatively } from '../../../store/client/connection.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -4,8 +4,8 @@ import { type CopyResult, copyStore, copyToNewDirectory, hasUsers, isSameStore }
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
 import { LONG_REVISION } from '../../../store/admin/start-revision.ts';
 import type { Backend, StoreStatus } from '../../../store/client/backends/backend.ts';
-import { EmbeddedBackend } from '../../../store/client/backends/embedded.ts';
-import { type ConnectOptions, connectNatively } from '../../../store/client/connect.ts';
+import { type ConnectOptions, connectNatively } from '../../../store/client/connection.ts';
+import { EmbeddedBackend } from '../../../store/embedded/member/embedded.ts';
 import { holdsEtcdData } from '../../../store/etcd/etcd-data.ts';
 import { ownerAfterMigration } from '../../../store/migrations/index.ts';
 import { Arguments } from '../../arguments.ts';

@@ -9,7 +9,7 @@ import {
   type RestoreContents,
   UNKNOWN_LEASE_TTL_SECONDS,
 } from '../../../store/admin/restore/unknown-leases.ts';
-import { type ConnectOptions, connect } from '../../../store/client/connect.ts';
+import { type ConnectOptions, connect } from '../../../store/client/connection.ts';
 import type { Arguments } from '../../arguments.ts';
 import { UsageError } from '../../command.ts';
 import type { Plan } from '../../flags/restore-plan.ts';

@@ -2,7 +2,7 @@ import { printable } from '../../../kernel/text/printable.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { flagWords } from '../../../runtimes/host/shell/words.ts';
 import { describeMember } from '../../../store/client/backends/remote.ts';
-import { credentialsFor } from '../../../store/client/connect.ts';
+import { credentialsFor } from '../../../store/client/connection.ts';
 import { Members } from '../../../store/client/members.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, type ExitCode } from '../../command.ts';

@@ -1,12 +1,8 @@
 /** `collection verify` and `collection repair`, which differ only in whether they write. */
 import { printable } from '../../../kernel/text/printable.ts';
-import { type IndexedCollection, readCollection } from '../../../store/client/recipes/collection/indexes/catalog.ts';
-import {
-  type CheckResult,
-  checkIndex,
-  type IndexFault,
-} from '../../../store/client/recipes/collection/indexes/check.ts';
-import type { IndexLayout } from '../../../store/client/recipes/collection/indexes/layout.ts';
+import { type IndexedCollection, readCollection } from '../../../store/recipes/collection/indexes/catalog.ts';
+import { type CheckResult, checkIndex, type IndexFault } from '../../../store/recipes/collection/indexes/check.ts';
+import type { IndexLayout } from '../../../store/recipes/collection/indexes/layout.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { missingSlashHint } from '../../flags/collection-access.ts';

@@ -1,8 +1,8 @@
 import { assert } from '../../../kernel/assert.ts';
 import { untilAborted } from '../../../store/api/calls/until-aborted.ts';
-import { BackedStore } from '../../../store/client/backed-store.ts';
-import { type ExportResult, exportEntries } from '../../../store/client/recipes/collection/transfer/export.ts';
-import type { Namespace } from '../../../store/client/store.ts';
+import { BackedStore } from '../../../store/facade/backed-store.ts';
+import type { Namespace } from '../../../store/facade/store.ts';
+import { type ExportResult, exportEntries } from '../../../store/recipes/collection/transfer/export.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT } from '../../command.ts';
 import {

@@ -1,12 +1,12 @@
 /** The two kinds of file that `collection import` reads: the entries of an export, and plain documents. */
-import { parseDocument } from '../../../store/client/recipes/collection/transfer/document.ts';
+import { parseDocument } from '../../../store/recipes/collection/transfer/document.ts';
 import {
   EntryFieldsError,
   type ParsedEntryLine,
   parseEntryLine,
-} from '../../../store/client/recipes/collection/transfer/entry-line.ts';
-import type { ImportLine } from '../../../store/client/recipes/collection/transfer/import.ts';
-import { findUnsafeInteger } from '../../../store/client/recipes/collection/transfer/json-text.ts';
+} from '../../../store/recipes/collection/transfer/entry-line.ts';
+import type { ImportLine } from '../../../store/recipes/collection/transfer/import.ts';
+import { findUnsafeInteger } from '../../../store/recipes/collection/transfer/json-text.ts';
 import type { Arguments } from '../../arguments.ts';
 import { UsageError } from '../../command.ts';
 import { documentBatches } from '../../input/document-batches.ts';

@@ -3,13 +3,13 @@ import { errorMessage } from '../../../kernel/realms.ts';
 import { untilAborted } from '../../../store/api/calls/until-aborted.ts';
 import { DIRECTORY_LIMIT_ADVICE } from '../../../store/api/request-size.ts';
 import { isCoterieError } from '../../../store/client/kv/is-coterie-error.ts';
-import { metadataPrefix } from '../../../store/client/recipes/collection/indexes/layout.ts';
+import type { Namespace } from '../../../store/facade/store.ts';
+import { metadataPrefix } from '../../../store/recipes/collection/indexes/layout.ts';
 import {
   EntryImport,
   type ImportCounts,
   type ImportProblem,
-} from '../../../store/client/recipes/collection/transfer/import.ts';
-import type { Namespace } from '../../../store/client/store.ts';
+} from '../../../store/recipes/collection/transfer/import.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import {

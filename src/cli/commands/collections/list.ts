@@ -2,8 +2,8 @@ import {
   type IndexedCollection,
   listCollections,
   readCollection,
-} from '../../../store/client/recipes/collection/indexes/catalog.ts';
-import type { StoredIndex } from '../../../store/client/recipes/collection/indexes/stored-index.ts';
+} from '../../../store/recipes/collection/indexes/catalog.ts';
+import type { StoredIndex } from '../../../store/recipes/collection/indexes/stored-index.ts';
 import { type Command, EXIT } from '../../command.ts';
 import { missingSlashHint } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';

@@ -1,6 +1,6 @@
 import { CronError } from '../../../store/client/kv/errors.ts';
-import type { CronStatus } from '../../../store/client/recipes/cron/cron-admin.ts';
-import { describeSkipped } from '../../../store/client/recipes/cron/skipped-runs.ts';
+import type { CronStatus } from '../../../store/recipes/cron/cron-admin.ts';
+import { describeSkipped } from '../../../store/recipes/cron/skipped-runs.ts';
 import type { Command } from '../../command.ts';
 import { EXIT } from '../../command.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';

@@ -1,6 +1,6 @@
 import { printable } from '../../../kernel/text/printable.ts';
 import type { KeyValue } from '../../../store/client/kv/key-value.ts';
-import type { Namespace } from '../../../store/client/store.ts';
+import type { Namespace } from '../../../store/facade/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';

@@ -1,6 +1,6 @@
 import { hasWindowsShell } from '../../../runtimes/host/shell/words.ts';
-import type { Held } from '../../../store/client/recipes/lock/lock.ts';
-import type { Namespace } from '../../../store/client/store.ts';
+import type { Namespace } from '../../../store/facade/store.ts';
+import type { Held } from '../../../store/recipes/lock/lock.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure } from '../../command.ts';
 import { namespaceEnvironment } from '../../flags/namespace.ts';

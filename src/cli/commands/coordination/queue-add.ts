@@ -1,9 +1,9 @@
 import { printable } from '../../../kernel/text/printable.ts';
 import { splitLines } from '../../../kernel/text/text-file.ts';
-import type { AddOptions, DebounceOption, NewJob } from '../../../store/client/recipes/queue/producer/new-jobs.ts';
-import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
-import { PRIORITY_MAX } from '../../../store/client/recipes/queue/records/job-keys.ts';
-import type { Namespace } from '../../../store/client/store.ts';
+import type { Namespace } from '../../../store/facade/store.ts';
+import type { AddOptions, DebounceOption, NewJob } from '../../../store/recipes/queue/producer/new-jobs.ts';
+import type { Queue } from '../../../store/recipes/queue/queue.ts';
+import { PRIORITY_MAX } from '../../../store/recipes/queue/records/job-keys.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { parseDeadLetter, queueKeys, TIMEOUT, withQueue } from '../../flags/queue-access.ts';

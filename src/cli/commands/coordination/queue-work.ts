@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { hasWindowsShell } from '../../../runtimes/host/shell/words.ts';
 import { JobError, NonRetryableError } from '../../../store/client/kv/errors.ts';
-import type { QueueOptions } from '../../../store/client/recipes/queue/queue.ts';
-import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/records/job-outcomes.ts';
-import type { Job } from '../../../store/client/recipes/queue/worker/job.ts';
-import { describeFailure } from '../../../store/client/recipes/queue/worker/job-failure.ts';
-import { isFatal } from '../../../store/client/recipes/queue/worker/worker-errors.ts';
+import type { QueueOptions } from '../../../store/recipes/queue/queue.ts';
+import { RESULT_BYTES_MAX } from '../../../store/recipes/queue/records/job-outcomes.ts';
+import type { Job } from '../../../store/recipes/queue/worker/job.ts';
+import { describeFailure } from '../../../store/recipes/queue/worker/job-failure.ts';
+import { isFatal } from '../../../store/recipes/queue/worker/worker-errors.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { namespaceEnvironment } from '../../flags/namespace.ts';

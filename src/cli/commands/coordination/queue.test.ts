@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../../../test/support/until.ts';
 import { connect } from '../../../exports/coterie.ts';
-import { shows } from '../../../store/client/console/console.fixture.ts';
+import { shows } from '../../../store/console/console.fixture.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

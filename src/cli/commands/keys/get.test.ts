@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect, op } from '../../../exports/coterie.ts';
-import { BackedStore } from '../../../store/client/backed-store.ts';
+import { BackedStore } from '../../../store/facade/backed-store.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -3,7 +3,7 @@ import { RefusedError } from '../../../store/client/kv/errors.ts';
 import type { KeyValue } from '../../../store/client/kv/key-value.ts';
 import { op, type RangeOptions } from '../../../store/client/kv/operations.ts';
 import type { Selection } from '../../../store/client/kv/selection.ts';
-import type { Namespace } from '../../../store/client/store.ts';
+import type { Namespace } from '../../../store/facade/store.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';

@@ -2,7 +2,7 @@ import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Change, WatchOptions } from '../../../store/client/kv/change.ts';
 import { RefusedError, UnavailableError } from '../../../store/client/kv/errors.ts';
 import { CLOSED_STORE_ADVICE } from '../../../store/client/kv/watch-position.ts';
-import type { Namespace } from '../../../store/client/store.ts';
+import type { Namespace } from '../../../store/facade/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { dataLine, toHex } from '../../output/escaped-output.ts';

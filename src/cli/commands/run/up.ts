@@ -13,7 +13,7 @@ import {
 } from '../../../store/admin/local-member.ts';
 import { checkPort } from '../../../store/admin/ports.ts';
 import { WITHOUT_TLS } from '../../../store/api/security/options.ts';
-import type { ConnectOptions } from '../../../store/client/connect.ts';
+import type { ConnectOptions } from '../../../store/client/connection.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, settings, UsageError } from '../../command.ts';
 import { CONSOLE_FLAG, parseConsoleMode } from '../../flags/console.ts';

@@ -4,7 +4,7 @@ import { authService, type Permission, PermissionType } from '../../../store/api
 import type { Method } from '../../../store/api/codec.ts';
 import { isUnbounded } from '../../../store/api/span.ts';
 import { withoutTrailingLines } from '../../../store/client/backends/password.ts';
-import { connectBackend } from '../../../store/client/connect.ts';
+import { connectBackend } from '../../../store/client/connection.ts';
 import { bytesToJson, prefixEnd, toText } from '../../../store/client/kv/bytes.ts';
 import { toKeyRange } from '../../../store/client/kv/selection.ts';
 import type { Arguments } from '../../arguments.ts';

@@ -15,7 +15,7 @@ import type {
 } from '../../backup/uploader/source-store.ts';
 import { GrpcEndpoint } from '../../client/backends/grpc-endpoint.ts';
 import { cannotConnect, NO_MEMBER, noMember } from '../../client/backends/remote.ts';
-import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../../client/connect.ts';
+import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../../client/connection.ts';
 import { RefusedError, UnavailableError } from '../../client/kv/errors.ts';
 import { type MemberConnection, RemoteMember } from './remote-member.ts';
 

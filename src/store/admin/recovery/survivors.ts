@@ -3,7 +3,7 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { shardsService } from '../../api/shards_pb.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
-import { type ConnectOptions, connectBackend } from '../../client/connect.ts';
+import { type ConnectOptions, connectBackend } from '../../client/connection.ts';
 import { isUnavailableOrUnknown, UnavailableError } from '../../client/kv/errors.ts';
 import { type NodeState, type RecoveryStep, recoveryStepV7 } from '../../server/maintenance/recovery-steps.ts';
 import { AdminError } from '../errors.ts';

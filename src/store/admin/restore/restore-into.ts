@@ -2,7 +2,7 @@
 import { encodeStored } from '../../../kernel/data/stored.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { shardsService } from '../../api/shards_pb.ts';
-import { type ConnectOptions, connectBackend } from '../../client/connect.ts';
+import { type ConnectOptions, connectBackend } from '../../client/connection.ts';
 import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
 import { ROW_KEY_BYTES, rowKey } from '../../machine/mvcc/row.ts';
 import type { RestoreSource } from '../../server/maintenance/restore-source.ts';

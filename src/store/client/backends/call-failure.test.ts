@@ -9,9 +9,9 @@ import { alarms } from '../../admin/maintenance.ts';
 import { Shards } from '../../admin/shards.ts';
 import { LeaseRevokeRequest, LeasesRequest } from '../../api/lease_pb.ts';
 import { status } from '../../api/status-codes.ts';
+import { BackedStore } from '../../facade/backed-store.ts';
 import { serveMember } from '../../server/served.fixture.ts';
-import { BackedStore } from '../backed-store.ts';
-import { connect, connectBackend } from '../connect.ts';
+import { connect, connectBackend } from '../connection.ts';
 import { localClock } from '../kv/clock.ts';
 import { Members } from '../members.ts';
 

@@ -16,7 +16,7 @@ import { kvService } from '../../api/kv_pb.ts';
 import { WatchCreate, WatchResponse, watchService } from '../../api/watch_pb.ts';
 import { put, range } from '../../machine/requests.ts';
 import { serveMember } from '../../server/served.fixture.ts';
-import { connect, connectNatively } from '../connect.ts';
+import { connect, connectNatively } from '../connection.ts';
 import { localClock } from '../kv/clock.ts';
 import { encodeCall } from './endpoint.ts';
 import { GrpcChannel } from './grpc-channel.ts';

@@ -9,10 +9,10 @@ import { connect, op } from '../../../exports/coterie.ts';
 import { Channel } from '../../../runtimes/host/net/channel.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
+import { storeSuite } from '../../facade/store.suite.ts';
 import { put } from '../../machine/requests.ts';
 import { serveMember, serveMembers } from '../../server/served.fixture.ts';
-import { connectBackend } from '../connect.ts';
-import { storeSuite } from '../store.suite.ts';
+import { connectBackend } from '../connection.ts';
 
 storeSuite('the store by the native protocol', async () => {
   const served = await serveMember();

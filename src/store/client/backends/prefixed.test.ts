@@ -4,13 +4,13 @@ import { bytes } from '../../../../test/support/values.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
 import { IncrementRequest } from '../../api/command_pb.ts';
 import { LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
-import { BackedStore } from '../backed-store.ts';
+import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
+import { deserializeError, serializeError } from '../../embedded/member/thread-errors.ts';
+import { BackedStore } from '../../facade/backed-store.ts';
 import { toText } from '../kv/bytes.ts';
 import { compare, op } from '../kv/operations.ts';
 import type { Backend } from './backend.ts';
-import { EmbeddedBackend } from './embedded.ts';
 import { PrefixedBackend } from './prefixed.ts';
-import { deserializeError, serializeError } from './thread-errors.ts';
 
 const prefixed = (backend: Partial<Backend>) => new PrefixedBackend(backend as Backend, bytes('t/'));
 

@@ -9,11 +9,11 @@ import { PATIENCE_MS } from '../../../../test/support/until.ts';
 import { connect, op, type Store } from '../../../exports/coterie.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../api/calls/errors.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
+import { storeSuite } from '../../facade/store.suite.ts';
 import { type EtcdServer, serveEtcd } from '../../server/etcd.ts';
 import { FakeMember } from '../../server/member/fake-member.fixture.ts';
-import { toEndpoints } from '../connect.ts';
+import { toEndpoints } from '../connection.ts';
 import { localClock } from '../kv/clock.ts';
-import { storeSuite } from '../store.suite.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
 
 storeSuite('the remote store', async () => {

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { isCoterieError, LeaseLostError, open, RefusedError, type Store } from '../../../exports/coterie.ts';
-import { BackedStore } from '../backed-store.ts';
+import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
+import { BackedStore } from '../../facade/backed-store.ts';
+import { outliving } from '../../recipes/embedded.fixture.ts';
 import type { Backend } from '../backends/backend.ts';
-import { EmbeddedBackend } from '../backends/embedded.ts';
-import { outliving } from '../recipes/embedded.fixture.ts';
 
 const anything = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
 import { refuse } from '../../api/refusal.ts';
-import { BackedStore } from '../backed-store.ts';
-import { EmbeddedBackend } from '../backends/embedded.ts';
-import { open } from '../open.ts';
+import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
+import { open } from '../../embedded/open.ts';
+import { BackedStore } from '../../facade/backed-store.ts';
 import { op } from './operations.ts';
 
 const READS = {

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect, op } from '../../../exports/coterie.ts';
 import { refuse } from '../../api/refusal.ts';
-import { BackedStore } from '../../client/backed-store.ts';
-import { connectBackend } from '../../client/connect.ts';
+import { connectBackend } from '../../client/connection.ts';
+import { BackedStore } from '../../facade/backed-store.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../served.fixture.ts';
 import { putComparedKeys, rangeCompares } from './range-compares.fixture.ts';
 

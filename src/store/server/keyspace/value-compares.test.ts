@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { compare, connect, op, open } from '../../../exports/coterie.ts';
 import type { Compare } from '../../api/kv_pb.ts';
 import { refuse } from '../../api/refusal.ts';
-import { BackedStore } from '../../client/backed-store.ts';
-import { connectBackend } from '../../client/connect.ts';
+import { connectBackend } from '../../client/connection.ts';
 import { nested } from '../../client/kv/transact/commit-if.ts';
+import { BackedStore } from '../../facade/backed-store.ts';
 import { Versions } from '../../machine/mvcc/versions.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 

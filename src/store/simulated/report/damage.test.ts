@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
-import { open } from '../../client/open.ts';
+import { open } from '../../embedded/open.ts';
 import { serve, verdictsWith } from '../points/points.fixture.ts';
 
 const reportOf = verdictsWith({ seed: 1, members: 1, faults: [], trace: join(temporaryDirectory(), 'run.trace') });

@@ -1,7 +1,7 @@
 /** Finds the keys that a request to the store has written. */
 import { toByteString } from '../../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
-import { RESERVED_PREFIXES } from '../../client/recipes/names.ts';
+import { RESERVED_PREFIXES } from '../../recipes/names.ts';
 
 /** A reserved prefix and a name, such as `cron/nightly/`. The hand-made lock `locks/cron/nightly` does not match. */
 const RECIPE_KEY = new RegExp(`(?:^|/)(?:${[...RESERVED_PREFIXES.keys()].join('|')})[^/]*/`);

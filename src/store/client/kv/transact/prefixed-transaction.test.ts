@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from '../../../../exports/coterie.ts';
-import { ANY_JSON } from '../../recipes/collection/indexes/catalog.ts';
+import { ANY_JSON } from '../../../recipes/collection/indexes/catalog.ts';
 import { collectWarnings } from '../warnings.fixture.ts';
 
 const indexes = { n: { fields: ['n'] } };

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
-import { BackedStore } from '../../backed-store.ts';
-import { EmbeddedBackend } from '../../backends/embedded.ts';
-import { outliving } from '../../recipes/embedded.fixture.ts';
+import { EmbeddedBackend } from '../../../embedded/member/embedded.ts';
+import { BackedStore } from '../../../facade/backed-store.ts';
+import { outliving } from '../../../recipes/embedded.fixture.ts';
 import { RefusedError, UnavailableError } from '../errors.ts';
 
 const backend = await EmbeddedBackend.start(null, 'a');

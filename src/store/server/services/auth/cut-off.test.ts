@@ -9,7 +9,7 @@ import { AuthRequest } from '../../../api/command_pb.ts';
 import { Empty } from '../../../api/header_pb.ts';
 import { maintenanceService } from '../../../api/maintenance_pb.ts';
 import { GrpcEndpoint } from '../../../client/backends/grpc-endpoint.ts';
-import { connectBackend } from '../../../client/connect.ts';
+import { connectBackend } from '../../../client/connection.ts';
 import { put } from '../../../machine/requests.ts';
 import { LONG_TIMEOUT, type Served, serveMember } from '../../served.fixture.ts';
 import { TestClient } from '../../transport/grpc/test-client.fixture.ts';

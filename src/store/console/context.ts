@@ -1,0 +1,75 @@
+import type { Span } from '../api/span.ts';
+import { InvalidArgumentError, RefusedError } from '../client/kv/errors.ts';
+import type { BackedStore } from '../facade/backed-store.ts';
+import type { Namespace } from '../facade/store.ts';
+import { covers } from '../machine/auth/permissions.ts';
+
+/** A store or namespace with the calls that only the console needs. Every one of this package has them. */
+export type ConsoleStore = Namespace &
+  Pick<BackedStore, 'prefix' | 'root' | 'isStandalone' | 'temporaryNamespace' | 'queryLeases' | 'queryPermissions'>;
+
+/** Who is looking at the console, and what they may do. */
+export interface Viewer {
+  /** Has the viewer's permissions, and enforces them. */
+  readonly store: ConsoleStore;
+  /** The authenticated user, if the console knows one. */
+  readonly user: string | null;
+  /**
+   * The keys that the viewer may read, sorted, or null if there is no known restriction. It only guides the pages to
+   * reads that will succeed.
+   */
+  readonly readable: readonly Span[] | null;
+  /** The keys that the viewer may write, like `readable`. It only decides which actions are offered. Default: null. */
+  readonly writable?: readonly Span[] | null;
+  readonly allowWrites: boolean;
+  /** Whether `open()` runs the store without a cluster. Default: false. */
+  readonly isStandalone?: boolean;
+  /**
+   * The whole store with all permissions, which only a member has. It is used only to find out which collections contain
+   * a key, so that a viewer who may not read their definitions cannot bypass their indexes. Default: `store.root`.
+   */
+  readonly trustedStore?: ConsoleStore;
+}
+
+/** Whether the console is mounted on a namespace, or the viewer has entered one. */
+export function isInNamespace({ store }: Viewer): boolean {
+  return store.prefix.length > 0;
+}
+
+export function mayRead({ readable }: Viewer, span: Span): boolean {
+  return readable === null || covers(readable, span);
+}
+
+/** Returns whether to offer an action that reads and writes the keys of `span`, such as `prefixSpan('queue/mail/')`. */
+export function mayWrite({ allowWrites, readable, writable = null }: Viewer, span: Span): boolean {
+  return allowWrites && [readable, writable].every((spans) => spans === null || covers(spans, span));
+}
+
+export interface PageContext extends Viewer {
+  readonly query: URLSearchParams;
+  /** The prefix that the viewer has entered, relative to the console's own store or namespace. */
+  readonly entered: Uint8Array | null;
+}
+
+export function requiredParameter(query: URLSearchParams, name: string): string {
+  const value = query.get(name) ?? '';
+  if (value === '') throw new InvalidArgumentError(`the address must have the parameter "${name}"`);
+  return value;
+}
+
+/** Returns 0 if the parameter is missing. */
+export function numberParameter(query: URLSearchParams, name: string): number {
+  const value = query.get(name)?.trim() ?? '';
+  if (/^\d{0,15}$/.test(value)) return Number(value);
+  throw new InvalidArgumentError(`"${name}" must be a whole number: got "${value.slice(0, 40)}"`);
+}
+
+/** Resolves with `code` if the call is refused with that code. */
+export async function orRefusal<T, Code extends RefusedError['code']>(code: Code, call: Promise<T>): Promise<T | Code> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof RefusedError && error.code === code) return code;
+    throw error;
+  }
+}

@@ -1,0 +1,120 @@
+/** The web console as a request handler for an application's own HTTP server. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Permission } from '../api/auth_pb.ts';
+import { splitConsolePath } from '../api/console.ts';
+import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
+import { checkCrossSite, hostCheck } from '../api/security/host-check.ts';
+import { describe } from '../client/kv/bytes.ts';
+import { InvalidArgumentError } from '../client/kv/errors.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import type { Namespace } from '../facade/store.ts';
+import type { ConsoleStore } from './context.ts';
+import { readForm } from './form.ts';
+import type { ConsoleResponse } from './frame.ts';
+import { permittedInside, permittedKeys } from './permissions.ts';
+import { plain, respond } from './respond.ts';
+
+export interface ConsoleOptions {
+  /**
+   * The path at which the console is mounted, such as `/admin/store`. Express and Connect need none, because they
+   * remove it from the request's URL. Default: `/`.
+   */
+  readonly path?: string | undefined;
+  /** Allows changing jobs, queues and crons, editing and deleting keys, and revoking leases. Default: false. */
+  readonly allowWrites?: boolean | undefined;
+  /**
+   * The host names under which browsers reach the console, besides `localhost` and loopback addresses, or `['*']` for
+   * any. Other names are refused, which prevents DNS rebinding. Default: none.
+   */
+  readonly allowedHosts?: readonly string[] | undefined;
+}
+
+/** Answers a request, and never rejects. A request outside `path` goes to `next` if it is given, and otherwise gets a 404. */
+export type ConsoleHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => Promise<void>;
+
+const CONSOLE_OPTIONS: OptionNames<ConsoleOptions> = { path: true, allowWrites: true, allowedHosts: true };
+const PERMISSIONS_MS_MAX = 2_000;
+const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
+
+/**
+ * Returns a request handler that serves the web console of `store`, for `node:http`, Express, Fastify or Hono.
+ * The console of a namespace shows and changes only that namespace.
+ *
+ * The handler authenticates nobody: whoever reaches it sees everything that `store` may read. Put your application's
+ * own authentication in front of it. It holds no resources, so there is nothing to close.
+ *
+ * @example
+ * ```ts
+ * import { createServer } from 'node:http';
+ * import { createConsole } from 'coterie/console';
+ *
+ * const server = createServer(createConsole(store, { path: '/admin' })).listen(0, '127.0.0.1');
+ * server.close();
+ * ```
+ */
+export function createConsole(store: Namespace, options: ConsoleOptions = {}): ConsoleHandler {
+  warnOfUnknownOptions('createConsole', options, CONSOLE_OPTIONS);
+  const { path = '/', allowWrites = false, allowedHosts = [] } = options;
+  if (!isConsoleStore(store))
+    throw new InvalidArgumentError(
+      `store must be the awaited result of open() or connect(), or a namespace of it: got ${describe(store)}`,
+    );
+  if (typeof path !== 'string' || !/^\/(?!\/)[^?#]*$/.test(path))
+    throw new InvalidArgumentError(`path must be a path such as "/admin": got ${describe(path)}`);
+  if (typeof allowWrites !== 'boolean')
+    throw new InvalidArgumentError(`allowWrites must be true or false: got ${describe(allowWrites)}`);
+  const hostsProblem = allowedHostsProblem(allowedHosts);
+  if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);
+  const checkHost = hostCheck(allowedHosts, 'the option allowedHosts of createConsole()');
+  const mountPath = parseTarget(path).pathname.replace(/\/+$/, '');
+
+  const answer = async (request: IncomingMessage): Promise<ConsoleResponse | null> => {
+    const { method = 'GET', headers, socket, url = '/' } = request;
+    const whole = parseTarget('originalUrl' in request ? String(request.originalUrl) : url);
+    const isUnderMount = ({ pathname }: URL): boolean => `${pathname}/`.startsWith(`${mountPath}/`);
+    const target = [parseTarget(url), whole].find(isUnderMount);
+    if (target === undefined) return null;
+    const header = (name: string): string | undefined => headers[name]?.toString();
+    const host = header(':authority') ?? headers.host;
+    const refusal = checkHost(host) ?? checkCrossSite({ method, host, header, isSecure: 'encrypted' in socket });
+    if (refusal !== null) return plain(403, refusal);
+    const page = target.pathname.slice(mountPath.length + 1);
+    // The links are relative, so the first page needs its trailing slash.
+    if (page === '' && !whole.pathname.endsWith('/'))
+      return plain(302, '', { location: `./${whole.pathname.split('/').at(-1)}/` });
+    if (splitConsolePath(page).page.includes('/') && mountPath === '')
+      return plain(404, 'page not found: if the console is mounted below a path, pass it as the option "path"\n');
+    const permitted = permittedKeys(await readPermissions(store.root));
+    const { isStandalone } = store;
+    const viewer = { store, user: null, ...permittedInside(permitted, store.prefix), allowWrites, isStandalone };
+    return respond(viewer, method, page, target.searchParams, () => readForm(request));
+  };
+
+  return async (request, response, next) => {
+    const answered = await answer(request);
+    if (answered === null && typeof next === 'function') return next();
+    const { status, headers, body } = answered ?? plain(404, '404 page not found\n');
+    if (response.headersSent) return; // the application's own timeout has answered
+    response.writeHead(status, { ...COMMON_HEADERS, ...headers, 'content-length': Buffer.byteLength(body) });
+    response.end(body);
+  };
+}
+
+/** If the roles cannot be read in time, every action is offered, and the store refuses those that are not permitted. */
+async function readPermissions(store: ConsoleStore): Promise<readonly Permission[] | null> {
+  const timeout = new AbortController();
+  const cancel = store.clock.after(PERMISSIONS_MS_MAX, () => timeout.abort());
+  return store
+    .queryPermissions(timeout.signal)
+    .catch(() => null)
+    .finally(cancel);
+}
+
+function isConsoleStore(store: Namespace): store is ConsoleStore {
+  return typeof store === 'object' && store !== null && 'queryLeases' in store;
+}
+
+function parseTarget(target: string): URL {
+  const path = target.startsWith('/') ? target : `/${target}`;
+  return new URL(`http://console${path}`);
+}

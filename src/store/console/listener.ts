@@ -1,0 +1,25 @@
+/** Opens the port that the `console` option of `open()` asks for. Imported only then, because it loads the HTTP server. */
+import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
+import type { ConsoleMode } from '../api/console.ts';
+import type { SecurityOptions } from '../api/security/options.ts';
+import { serveSite } from '../server/etcd.ts';
+import type { Listener, ServerParts } from '../server/index.ts';
+import { checkExposure, loadSecurity } from '../server/security.ts';
+import { memberConsole } from './member.ts';
+
+/** Validates the settings before the member starts, and returns the function that opens the port. */
+export async function consoleListener(
+  at: Endpoint,
+  mode: ConsoleMode | undefined,
+  access: SecurityOptions,
+  onListening: (url: string) => void,
+  { hasCluster = false }: { readonly hasCluster?: boolean } = {},
+): Promise<(parts: ServerParts) => Promise<Listener>> {
+  const security = loadSecurity(access);
+  await checkExposure(security, at);
+  return async (parts) => {
+    const listener = await serveSite({ ...parts, ...security, ...at, console: memberConsole(mode, !hasCluster) });
+    onListening(`${security.tls === undefined ? 'http' : 'https'}://${listener.address}/`);
+    return listener;
+  };
+}

@@ -1,0 +1,73 @@
+/** Lists crons with their next and last runs. */
+
+import { type Content, type Html, html } from '../../../kernel/html/template.ts';
+import { formatTime } from '../../pages/elements.ts';
+import { type CronStatus, readCronStatus } from '../../recipes/cron/cron-admin.ts';
+import { describeSkipped } from '../../recipes/cron/skipped-runs.ts';
+import { keyPrefix } from '../../recipes/names.ts';
+import { actionButton } from '../actions.ts';
+import { mayWrite, type PageContext } from '../context.ts';
+import type { View } from '../frame.ts';
+import { table } from '../html.ts';
+import { prefixSpan } from '../key-scan.ts';
+import { nameSearch, readNamedPage } from '../named.ts';
+import { isOverdue } from '../problems.ts';
+import { inline } from '../text.ts';
+
+export function cronsHeader(context: PageContext): Html {
+  return html`<h1>Crons</h1>${nameSearch('crons', context)}`;
+}
+
+export async function cronsPage(context: PageContext): Promise<View> {
+  const frame = { title: 'Crons', header: cronsHeader(context) };
+  const page = await readNamedPage(context, 'cron', (name) => readCronStatus(context.store, name, {}));
+  if (page === null)
+    return {
+      ...frame,
+      status: 403,
+      main: html`<p class="empty">Your roles do not allow reading these crons. A cron needs read permission for the prefix <code>cron/NAME/</code>.</p>`,
+    };
+  const nowMs = context.store.clock.date().getTime();
+  const rows = page.statuses.flatMap((status): Content[][] => {
+    const { name, pattern, timeZone, nextRun, lastRun, skipped, isRunning, overrunningSince, instances } = status;
+    const row = [
+      [
+        inline(name),
+        overrunningSince === undefined
+          ? isRunning && html` <span class="right">running</span>`
+          : html`<div class="wrong">may be hung</div><div class="quiet">running since ${formatTime(overrunningSince)}</div>`,
+      ],
+      [inline(pattern ?? ''), html`<div class="quiet">${(timeZone ?? '').slice(0, 64)}</div>`],
+      [
+        nextRun === null ? 'never' : formatTime(nextRun),
+        isOverdue(status, nowMs) && html`<div class="wrong">overdue</div>`,
+      ],
+      describeRun(lastRun),
+      describeLatestSkipped(skipped),
+      instances === 0 ? html`<span class="wrong">none</span>` : instances,
+      mayWrite(context, prefixSpan(keyPrefix('cron', name))) &&
+        actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
+    ];
+    return lastRun?.error == null ? [row] : [row, [html`<span class="wrong">${inline(lastRun.error, 1_000)}</span>`]];
+  });
+  return {
+    ...frame,
+    main: [
+      html`<div class="crons">${table(['Cron', 'Schedule', 'Next run', 'Last run', 'Skipped', 'Instances', ''], rows, page.ifEmpty)}</div>`,
+      page.pager,
+    ],
+  };
+}
+
+function describeLatestSkipped([latest]: CronStatus['skipped'] = []): Content {
+  if (latest === undefined) return html`<span class="quiet">none</span>`;
+  return html`<span class="wrong">${describeSkipped(latest)}</span>
+<div class="quiet">${formatTime(latest.from)}${latest.count !== 1 && html` to ${formatTime(latest.to)}`}</div>`;
+}
+
+function describeRun(run: CronStatus['lastRun']): Content {
+  if (run === null) return html`<span class="quiet">none</span>`;
+  const { outcome, at } = run;
+  return html`<span class="${outcome === 'completed' ? 'right' : 'wrong'}">${outcome}</span>
+<div class="quiet">${formatTime(at)}</div>`;
+}

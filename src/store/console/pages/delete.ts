@@ -1,0 +1,53 @@
+/** Deletes a key after a confirmation, if the key has not changed since it was shown. */
+import { type Content, html } from '../../../kernel/html/template.ts';
+import { CONSOLE_ACTION } from '../../api/console.ts';
+import type { PageContext } from '../context.ts';
+import type { View } from '../frame.ts';
+import { link, url } from '../html.ts';
+import { keyParameters, requireKey } from '../key-links.ts';
+import { writeKey } from '../key-write.ts';
+import { inline, valueBlock } from '../text.ts';
+import { describeFailure, describeIndexes, readTarget, shownRevision } from '../write-forms.ts';
+
+const VALUE_BYTES_SHOWN = 8 << 10;
+
+export async function deletePage(context: PageContext): Promise<View> {
+  const key = await requireKey(context);
+  const target = await readTarget(context, key);
+  if ('refusal' in target) return view(key, target.status, html`<p class="empty">${target.refusal}</p>`);
+  const { kv, indexes } = target;
+  const own = keyParameters('key', key);
+  const main = html`<p class="warning"><b>This deletes the key.</b> Its value stays in its history only until the next compaction.</p>
+${describeIndexes(context, indexes, kv)}
+${valueBlock(kv.value, VALUE_BYTES_SHOWN)}
+<form class="edit" method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, { do: 'delete', ...own, revision: kv.modRevision })}"><p><button class="wrong">Delete the key</button> ${link(url('key', own), 'Cancel')}</p></form>`;
+  return view(key, 200, main);
+}
+
+/** Resolves with the URL of the key's page, or asks again if the key has changed. */
+export async function deleteKey(context: PageContext): Promise<string | View> {
+  const revision = shownRevision(context);
+  const key = await requireKey(context);
+  const outcome = await writeKey(context, key, null, revision).catch(describeFailure);
+  if ('why' in outcome) {
+    const result = outcome.isRefused ? 'Not deleted' : 'The key may not have been deleted';
+    return view(key, outcome.status, alert(`${result}: ${outcome.why}.`));
+  }
+  if (outcome.type === 'written') {
+    const notice = outcome.isChecked ? 'deleted' : 'deleted-unchecked';
+    const own = keyParameters('key', key);
+    // A long key is named by its digest, which no longer finds it.
+    return own['digest'] === undefined ? url('key', { ...own, notice }) : url('keys', { notice });
+  }
+  if (outcome.current === null) return view(key, 404, alert('This key no longer exists.'));
+  const { main } = await deletePage(context);
+  return view(key, 409, [alert('Not deleted: the key has changed since it was shown.'), main]);
+}
+
+function alert(message: string): Content {
+  return html`<p class="warning" role="alert">${message}</p>`;
+}
+
+function view(key: Uint8Array, status: number, main: Content): View {
+  return { title: 'Delete key', header: html`<h1>Delete ${inline(key)}</h1>`, main, status, isLive: false };
+}

@@ -1,0 +1,148 @@
+/** Lists leases, shows one lease with its keys, and revokes it. */
+
+import { hash } from 'node:crypto';
+import { formatDuration } from '../../../kernel/duration.ts';
+import { type Content, type Html, html } from '../../../kernel/html/template.ts';
+import { CONSOLE_ACTION } from '../../api/console.ts';
+import { LeaseRevokeRequest } from '../../api/lease_pb.ts';
+import { isWaiter } from '../../api/lock-keys.ts';
+import { leaseDigits } from '../../machine/lease/leases.ts';
+import { figures, note } from '../../pages/elements.ts';
+import { isInNamespace, mayWrite, orRefusal, type PageContext, requiredParameter } from '../context.ts';
+import type { View } from '../frame.ts';
+import { waiterReader } from '../holders.ts';
+import { link, pager, table, url } from '../html.ts';
+import { keyLink, leaseLink } from '../key-links.ts';
+import { keySpan } from '../key-scan.ts';
+import { type ShownLease as Lease, parseLeaseId, readLeasePage, readShownLease } from '../lease-reads.ts';
+
+const LEASES_PER_PAGE = 50;
+const KEYS_IN_LIST = 3;
+const KEYS_OF_LEASE = 200;
+const SHARED = 'This lease may have keys outside this namespace, so it cannot be revoked here.';
+
+export function leasesHeader(): Html {
+  return html`<h1>Leases</h1>
+<form role="search" action="lease"><input name="id" aria-label="Lease id" placeholder="Lease id, in hexadecimal" required> <button>Show</button></form>`;
+}
+
+export async function leasesPage(context: PageContext): Promise<View> {
+  const { leases, total, next } = await readLeasePage(context, LEASES_PER_PAGE, KEYS_IN_LIST);
+  const rows = leases.map(({ id, ttlSeconds, grantedTtlSeconds, keys }): Content[] => [
+    leaseLink(id),
+    formatDuration(1_000 * ttlSeconds, 0),
+    formatDuration(1_000 * grantedTtlSeconds, 0),
+    [
+      keys.length === 0 && html`<span class="quiet">none</span>`,
+      keys.slice(0, KEYS_IN_LIST).map((key) => html`<div>${keyLink(key)}</div>`),
+      keys.length > KEYS_IN_LIST && link(url('lease', { id: leaseDigits(id) }), 'more…'),
+    ],
+  ]);
+  const summary = [
+    total !== null && html`${total} ${total === 1 ? 'lease' : 'leases'}. `,
+    isInNamespace(context) &&
+      `Only leases with a key in this namespace${context.readable === null ? '' : ' that your roles may read'} are shown.`,
+  ];
+  const main = html`${note(summary)}
+${table(['Lease', 'Expires in', 'TTL', 'Keys'], rows, total === 0 ? 'No leases.' : 'No live lease is on this page.')}
+${pager(context.query.has('after') ? 'leases' : null, next && url('leases', next))}`;
+  return { title: 'Leases', header: leasesHeader(), main };
+}
+
+export async function leasePage(context: PageContext): Promise<View> {
+  const lease = await readRequested(context);
+  if (lease.ttlSeconds < 0) return goneView(context, lease);
+  const revoke =
+    mayRevoke(context, lease) && note(link(url('revoke', { id: leaseDigits(lease.id) }), 'Revoke this lease…'));
+  return {
+    title: 'Lease',
+    header: heading('Lease', lease),
+    main: [await describeLease(context, lease), revoke, context.allowWrites && lease.mayBeShared && note(SHARED)],
+  };
+}
+
+/** Asks before revoking. The page is not live, so the keys that the user confirms stay as they were shown. */
+export async function revokePage(context: PageContext): Promise<View> {
+  const lease = await readRequested(context);
+  return lease.ttlSeconds < 0 ? goneView(context, lease) : confirmation(context, lease);
+}
+
+/** Resolves with the URL of the list of leases, or asks again if the lease's keys are no longer those confirmed. */
+export async function revokeLease(context: PageContext): Promise<string | View> {
+  const confirmed = requiredParameter(context.query, 'keys');
+  const lease = await readRequested(context);
+  if (lease.ttlSeconds < 0) return goneView(context, lease);
+  if (lease.mayBeShared) return confirmation(context, lease);
+  if (confirmed !== digestOfKeys(lease)) {
+    const view = await confirmation(context, lease);
+    const changed = html`<p class="notice" role="alert">Not revoked: the keys of this lease have changed since they were shown.</p>`;
+    return { ...view, status: view.status ?? 409, main: [changed, view.main] };
+  }
+  const revoked = await orRefusal('leaseNotFound', context.store.queryLeases(LeaseRevokeRequest.of({ id: lease.id })));
+  return revoked === 'leaseNotFound' ? goneView(context, lease) : url('leases', { notice: 'revoked' });
+}
+
+async function confirmation(context: PageContext, lease: Lease): Promise<View> {
+  const frame = { title: 'Revoke lease', header: heading('Revoke lease', lease), isLive: false };
+  if (!mayRevoke(context, lease)) {
+    const forbidden = lease.mayBeShared ? SHARED : 'Your roles do not allow deleting all keys of this lease.';
+    const why = context.allowWrites ? forbidden : 'This console is read-only.';
+    return { ...frame, status: 403, main: html`<p class="empty">${why}</p>` };
+  }
+  const id = leaseDigits(lease.id);
+  const { length } = lease.keys;
+  const deleted =
+    length === 1
+      ? 'the key below'
+      : `${length > KEYS_OF_LEASE ? `more than ${KEYS_OF_LEASE}` : `the ${length}`} keys${length > KEYS_OF_LEASE ? '' : ' below'}`;
+  const main = html`<p class="warning"><b>Revoking this lease deletes ${length === 0 ? 'no keys' : deleted}, and cannot be undone.</b>
+Its locks and jobs pass to other processes, although their holder may still be running. Keys that were written with a TTL may share a lease.</p>
+${await describeLease(context, lease)}
+<form class="edit" method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, { do: 'revoke', id, keys: digestOfKeys(lease) })}"><p><button class="wrong">Revoke the lease</button> ${link(url('lease', { id }), 'Cancel')}</p></form>`;
+  return { ...frame, main };
+}
+
+function readRequested(context: PageContext): Promise<Lease> {
+  return readShownLease(context, parseLeaseId(requiredParameter(context.query, 'id').trim()), KEYS_OF_LEASE);
+}
+
+function mayRevoke(viewer: PageContext, { keys, mayBeShared }: Lease): boolean {
+  return viewer.allowWrites && !mayBeShared && keys.every((key) => mayWrite(viewer, keySpan(key)));
+}
+
+/** Of a lease with many keys, a store returns any of them, so only their number counts. */
+function digestOfKeys({ keys }: Lease): string {
+  if (keys.length > KEYS_OF_LEASE) return 'many';
+  const digests = keys.map((key) => hash('sha256', key)).sort();
+  return hash('sha256', digests.join(), 'base64url');
+}
+
+function heading(title: string, { id }: Lease): Html {
+  return html`<h1>${title} <span class="data">${leaseDigits(id)}</span></h1>`;
+}
+
+function goneView(context: PageContext, lease: Lease): View {
+  const why = isInNamespace(context)
+    ? 'has no keys in this namespace, or has ended'
+    : 'has expired, was revoked, or was never granted';
+  const main = html`<p class="empty">This lease ${why}.</p>`;
+  return { title: 'Lease', header: heading('Lease', lease), main, status: 404 };
+}
+
+async function describeLease(
+  { store }: PageContext,
+  { id, ttlSeconds, grantedTtlSeconds, keys }: Lease,
+): Promise<Html> {
+  const hasMore = keys.length > KEYS_OF_LEASE;
+  const rows = keys.slice(0, KEYS_OF_LEASE).map((key) => [keyLink(key)]);
+  const key = keys.find((each) => isWaiter({ key: each, lease: id }));
+  const waiter = key && (await waiterReader(store)({ key, lease: id }));
+  return html`${figures({
+    process: waiter?.holder ? waiter.process : null,
+    'expires in': formatDuration(1_000 * ttlSeconds, 0),
+    TTL: formatDuration(1_000 * grantedTtlSeconds, 0),
+    keys: hasMore ? `more than ${KEYS_OF_LEASE}` : keys.length,
+  })}
+${table(['Key'], rows, 'No keys are attached to this lease.')}
+${hasMore && note(`Only ${KEYS_OF_LEASE} of the keys are shown.`)}`;
+}

@@ -1,0 +1,176 @@
+/** The console itself: turns a request that has passed the checks of its server into a response. */
+
+import { blameNestedValue } from '../../kernel/data/nesting.ts';
+import { type Content, html } from '../../kernel/html/template.ts';
+import { errorMessage, isError } from '../../kernel/realms.ts';
+import { CONSOLE_ACTION, CONSOLE_PAGES, type ConsolePage, type ConsoleSection } from '../api/console.ts';
+import { noticeFor, runAction } from './actions.ts';
+import { isInNamespace, type PageContext, type Viewer } from './context.ts';
+import type { Form } from './form.ts';
+import { type ConsoleResponse, type Frame, renderView, SECURITY_HEADERS, type View } from './frame.ts';
+import { link } from './html.ts';
+import { OUTSIDE_URL, parsePath, viewerInside } from './namespace-paths.ts';
+import { clusterPage } from './pages/cluster.ts';
+import { collectionPage } from './pages/collection.ts';
+import { collectionsHeader, collectionsPage } from './pages/collections.ts';
+import { cronsHeader, cronsPage } from './pages/crons.ts';
+import { deleteKey, deletePage } from './pages/delete.ts';
+import { editPage, saveKey } from './pages/edit.ts';
+import { jobHeader, jobPage } from './pages/job.ts';
+import { downloadValue, keyPage } from './pages/key.ts';
+import { keysHeader, keysPage } from './pages/keys.ts';
+import { leasePage, leasesHeader, leasesPage, revokeLease, revokePage } from './pages/leases.ts';
+import { locksHeader, locksPage } from './pages/locks.ts';
+import { namespacesHeader, namespacesPage } from './pages/namespaces.ts';
+import { queuePage, queuesHeader, queuesPage } from './pages/queues.ts';
+import { isQueueAction, queueNotice, runQueueAction } from './queue-actions.ts';
+import { inline } from './text.ts';
+
+interface Route {
+  readonly section: ConsoleSection;
+  /** A string is a URL to redirect to. */
+  readonly render: (context: PageContext) => Promise<View | ConsoleResponse | string>;
+  /** Shown above an error, so that the viewer can ask for something else. Default: the section's name. */
+  readonly header?: (context: PageContext) => Content;
+  /** What the viewer's roles do not allow, if the store denies permission. */
+  readonly denied: string;
+}
+
+const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
+  '': { section: 'Cluster', render: clusterPage, denied: "reading the cluster's status" },
+  keys: {
+    section: 'Keys',
+    render: keysPage,
+    header: keysHeader,
+    denied: 'reading all of these keys. Enter a prefix that you may read',
+  },
+  key: { section: 'Keys', render: keyPage, denied: 'reading this key' },
+  value: { section: 'Keys', render: downloadValue, denied: 'reading this key' },
+  edit: { section: 'Keys', render: editPage, denied: 'reading this key' },
+  delete: { section: 'Keys', render: deletePage, denied: 'reading this key' },
+  collections: {
+    section: 'Collections',
+    render: collectionsPage,
+    header: collectionsHeader,
+    denied: 'listing the indexed collections. Enter a prefix that you may read',
+  },
+  collection: {
+    section: 'Collections',
+    render: collectionPage,
+    header: collectionsHeader,
+    denied: 'reading these entries, or this index',
+  },
+  queues: { section: 'Queues', render: queuesPage, header: queuesHeader, denied: 'listing these queues' },
+  queue: { section: 'Queues', render: queuePage, denied: 'reading this queue' },
+  job: { section: 'Queues', render: jobPage, header: jobHeader, denied: 'reading this queue' },
+  crons: { section: 'Crons', render: cronsPage, header: cronsHeader, denied: 'listing these crons' },
+  locks: {
+    section: 'Locks',
+    render: locksPage,
+    header: locksHeader,
+    denied: 'reading these locks. Enter the name of a lock that you may read',
+  },
+  leases: {
+    section: 'Leases',
+    render: leasesPage,
+    header: leasesHeader,
+    denied: 'listing leases, because some have keys that you may not read',
+  },
+  lease: { section: 'Leases', render: leasePage, denied: 'reading all keys of this lease' },
+  revoke: { section: 'Leases', render: revokePage, denied: 'reading all keys of this lease' },
+  namespaces: { section: 'Namespaces', render: namespacesPage, header: namespacesHeader, denied: 'this page' },
+};
+
+const READ_ONLY = 'this console is read-only: enable writes with --console write, or with the option allowWrites\n';
+
+const STATUS_BY_CODE: Readonly<Record<string, number>> = {
+  invalidArgument: 400,
+  invalidValue: 400,
+  futureRevision: 400,
+  permissionDenied: 403,
+  compacted: 410,
+  cronNotFound: 404,
+  cronNoInstance: 409,
+  cronInUse: 409,
+};
+
+/** @param path  below the console's own path, without a leading slash */
+export async function respond(
+  viewer: Viewer,
+  method: string,
+  path: string,
+  query: URLSearchParams,
+  readForm: () => Promise<Form> = async () => ({ type: undefined, body: '' }),
+): Promise<ConsoleResponse> {
+  let target: ReturnType<typeof parsePath>;
+  try {
+    target = parsePath(path);
+  } catch (error) {
+    return plain(400, `${errorMessage(error)}\n`);
+  }
+  const { page: name, entered } = target;
+  const context = { ...(entered === null ? viewer : viewerInside(viewer, entered)), query, entered };
+  if (name === CONSOLE_ACTION) return method === 'POST' ? act(context, readForm) : notAllowed('POST');
+  const page = name === '' ? name : CONSOLE_PAGES.find((each) => each === name);
+  if (page === undefined) return plain(404, '404 page not found\n');
+  if (method !== 'GET' && method !== 'HEAD') return notAllowed('GET, HEAD');
+  const route = ROUTES[page];
+  const result = await route.render(context).catch((error: unknown) => errorView(context, route, error));
+  if (typeof result === 'string') return plain(303, '', { location: result });
+  const notice = queueNotice(query) ?? noticeFor(query);
+  return 'body' in result ? result : renderView(result, frameOf(context, route.section, notice));
+}
+
+async function act(context: PageContext, readForm: () => Promise<Form>): Promise<ConsoleResponse> {
+  if (!context.allowWrites) return plain(403, READ_ONLY);
+  const action = context.query.get('do');
+  const choose = (): [ConsoleSection, () => Promise<string | View>] => {
+    if (isQueueAction(action)) return ['Queues', () => runQueueAction(context, action, readForm)];
+    if (action === 'save') return ['Keys', async () => saveKey(context, await readForm())];
+    if (action === 'delete') return ['Keys', () => deleteKey(context)];
+    if (action === 'revoke') return ['Leases', () => revokeLease(context)];
+    return ['Crons', () => runAction(context.store, context.query)];
+  };
+  const [section, run] = choose();
+  try {
+    const next = await run();
+    return typeof next === 'string'
+      ? plain(303, '', { location: next })
+      : renderView({ ...next, isLive: false }, frameOf(context, section));
+  } catch (error) {
+    const view = errorView(context, { section, denied: 'this change' }, error);
+    return renderView({ ...view, isLive: false }, frameOf(context, section));
+  }
+}
+
+function errorView(context: PageContext, { section, header, denied }: Omit<Route, 'render'>, thrown: unknown): View {
+  const error = blameNestedValue(thrown);
+  const code = isError(error) && 'code' in error ? String(error.code) : '';
+  const message =
+    code === 'permissionDenied' ? `Your roles do not allow ${denied}.` : errorMessage(error).slice(0, 2_000);
+  return {
+    title: section,
+    status: STATUS_BY_CODE[code] ?? 503,
+    header: header?.(context) ?? html`<h1>${section}</h1>`,
+    main: html`<p class="empty" role="alert">${code === 'unavailable' && html`<b class="wrong">The store is unavailable.</b> ${!isInNamespace(context) && link('./', context.isStandalone ? 'Show the overview' : 'Show the cluster')}<br>`}${message}</p>`,
+  };
+}
+
+function frameOf(context: PageContext, section: ConsoleSection, notice: string | null = null): Frame {
+  const { store, user, allowWrites, entered } = context;
+  return {
+    section,
+    notice,
+    hasOverview: isInNamespace(context) || context.isStandalone === true,
+    mode: [user !== null && html`User ${inline(user)} · `, allowWrites ? 'Writes enabled' : 'Read-only'],
+    namespace: isInNamespace(context) ? { prefix: store.prefix, leaveUrl: entered && OUTSIDE_URL } : null,
+  };
+}
+
+function notAllowed(allow: string): ConsoleResponse {
+  return plain(405, 'Method Not Allowed\n', { allow });
+}
+
+export function plain(status: number, body: string, headers: ConsoleResponse['headers'] = {}): ConsoleResponse {
+  return { status, body, headers: { ...SECURITY_HEADERS, 'content-type': 'text/plain; charset=utf-8', ...headers } };
+}

@@ -1,0 +1,158 @@
+/** The `backup` option of `open()`, and the checks that run before a store starts with it. Imported only if it is set. */
+import { errorMessage } from '../../../kernel/realms.ts';
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
+import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
+import { argumentWords, flagWords, quotedCommand, shellLine } from '../../../runtimes/host/shell/words.ts';
+import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../api/backup-target.ts';
+import { contactMemoryFor } from '../../backup/destinations/bucket-contact.ts';
+import { openDestination } from '../../backup/destinations/open.ts';
+import { checkPlacement, refuseToCreate } from '../../backup/destinations/placement.ts';
+import {
+  type DestinationSettings,
+  isAtAws,
+  type OptionSource,
+  resolveDestination,
+} from '../../backup/destinations/settings.ts';
+import type { BackupSettings } from '../../backup/hosted-uploader.ts';
+import { destinationIdOf } from '../../backup/local-record.ts';
+import { isInUse } from '../../backup/ownership.ts';
+import { readRetention } from '../../backup/retention.ts';
+import { createProgressMemory } from '../../backup/shared-progress.ts';
+import { describe } from '../../client/kv/bytes.ts';
+import { DirectoryError, InvalidArgumentError } from '../../client/kv/errors.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { warn, warnOnce } from '../../client/kv/warnings.ts';
+import { needsMigration } from '../../migrations/index.ts';
+
+/** The option, with the environment as it was when `open()` was called. */
+export interface GivenBackup extends Pick<OptionSource, 'env' | 'workingDirectory'> {
+  readonly options: ContinuousBackupOptions;
+}
+
+const TEXT_OPTIONS = {
+  to: 'backup.to',
+  endpoint: 'backup.endpoint',
+  region: 'backup.region',
+  accessKeyId: 'backup.accessKeyId',
+  secretAccessKey: 'backup.secretAccessKey',
+  sessionToken: 'backup.sessionToken',
+} as const;
+const OPTIONS: OptionNames<ContinuousBackupOptions> = {
+  to: true,
+  keep: true,
+  intervalMs: true,
+  endpoint: true,
+  region: true,
+  accessKeyId: true,
+  secretAccessKey: true,
+  sessionToken: true,
+  credentials: true,
+};
+
+/** Validates the option, and warns of a destination that would be lost with the store. Makes no request. */
+export async function toBackupSettings(given: GivenBackup, directory: DataPath): Promise<BackupSettings> {
+  const { options, ...environment } = given;
+  warnOfUnknownOptions('open: backup', options, OPTIONS);
+  for (const [option, name] of Object.entries(TEXT_OPTIONS)) {
+    const value: unknown = Reflect.get(options, option);
+    // Only the type is shown, because the value may hold a secret.
+    if (typeof value !== 'string' && (value !== undefined || option === 'to'))
+      throw new InvalidArgumentError(`${name} must be a string: got ${value === null ? 'null' : typeof value}`);
+  }
+  const { credentials } = options;
+  if (credentials !== undefined && typeof credentials !== 'function') {
+    const got = credentials === null ? 'null' : typeof credentials;
+    const remedy = 'Give fixed keys as backup.accessKeyId and backup.secretAccessKey';
+    throw new InvalidArgumentError(`backup.credentials must be a function: got ${got}. ${remedy}`);
+  }
+  const names = { ...TEXT_OPTIONS, credentials: 'backup.credentials' };
+  const settings = {
+    progress: createProgressMemory(),
+    intervalMs: toIntervalMs(options.intervalMs),
+    keepMs: toKeepMs(options.keep),
+    destination: withContact(resolveDestination(options, { ...environment, names, ErrorClass: InvalidArgumentError })),
+  };
+  const { destination } = settings;
+  const mistake = destination.kind === 'directory' ? destination.mistake : undefined;
+  if (mistake !== undefined) warn('backupMistyped', `backup.to ${mistake}`);
+  const warning = await checkPlacement(destination, directory, InvalidArgumentError);
+  if (warning !== null && mistake === undefined) warnOnce('backupOnSameDisk', warning, warning);
+  return { ...settings, destinationId: destinationIdOf(destination) };
+}
+
+function withContact(destination: DestinationSettings): DestinationSettings {
+  return destination.kind === 'bucket' ? { ...destination, contact: contactMemoryFor(destination.url) } : destination;
+}
+
+function toIntervalMs(given: number | undefined): number | undefined {
+  if (given === undefined || (Number.isInteger(given) && given >= 1 && given <= INTERVAL_MS_MAX)) return given;
+  const rule = `a whole number from 1 to ${INTERVAL_MS_MAX}`;
+  throw new InvalidArgumentError(`backup.intervalMs must be ${rule}: got ${describe(given)}`);
+}
+
+function toKeepMs(given: string | undefined): number | undefined {
+  if (given === undefined) return undefined;
+  if (typeof given === 'string')
+    return readRetention(given, 'backup.keep', InvalidArgumentError, (message) => warn('backupNotPruned', message));
+  throw new InvalidArgumentError(`backup.keep must be a duration with a unit, such as '7d': got ${describe(given)}`);
+}
+
+interface NewStore {
+  readonly directory: DataPath;
+  readonly name: string;
+  readonly isInstance: boolean;
+}
+
+/**
+ * Refuses to create a store whose destination holds a backup, or may. Call it before anything is created, so that the
+ * next attempt is refused too. It never restores the backup instead, because in a rolling deploy, where the old store
+ * still runs, that would fork the store.
+ * @throws DirectoryError  `directoryEmpty`
+ * @throws InvalidArgumentError  if the store would create a folder with a mistyped name
+ */
+export async function checkNewStore(
+  { destination: settings }: BackupSettings,
+  store: NewStore,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<void> {
+  const { directory } = store;
+  if (await holdsStore(directory)) return;
+  if (settings.kind === 'directory' && settings.mistake !== undefined)
+    await refuseToCreate(settings.path, 'backup.to', settings.mistake, InvalidArgumentError);
+  const empty = `the data directory "${directory.name}" holds no store`;
+  let refusal: string;
+  try {
+    if (!(await isInUse(await openDestination(settings), signal))) return;
+    refusal = `${empty}, but ${settings.name} holds a backup, so no empty store is created. ${remedies(settings, store)}`;
+  } catch (error) {
+    signal.throwIfAborted();
+    refusal = `${empty}, and none is created while its destination may hold a backup: ${errorMessage(error)}`;
+  }
+  // Another process may have created a shared store meanwhile, and started that backup.
+  if (!(await holdsStore(directory))) throw new DirectoryError('directoryEmpty', refusal);
+}
+
+/** A store writes its identity before it starts a backup. If that cannot be read, opening the store reports why. */
+async function holdsStore(directory: DataPath): Promise<boolean> {
+  try {
+    return (await readIdentityFile(directory)) !== null || (await needsMigration(directory));
+  } catch {
+    return true;
+  }
+}
+
+function remedies(destination: DestinationSettings, { directory, name, isInstance }: NewStore): string {
+  const hasEndpoint = destination.kind === 'bucket' && !isAtAws(destination);
+  const endpoint = hasEndpoint ? '. These commands need --s3-endpoint, unless AWS_ENDPOINT_URL is set' : '';
+  const isRenewed = destination.kind === 'bucket' && !('accessKeyId' in destination.credentials);
+  const common = ['--take-over', ...(isRenewed ? ['--aws-credentials'] : [])];
+  const command = (verb: string, flags: readonly string[]): string =>
+    quotedCommand(shellLine(['coterie', verb, ...argumentWords([destination.name], [...flags, ...common])]));
+  const data = flagWords('data', directory.name);
+  const restore = command('restore', name === 'a' ? data : [...data, ...flagWords('name', name)]);
+  const takeOver = command('backup', isInstance ? flagWords('endpoints', 'HOST:PORT') : data);
+  return (
+    `If its volume is not mounted, mount it. To restore the store, run ${restore}. ` +
+    `To start empty, use another destination, or start once without "backup" and run ${takeOver}${endpoint}`
+  );
+}

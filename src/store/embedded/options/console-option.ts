@@ -1,0 +1,61 @@
+/** The `console` option of `open()`. */
+import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
+import type { ConsoleMode } from '../../api/console.ts';
+import { describe } from '../../client/kv/bytes.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+
+export interface OpenConsoleOptions {
+  /**
+   * The port of the console. 0 picks a free one. It is required without `cluster`. With `cluster` and no port, these
+   * options apply to the console on the instance's own port.
+   */
+  readonly port?: number | undefined;
+  /** The address to listen on. Any other than loopback needs `cert` and `key`, or `insecure`. Default: `127.0.0.1`. */
+  readonly host?: string | undefined;
+  /** Allows changing jobs, queues and crons, editing keys and revoking leases. Default: false. */
+  readonly allowWrites?: boolean | undefined;
+  /**
+   * Called with the console's URL before `open()` resolves, if `port` is set. With `shared`, it is called whenever
+   * this process becomes the owner.
+   */
+  readonly onListening?: ((url: string) => void) | undefined;
+}
+
+/** The option as plain data, which can be passed to a member's thread. */
+export interface ConsoleSettings {
+  /** Undefined if the option was not given. */
+  readonly mode: ConsoleMode | undefined;
+  /** Null if the console has no port of its own. */
+  readonly at: Endpoint | null;
+}
+
+const OPTIONS: OptionNames<OpenConsoleOptions> = { port: true, host: true, allowWrites: true, onListening: true };
+const PORT_MAX = 65_535;
+
+export function toConsoleSettings(
+  given: number | false | OpenConsoleOptions | undefined,
+  hasCluster: boolean,
+): ConsoleSettings {
+  if (given === undefined || given === false) return { mode: given === false ? 'off' : undefined, at: null };
+  const options = typeof given === 'number' ? { port: given } : given;
+  if (typeof options !== 'object' || options === null)
+    throw new InvalidArgumentError(
+      `console must be a port such as 8080, { port, host, allowWrites } or false: got ${describe(given)}`,
+    );
+  warnOfUnknownOptions('open: console', options, OPTIONS);
+  const { port, host = '127.0.0.1', allowWrites = false, onListening }: OpenConsoleOptions = options;
+  if (typeof allowWrites !== 'boolean')
+    throw new InvalidArgumentError(`console.allowWrites must be true or false: got ${describe(allowWrites)}`);
+  if (typeof host !== 'string' || host === '')
+    throw new InvalidArgumentError(`console.host must be an address such as "127.0.0.1": got ${describe(host)}`);
+  if (onListening !== undefined && typeof onListening !== 'function')
+    throw new InvalidArgumentError(`console.onListening must be a function: got ${describe(onListening)}`);
+  const mode = allowWrites ? 'write' : 'read';
+  if (port === undefined && hasCluster) return { mode, at: null };
+  if (port === undefined || !Number.isInteger(port) || port < 0 || port > PORT_MAX)
+    throw new InvalidArgumentError(
+      `the console's port must be a whole number from 0 to ${PORT_MAX}: got ${describe(port)}`,
+    );
+  return { mode, at: { host, port } };
+}

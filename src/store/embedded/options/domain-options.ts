@@ -1,0 +1,13 @@
+import { DOMAIN_RULE, type DomainSettings, isDomain } from '../../api/domains.ts';
+import { describe } from '../../client/kv/bytes.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
+
+/** Validates the options of `open()` that name domains. */
+export function toDomainSettings(instance: string, settings: DomainSettings): DomainSettings {
+  for (const [option, value] of Object.entries(settings)) {
+    if (value !== undefined && !isDomain(value))
+      throw new InvalidArgumentError(`${option} ${DOMAIN_RULE}: got ${describe(value)}`);
+  }
+  // A leader domain may name an instance, whose member gets another name when it is replaced.
+  return settings.leaderDomain === undefined ? settings : { ...settings, domain: settings.domain ?? instance };
+}

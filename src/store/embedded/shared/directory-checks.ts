@@ -1,0 +1,58 @@
+/** What a process must know about a shared directory before it connects, and before it takes the lock. */
+
+import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { adviseChown, describeDenial } from '../../../runtimes/host/directory/changed-user.ts';
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
+import { IDENTITY_FILE, type Identity, readOwner } from '../../../runtimes/host/directory/directory.ts';
+import { isError, isMissing } from '../../../runtimes/host/disk.ts';
+import { DirectoryError } from '../../client/kv/errors.ts';
+import { needsMigration } from '../../migrations/index.ts';
+
+const ROOT_UID = 0;
+
+/**
+ * Returns the uid that owns the store's files if this process runs as root instead. Root may connect, but must not take
+ * the lock, because the files that it would write could keep their owner from opening the store.
+ * @throws DirectoryError if this process runs as any other user
+ */
+export async function findOtherUser(directory: DataPath): Promise<number | null> {
+  const ownUid = process.geteuid?.();
+  const file = await stat(join(directory.path, IDENTITY_FILE)).catch((cause: Error) => {
+    if (isMissing(cause) || isError(cause, 'ENOTDIR')) return null;
+    const remedy = describeDenial(directory.path, IDENTITY_FILE, cause) ?? "Run as the user who owns the store's files";
+    const message = `cannot use "${directory.name}": ${cause.message}. ${remedy}`;
+    throw new DirectoryError('directoryUnusable', message, { cause });
+  });
+  if (ownUid === undefined || file === null || file.uid === ownUid) return null;
+  if (ownUid === ROOT_UID) return file.uid;
+  const problem = `the store in "${directory.name}" belongs to uid ${file.uid}, but this process runs as uid ${ownUid}`;
+  const remedy = `run as the user who owns the store's files. ${adviseChown(directory.path)}`;
+  throw new DirectoryError('directoryUnusable', `${problem}: ${remedy}`);
+}
+
+/** Returns the identity of a store that this version can open without creating or migrating it. */
+export async function requireStore(directory: DataPath): Promise<Identity> {
+  if (await needsMigration(directory)) {
+    const remedy = "open it once in your program, or run 'coterie migrate' on it";
+    throw new DirectoryError('directoryFormat', `"${directory.name}" has the format of release 0.1: ${remedy}`);
+  }
+  const identity = await readOwner(directory);
+  if (identity !== null) return identity;
+  throw new DirectoryError('directoryUnusable', `no store found in "${directory.name}": expected a data directory`);
+}
+
+/** Only a running member knows its current peers, so a command takes any former peer as the sign of a cluster. */
+export function refuseClusterMember(directory: DataPath): void {
+  if (!existsSync(join(directory.path, 'peers.json'))) return;
+  const problem = `"${directory.name}" holds a member of a cluster, which a command does not start`;
+  const remedy =
+    "give the cluster's addresses in --endpoints. To read a copy of a member, see 'coterie member salvage --help'";
+  throw new DirectoryError('directoryForeign', `${problem}: ${remedy}`);
+}
+
+export function describeMissingBackup(directory: DataPath): string {
+  const problem = `"${directory.name}" is not backed up, because the process that runs its store has no "backup" option`;
+  return `${problem}: pass that option to every open()`;
+}

@@ -1,0 +1,263 @@
+import type { QueueStatus } from '../api/calls/queue-stats.ts';
+import type { Backend } from '../client/backends/backend.ts';
+import { PrefixedBackend } from '../client/backends/prefixed.ts';
+import { BackedKeyValueStore } from '../client/kv/backed-key-value-store.ts';
+import type { Bytes } from '../client/kv/bytes.ts';
+import { InvalidArgumentError } from '../client/kv/errors.ts';
+import { interruptible } from '../client/kv/interruptible.ts';
+import type { KeyValue } from '../client/kv/key-value.ts';
+import { positive } from '../client/kv/operations.ts';
+import { CALL_OPTIONS, type CallOptions } from '../client/kv/options/call-options.ts';
+import { warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import { refuseFilter } from '../client/kv/options/unsafe-options.ts';
+import { describePrefix, prefixOf, setScope } from '../client/kv/scope.ts';
+import { backgroundIterator, traced } from '../client/kv/traces.ts';
+import { asWrite } from '../client/kv/transact/outside-writes.ts';
+import { warnOnce } from '../client/kv/warnings.ts';
+import { CollectionCaches } from '../recipes/collection/caches.ts';
+import { type Collection, StoredCollection } from '../recipes/collection/collection.ts';
+import type { AnyIndexDefinition, CollectionOptions } from '../recipes/collection/indexes/types.ts';
+import { type CronOptions, cron, type Run } from '../recipes/cron/cron.ts';
+import { type CronStatus, removeCron, triggerCron } from '../recipes/cron/cron-admin.ts';
+import { type ListOptions, listCrons, listQueues } from '../recipes/listing.ts';
+import {
+  acquire,
+  ELECT_OPTIONS,
+  type ElectOptions,
+  type Held,
+  type HoldOptions,
+  type IfAvailable,
+  LOCK_OPTIONS,
+  observeLeaders,
+  type Semaphore,
+  type Term,
+} from '../recipes/lock/lock.ts';
+import { type Queue, type QueueOptions, StoredQueue } from '../recipes/queue/queue.ts';
+import type { Worker } from '../recipes/queue/worker/worker.ts';
+import type { RateLimit } from '../recipes/rate-limiter/permits.ts';
+import { type RateLimiter, RateLimiters } from '../recipes/rate-limiter/rate-limiter.ts';
+import type { StandardSchema } from '../recipes/standard-schema.ts';
+import { StoredTopic, type Topic, type TopicOptions } from '../recipes/topic/topic.ts';
+import { type ClearOptions, clearNamespace } from './namespaces/clear.ts';
+import { nestedPrefix, OpenNamespaces } from './namespaces/open-namespaces.ts';
+import { OverlapWarnings } from './namespaces/overlaps.ts';
+import type { Store } from './store.ts';
+
+/** What a store shares with all its namespaces. */
+interface Shared {
+  readonly root: BackedStore;
+  /** The root's backend, which adds no prefix. */
+  readonly backend: Backend;
+  readonly namespaces: OpenNamespaces<BackedStore>;
+  readonly overlaps: OverlapWarnings;
+  readonly collections: CollectionCaches;
+}
+
+/** Implements `Store` by adding namespaces and the recipes to the key-value client. */
+export class BackedStore extends BackedKeyValueStore implements Store {
+  readonly #rateLimiters = new RateLimiters(this, (id) => this.secondsLeft(id));
+  readonly #shared: Shared;
+
+  /** @param shared  only for a namespace */
+  constructor(backend: Backend, shared?: Shared) {
+    super(backend);
+    this.#shared = shared ?? {
+      root: this,
+      backend,
+      namespaces: new OpenNamespaces(),
+      overlaps: new OverlapWarnings(),
+      collections: new CollectionCaches(),
+    };
+  }
+
+  /** The whole prefix of a namespace, or no bytes for a store. It is not part of `Store`. */
+  get prefix(): Uint8Array {
+    return prefixOf(this);
+  }
+
+  namespace(prefix: Bytes): BackedStore {
+    const whole = nestedPrefix(this.prefix, prefix);
+    const { namespaces, overlaps } = this.#shared;
+    if (this.isClosed) {
+      // As with a queue or a collection of a closed store, it is the calls that fail.
+      const closed = new BackedNamespace(this.#shared, whole);
+      closed.#closeAlone();
+      return closed;
+    }
+    const open = namespaces.get(whole);
+    if (open !== undefined) return open;
+    const created = new BackedNamespace(this.#shared, whole);
+    namespaces.add(whole, created);
+    overlaps.onOpened(whole);
+    return created;
+  }
+
+  /** For one request of the console. The store does not keep this view, so it needs no closing. It is not part of `Store`. */
+  temporaryNamespace(prefix: Bytes): BackedStore {
+    if (this.isClosed) return this.namespace(prefix);
+    return new BackedNamespace(this.#shared, nestedPrefix(this.prefix, prefix));
+  }
+
+  /** The store of which this is a namespace, or else this store. It is not part of `Store`. */
+  get root(): BackedStore {
+    return this.#shared.root;
+  }
+
+  /** Whether `open()` runs the store without a cluster, for the console. It is not part of `Store`. */
+  get isStandalone(): boolean {
+    return this.#shared.backend.isStandalone ?? false;
+  }
+
+  async clear(options: ClearOptions = {}): Promise<number> {
+    if (this === this.root)
+      throw new InvalidArgumentError(
+        'clear() empties only a namespace, not the whole store: call it on the result of namespace(prefix)',
+      );
+    return await asWrite(this, 'namespace.clear()', () => clearNamespace(this, options));
+  }
+
+  override close(): Promise<void> {
+    // A second call must not close the views that have replaced these.
+    if (this.isClosed) return super.close();
+    const { root, namespaces, overlaps } = this.#shared;
+    for (const view of namespaces.within(this.prefix)) {
+      view.#closeAlone();
+      if (this !== root) overlaps.onClosed(view.prefix);
+    }
+    return super.close();
+  }
+
+  /** A namespace stops its work at once, and has no connection to wait for. */
+  #closeAlone(): void {
+    this.#shared.namespaces.delete(this.prefix, this);
+    void super.close();
+  }
+
+  protected override closedMessage(): string {
+    if (this.#shared.root.isClosed) return super.closedMessage();
+    return `${describePrefix(this.prefix)} is closed: call namespace() on an open store or namespace to get a new view`;
+  }
+
+  lock(name: string, options: IfAvailable): Promise<Held | null>;
+  lock(name: string, options?: HoldOptions): Promise<Held>;
+  lock<R>(name: string, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: IfAvailable, work: (lock: Held | null) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: HoldOptions, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
+  async lock<R>(
+    name: string,
+    optionsOrWork: HoldOptions | ((lock: Held) => R | PromiseLike<R>) = {},
+    work?: (lock: Held) => R | PromiseLike<R>,
+  ): Promise<Held | null | R> {
+    if (typeof optionsOrWork === 'function') {
+      const advice = 'lock() ignores options that come after the function: write lock(name, options, work)';
+      if (work !== undefined) warnOnce('unknownOption', 'lock options last', advice);
+      return this.lock(name, {}, optionsOrWork);
+    }
+    refuseFilter('lock', optionsOrWork);
+    warnOfUnknownOptions('lock', optionsOrWork, LOCK_OPTIONS);
+    const held = await traced('lock', 'internal', () => acquire(this, { ...optionsOrWork, name, permits: 1 }));
+    if (work === undefined) return held;
+    await using lock = held;
+    return await work(lock);
+  }
+
+  semaphore(name: string, permits: number): Semaphore {
+    positive(permits, 'permits');
+    return {
+      acquire: async (options: HoldOptions = {}) => {
+        refuseFilter('acquire', options);
+        warnOfUnknownOptions('acquire', options, LOCK_OPTIONS);
+        return await traced('acquire', 'internal', () => acquire(this, { ...options, name, permits }));
+      },
+    };
+  }
+
+  async elect(name: string, options: ElectOptions = {}): Promise<Term> {
+    refuseFilter('elect', options);
+    warnOfUnknownOptions('elect', options, ELECT_OPTIONS);
+    const { value = '' } = options;
+    return await traced('elect', 'internal', () => acquire(this, { ...options, name, value, permits: 1 }));
+  }
+
+  leaders(name: string, options: CallOptions = {}): AsyncIterable<KeyValue | null> {
+    warnOfUnknownOptions('leaders', options, CALL_OPTIONS);
+    const observe = (signal: AbortSignal) => backgroundIterator(observeLeaders(this, name, { signal }));
+    return { [Symbol.asyncIterator]: () => interruptible(options.signal, observe) };
+  }
+
+  queue<T, Result = unknown>(name: string, options: QueueOptions = {}): Queue<T, Result> {
+    this.#checkOverlaps('queue/');
+    return new StoredQueue<T, Result>(this, name, options);
+  }
+
+  cron(name: string, pattern: string, work: (run: Run) => unknown, options: CronOptions = {}): Promise<Worker> {
+    this.#checkOverlaps('cron/');
+    return cron(this, name, pattern, work, options);
+  }
+
+  queues(options: ListOptions = {}): Promise<QueueStatus[]> {
+    return listQueues(this, options);
+  }
+
+  crons(options: ListOptions = {}): Promise<CronStatus[]> {
+    return listCrons(this, options);
+  }
+
+  triggerCron(name: string, options: CallOptions = {}): Promise<void> {
+    return triggerCron(this, name, options);
+  }
+
+  removeCron(name: string, options: CallOptions = {}): Promise<boolean> {
+    return removeCron(this, name, options);
+  }
+
+  rateLimiter(name: string, options: RateLimit): RateLimiter {
+    this.#checkOverlaps('limiter/');
+    return this.#rateLimiters.named(name, options);
+  }
+
+  topic<T>(name: string, options: TopicOptions = {}): Topic<T> {
+    this.#checkOverlaps('topic/');
+    return new StoredTopic(this, name, options);
+  }
+
+  collection<
+    Input,
+    Output,
+    const Indexes extends Readonly<Record<string, AnyIndexDefinition<Output>>> = Record<never, never>,
+  >(
+    prefix: string,
+    schema: StandardSchema<Input, Output>,
+    options?: CollectionOptions<Indexes>,
+  ): Collection<Input, Output, Indexes> {
+    const collection = new StoredCollection(this, prefix, schema, options, this.#shared.collections);
+    this.#checkOverlaps(prefix);
+    if (options?.indexes !== undefined) this.#checkOverlaps('_coterie/');
+    return collection;
+  }
+
+  #checkOverlaps(usedPrefix: string): void {
+    this.#shared.overlaps.onUsed(this.prefix, usedPrefix);
+  }
+}
+
+/** Implements `Namespace`. Its type lacks the calls that act on the whole store, but JavaScript can still make them. */
+class BackedNamespace extends BackedStore {
+  constructor(shared: Shared, prefix: Uint8Array) {
+    super(new PrefixedBackend(shared.backend, prefix), shared);
+    setScope(this, { root: shared.root, prefix, isClosed: () => this.isClosed });
+  }
+
+  override async compact(): Promise<never> {
+    throw this.#notOffered('compact');
+  }
+
+  override async backup(): Promise<never> {
+    throw this.#notOffered('backup');
+  }
+
+  #notOffered(call: string): InvalidArgumentError {
+    const problem = `${describePrefix(this.prefix)} has no ${call}(), because that acts on the whole store`;
+    return new InvalidArgumentError(`${problem}: call it on the result of open() or connect()`);
+  }
+}

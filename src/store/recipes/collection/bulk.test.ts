@@ -1,0 +1,236 @@
+/** What does not depend on the backend. `collection.suite.ts` has the rest. */
+import assert from 'node:assert/strict';
+import { after, beforeEach, test } from 'node:test';
+import { z } from 'zod';
+import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
+import { BackedStore } from '../../facade/backed-store.ts';
+import { outliving } from '../embedded.fixture.ts';
+
+const backend = await EmbeddedBackend.start(null, 'a');
+const other = new BackedStore(backend);
+const writes = (request) => ['put', 'delete'].includes(request.type) || (request.success?.some(writes) ?? false);
+/** Runs before each write of `store`. */
+let onWrite = () => {};
+const store = new BackedStore({
+  ...outliving(backend),
+  async call(request, signal) {
+    if (writes(request)) await onWrite();
+    return backend.call(request, signal);
+  },
+});
+after(() => other.close());
+beforeEach(() => {
+  onWrite = () => {};
+  return other.delete({ prefix: '' });
+});
+
+const Task = z.object({ at: z.number(), visits: z.number().default(0), text: z.string().optional() });
+const indexes = { at: { fields: ['at'] } };
+const tasks = store.collection('t/', Task, { indexes });
+const otherTasks = other.collection('t/', Task, { indexes });
+const byTime = tasks.index('at');
+const keyOf = (at) => String(1_000 + at);
+const visit = (task) => ({ ...task, visits: task.visits + 1 });
+const visitCounts = async () => new Set(await Array.fromAsync(tasks.list(), ({ value }) => value.visits));
+const fill = (length, text) => Promise.all(Array.from({ length }, (_, at) => otherTasks.put(keyOf(at), { at, text })));
+
+function beforeFirstWrite(work) {
+  onWrite = () => {
+    onWrite = () => {};
+    return work();
+  };
+}
+
+test('a query that may select more than was meant is refused, and changes nothing', async () => {
+  await fill(3);
+  const common = [undefined, null, 'a', {}, { all: false }, { all: 'yes' }, { prefix: '' }, { from: '' }];
+  const unknown = ['limit', 'filter', 'dryRun', 'cursor', 'revision'].map((name) => ({ all: true, [name]: 1 }));
+  const byKey = [{ where: { at: 1 } }, { from: '1', to: undefined }, { to: null }, { to: 2_000 }, { to: new Date() }];
+  const byIndex = [
+    ...[{ where: {} }, { where: undefined, from: 0 }, { where: { at: undefined } }, { from: 0, to: undefined }],
+    ...[{ to: new Date() }, { to: '5' }, { from: 0, to: new Date() }, { from: true }, { to: new Date('never') }],
+  ];
+  for (const [target, queries] of [
+    [tasks, byKey],
+    [byTime, byIndex],
+  ]) {
+    for (const query of [...common, ...unknown, { all: true, onProgress: 1 }, ...queries]) {
+      await assert.rejects(target.deleteMany(query), { code: 'invalidArgument' }, JSON.stringify(query));
+      await assert.rejects(target.updateMany(query, visit), { code: 'invalidArgument' }, JSON.stringify(query));
+    }
+    await assert.rejects(target.updateMany({ all: true }, { visits: 1 }), /a function/);
+  }
+  assert.deepEqual([await tasks.count(), await visitCounts()], [3, new Set([0])]);
+});
+
+test('a stale row does not make its type a stored one', async () => {
+  await fill(3);
+  await other.collection('t/', z.any(), { indexes }).put('old', { at: '2020' });
+  await other.delete('t/old');
+  await assert.rejects(byTime.deleteMany({ from: 0, to: new Date() }), /"to" must be a number/);
+  await other.delete({ prefix: 't/', to: `t/${keyOf(2)}` });
+  assert.equal(await byTime.deleteMany({ to: 5 }), 1);
+});
+
+test('entries are selected by an element of an array or by a missing value, and all their rows are maintained', async () => {
+  const Post = z.object({ tags: z.array(z.string()), closedAt: z.number().optional() });
+  const posts = store.namespace('blog/').collection('posts/', Post, {
+    indexes: {
+      tag: { fields: ['tags', 'closedAt'], arrayField: 'tags', includeMissing: true },
+      closed: { fields: ['closedAt'], includeMissing: true },
+    },
+  });
+  // Eight entries have more rows than one transaction can move.
+  const tags = Array.from({ length: 80 }, (_, at) => `tag${at}`);
+  for (let at = 0; at < 9; at += 1) await posts.put(keyOf(at), { tags });
+  const [byTag, byClosed] = [posts.index('tag'), posts.index('closed')];
+  assert.equal(await byClosed.deleteMany({ to: 5 }), 0);
+  await assert.rejects(byTag.deleteMany({ all: true }), /one element of the array/);
+  const close = (post, key) => (key === keyOf(0) ? post : { ...post, closedAt: 1 });
+  assert.equal(await byTag.updateMany({ where: { tags: 'tag7', closedAt: null } }, close), 8);
+  assert.equal(await byTag.deleteMany({ where: { tags: 'tag3' }, to: 5 }), 8);
+  assert.equal(await byClosed.deleteMany({ where: { closedAt: null } }), 1);
+  assert.equal(await store.count({ prefix: 'blog/_coterie/index/posts%2F/v2/' }), 0);
+});
+
+test('an index that is not ready is refused, and an empty collection is not', async () => {
+  assert.equal(await byTime.deleteMany({ to: new Date() }), 0);
+  await other.put('t/raw', '{"at":1}');
+  await assert.rejects(byTime.deleteMany({ to: 5 }), { code: 'indexNotReady' });
+});
+
+test('an update visits each entry once, although it moves entries ahead and the history is compacted', async () => {
+  await fill(60);
+  onWrite = async () => other.compact((await other.put('x', '')).revision);
+  assert.equal(await byTime.updateMany({ from: 0 }, (task) => visit({ ...task, at: task.at + 1_000 })), 60);
+  assert.deepEqual(await visitCounts(), new Set([1]));
+  assert.equal(await byTime.count({ from: 1_000, verify: false }), 60);
+});
+
+test('an entry is changed only if it still matches, wherever in the range it has moved', async () => {
+  await fill(60);
+  beforeFirstWrite(async () => {
+    for (const at of [0, 40]) await otherTasks.put(keyOf(at), { at: 500 });
+    await otherTasks.put(keyOf(41), { at: -1 });
+    await otherTasks.delete(keyOf(42));
+  });
+  assert.equal(await byTime.deleteMany({ to: 100 }), 57);
+  assert.deepEqual(await Array.fromAsync(tasks.list(), ({ key }) => key), [keyOf(0), keyOf(40)]);
+});
+
+test('a call ends although entries are added faster than it deletes them', async () => {
+  await fill(20);
+  let added = 20;
+  onWrite = () => Promise.all(Array.from({ length: 20 }, () => otherTasks.put(keyOf(added++), { at: added })));
+  assert.equal(await tasks.deleteMany({ all: true }), 20);
+});
+
+test('a conflict repeats fewer entries each time', async () => {
+  await fill(8);
+  const runs = [];
+  let conflicts = 3;
+  onWrite = () => conflicts-- > 0 && otherTasks.put(keyOf(0), { at: 0 });
+  await tasks.updateMany({ all: true }, (task, key) => runs.push(key) && visit(task));
+  assert.deepEqual([runs.length, await visitCounts()], [8 + 4 + 2 + 8, new Set([1])]);
+});
+
+test('large values are split over requests that fit, and one that is too large fails the call', async () => {
+  await fill(10, 'x'.repeat(400_000));
+  assert.equal(await tasks.updateMany({ all: true }, visit), 10);
+  const grow = (task) => ({ ...task, text: 'x'.repeat(2_000_000) });
+  await assert.rejects(tasks.updateMany({ all: true }, grow), { code: 'requestTooLarge' });
+});
+
+test('progress is reported for each batch, an abort keeps the finished batches, and a repeat skips them', async () => {
+  await fill(40);
+  const cancel = new AbortController();
+  const markDone = (task) => ({ ...task, visits: 1 });
+  const interrupted = tasks.updateMany(
+    { all: true, signal: cancel.signal, onProgress: () => cancel.abort() },
+    markDone,
+  );
+  await assert.rejects(interrupted, { name: 'AbortError' });
+  const reports = [];
+  assert.equal(await tasks.updateMany({ all: true, onProgress: (report) => reports.push(report) }, markDone), 32);
+  assert.deepEqual(
+    [reports[0], reports.at(-1)],
+    [
+      { matched: 8, changed: 0 },
+      { matched: 40, changed: 32 },
+    ],
+  );
+});
+
+test('an entry that fails the schema is refused, reported or repaired, and is deleted like any other', async () => {
+  await fill(2);
+  await other.put('t/old', '{"time":7}');
+  await other.put('t/text', 'no JSON');
+  await assert.rejects(tasks.updateMany({ all: true }, visit), { code: 'invalidValue' });
+  const invalid = [];
+  const query = { all: true, onInvalid: (_, { key }) => invalid.push(key) };
+  assert.equal(await tasks.updateMany(query, visit), 2);
+  assert.equal(await tasks.updateMany({ ...query, repair: ({ time }) => ({ at: time }) }, (task) => task), 1);
+  assert.deepEqual([invalid, await byTime.count({ where: { at: 7 } })], [['old', 'text', 'text'], 1]);
+  await assert.rejects(
+    tasks.updateMany(query, () => ({ at: 'never' })),
+    { code: 'invalidValue' },
+  );
+  assert.equal(await tasks.deleteMany({ from: 'a' }), 2);
+});
+
+test('an entry whose lease ends during its batch is not brought back', async () => {
+  await fill(2);
+  const lease = await other.lease(600);
+  await otherTasks.put('leased', { at: 5 }, { lease });
+  beforeFirstWrite(() => lease[Symbol.asyncDispose]());
+  assert.equal(await byTime.updateMany({ all: true }, visit), 2);
+  assert.equal(await tasks.get('leased'), null);
+});
+
+test('options after the query are refused, not ignored', async () => {
+  await fill(3);
+  const refusal = { code: 'invalidArgument', message: /takes its options in the query/ };
+  for (const target of [tasks, byTime]) {
+    await assert.rejects(target.deleteMany({ all: true }, { dryRun: true }), refusal);
+    await assert.rejects(target.updateMany({ all: true }, visit, { signal: AbortSignal.abort() }), refusal);
+  }
+  assert.deepEqual([await tasks.count(), await visitCounts()], [3, new Set([0])]);
+});
+
+test('a function that returns nothing is told what to return, and for which entry', async () => {
+  await fill(1);
+  const refusal = { code: 'invalidArgument', message: new RegExp(`must return the new value of 't/${keyOf(0)}'`) };
+  await assert.rejects(
+    tasks.updateMany({ all: true }, () => {}),
+    refusal,
+  );
+});
+
+test('a transaction refuses a bulk call, and says what to do instead', async () => {
+  const refusal = { code: 'invalidArgument', message: /cannot be part of a transaction/ };
+  await store.transact((tx) => {
+    for (const target of [tasks.in(tx), tasks.in(tx).index('at')]) {
+      assert.throws(() => target.deleteMany({ all: true }), refusal);
+      assert.throws(() => target.updateMany({ all: true }, visit), refusal);
+    }
+  });
+});
+
+test('updateMany does not write an entry that stays the same JSON value', async () => {
+  const documents = store.collection('d/', z.any());
+  const texts = [
+    '{ "b": [1.0, 1e2], "a": "\\u00e9" }\n',
+    '\ufeff{"b":{"z":1,"2":2,"1":3},"a":null}',
+    '{"b": 9007199254740993, "a": 0.10000000000000000001}',
+  ];
+  for (const [at, text] of texts.entries()) await store.put(`d/${at}`, text);
+  onWrite = () => assert.fail('nothing has changed');
+  assert.equal(await documents.updateMany({ all: true }, ({ a, b }) => ({ a, b })), 0);
+});
+
+test('updateMany writes a change of only the order of elements, or of digits that JavaScript rounds', async () => {
+  await store.put('d/short', '[1,2]');
+  await store.put('d/long', '[{"id":9007199254740993},{"id":9007199254740992}]');
+  assert.equal(await store.collection('d/', z.any()).updateMany({ all: true }, (ids) => ids.toReversed()), 2);
+  assert.equal((await store.get('d/long')).valueText, '[{"id":9007199254740992},{"id":9007199254740993}]');
+});

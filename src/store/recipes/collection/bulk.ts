@@ -1,0 +1,245 @@
+/**
+ * `deleteMany` and `updateMany`.
+ *
+ *   1. Scan a snapshot for the keys of the matching entries. So the call ends however fast entries are added, and an entry
+ *      that moves in the index is found once. After a compaction, the scan continues at the latest revision.
+ *   2. If there is a filter, read those entries, and keep the keys of the ones that it accepts.
+ *   3. In a transaction for each batch of keys, read the entries again, and change those that still match both the query
+ *      and the filter.
+ */
+import { toByteString } from '../../api/byte-string.ts';
+import { describe, toKey } from '../../client/kv/bytes.ts';
+import type { RawKeyValue } from '../../client/kv/direct-reads.ts';
+import { InvalidArgumentError, InvalidValueError } from '../../client/kv/errors.ts';
+import type { KeyValue } from '../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
+import type { CallOptions } from '../../client/kv/options/call-options.ts';
+import type { OptionNames } from '../../client/kv/options/unknown-options.ts';
+import type { Selection } from '../../client/kv/selection.ts';
+import { asWrite } from '../../client/kv/transact/outside-writes.ts';
+import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
+import { commitInBatches } from './batches.ts';
+import { type EntryTest, entryTest, keysOfKeptEntries } from './bulk-filter.ts';
+import type { BulkFilterOptions, BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts';
+import { type Entry, type EntryCodec, jsonOrText } from './entry-codec.ts';
+import type { EntryPut, EntryWriter } from './entry-writer.ts';
+import { isSameJsonValue } from './exact-numbers.ts';
+import { isSameKey } from './indexes/layout.ts';
+import { isFields } from './json-parts.ts';
+import { parseQuery, type QueryCall, type QueryTarget } from './parse-query.ts';
+import type { UncheckedQuery } from './query-range.ts';
+
+/** The entries of a collection, selected by key or by an index. */
+export interface BulkTarget extends QueryTarget {
+  /** Whether `entryKeys` can yield a key twice. */
+  readonly mayRepeat: boolean;
+  /** @throws InvalidArgumentError if a bound has another type than the values with which it is compared */
+  checkBounds(query: UncheckedQuery, options: CallOptions): Promise<void>;
+  /** Yields the store's keys of the entries in the range, and possibly of others. */
+  entryKeys(keys: Selection, options: CallOptions): AsyncIterable<Uint8Array>;
+  isInRange(entry: RawKeyValue, keys: Selection): boolean;
+}
+
+/** What a batch does to one entry. A write without a put deletes it. */
+type Outcome = { readonly put: EntryPut | null } | 'unchanged' | InvalidValueError;
+
+interface BulkCall {
+  readonly query: UncheckedQuery;
+  readonly keys: Selection | null;
+  readonly options: BulkUpdateOptions;
+  /** Whether the call must remember its entries, so that it changes none twice. */
+  readonly skipsRepeats: boolean;
+  readonly hasFilter: boolean;
+  /** Applies the filter. Without one, every entry matches. */
+  readonly test: EntryTest;
+  decide(key: string, kv: KeyValue): Promise<Outcome>;
+}
+
+type BulkQuery<Output> = UncheckedQuery & BulkUpdateOptions & BulkFilterOptions<Output>;
+
+const SELECTORS = ['from', 'to', 'prefix', 'where'] as const;
+const BULK_OPTIONS: OptionNames<BulkOptions & BulkFilterOptions<unknown>> = {
+  filter: true,
+  all: true,
+  onProgress: true,
+  signal: true,
+  entriesPerSecond: true,
+};
+const UPDATE_OPTIONS: OptionNames<BulkUpdateOptions> = { ...BULK_OPTIONS, onInvalid: true, repair: true };
+const DELETE_MANY: QueryCall = { name: 'deleteMany', optionNames: BULK_OPTIONS, unknownOptions: 'refuse' };
+const UPDATE_MANY: QueryCall = { name: 'updateMany', optionNames: UPDATE_OPTIONS, unknownOptions: 'refuse' };
+
+export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, UncheckedQuery> {
+  readonly #store: KeyValueStore;
+  readonly #codec: EntryCodec<Input, Output>;
+  readonly #writer: EntryWriter;
+  readonly #target: BulkTarget;
+
+  constructor(store: KeyValueStore, codec: EntryCodec<Input, Output>, writer: EntryWriter, target: BulkTarget) {
+    this.#store = store;
+    this.#codec = codec;
+    this.#writer = writer;
+    this.#target = target;
+  }
+
+  async deleteMany(query: BulkQuery<Output> = {}, extra?: unknown): Promise<number> {
+    refuseExtraArgument(DELETE_MANY, extra);
+    const parsed = this.#parse(DELETE_MANY, query);
+    // An entry that fails the schema does not match a filter, and a delete reports no such entry.
+    const test: EntryTest = async (kv) => (await parsed.test(kv)) === true;
+    const call = { ...parsed, test, skipsRepeats: false, decide: async () => ({ put: null }) };
+    return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#run(call));
+  }
+
+  async updateMany(
+    query: BulkQuery<Output>,
+    change: (value: Output, key: string) => Input | Promise<Input>,
+    extra?: unknown,
+  ): Promise<number> {
+    if (typeof change !== 'function')
+      throw new InvalidArgumentError(
+        `updateMany() takes a query, and a function that returns an entry's new value: got ${describe(change)}`,
+      );
+    refuseExtraArgument(UPDATE_MANY, extra);
+    const parsed = this.#parse(UPDATE_MANY, query);
+    const { onInvalid, repair } = parsed.options;
+    const decide: BulkCall['decide'] = async (key, kv) => {
+      let isStoredValueValid = false;
+      const changeValue = async (value: Output | null): Promise<Input> => {
+        isStoredValueValid = true;
+        const changed = await change(value as Output, key); // null only if the schema accepts that
+        if (changed !== undefined) return changed;
+        throw new InvalidArgumentError(
+          `the function of updateMany() must return the new value of '${kv.keyText}': got undefined. To leave an entry as it is, exclude it with the option "filter"`,
+        );
+      };
+      try {
+        const encoded = await this.#writer.normalize(key, await this.#codec.updated(key, kv, changeValue, repair));
+        if (isSameJsonValue(encoded.text, kv.valueText)) return 'unchanged';
+        return { put: { ...encoded, expiry: { lease: kv.lease } } };
+      } catch (error) {
+        if (error instanceof InvalidValueError && !isStoredValueValid && onInvalid !== undefined) return error;
+        throw error;
+      }
+    };
+    const call = { ...parsed, skipsRepeats: this.#target.mayRepeat, decide };
+    return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#run(call));
+  }
+
+  #parse(call: QueryCall, query: BulkQuery<Output>): Omit<BulkCall, 'skipsRepeats' | 'decide'> {
+    const { range, options } = parseQuery(this.#target, call, query);
+    requireExplicitSelection(call.name, query);
+    for (const name of ['onProgress', 'onInvalid', 'repair'] as const)
+      if (options[name] !== undefined && typeof options[name] !== 'function')
+        throw new InvalidArgumentError(`"${name}" must be a function: got ${describe(options[name])}`);
+    const test = entryTest(this.#codec, options.filter, options.repair);
+    return { query, keys: range.keys, options, hasFilter: options.filter !== undefined, test };
+  }
+
+  async #run(call: BulkCall): Promise<number> {
+    const { query, keys, options } = call;
+    const { signal, entriesPerSecond, onProgress, onInvalid } = options;
+    await this.#target.checkBounds(query, { signal });
+    if (keys === null) return 0;
+    const body = async (transaction: OpenTransaction, batch: readonly Uint8Array[]) => {
+      const outcomes: { kv: KeyValue; outcome: Outcome }[] = [];
+      let bytes = 0;
+      const { sharedKeys } = this.#writer;
+      const kvs = await transaction.getMany([...sharedKeys, ...withoutRepeats(batch)]);
+      for (const kv of kvs.slice(sharedKeys.length)) {
+        bytes += kv?.value.length ?? 0;
+        if (kv === null) continue;
+        const match = await this.#match(call, keys, kv);
+        if (match === false) continue;
+        if (match instanceof InvalidValueError && onInvalid === undefined) throw match;
+        outcomes.push({ kv, outcome: match === true ? await call.decide(this.#keyOf(kv), kv) : match });
+      }
+      await this.#write(transaction, outcomes);
+      return { outcomes, bytes };
+    };
+    let matched = 0;
+    let changed = 0;
+    const entryKeys = this.#candidates(call, keys);
+    for await (const { outcomes } of commitInBatches(this.#store, entryKeys, body, { signal, entriesPerSecond })) {
+      for (const { kv, outcome } of outcomes) {
+        if (!call.hasFilter || !(outcome instanceof InvalidValueError)) matched += 1;
+        if (outcome instanceof InvalidValueError) await onInvalid?.(outcome, this.#invalidEntry(kv));
+        else if (outcome !== 'unchanged') changed += 1;
+      }
+      await onProgress?.({ matched, changed });
+    }
+    return changed;
+  }
+
+  /** Yields the keys for the batches: those of the matching entries, and of the invalid ones that they must report. */
+  #candidates(call: BulkCall, keys: Selection): AsyncIterable<Uint8Array> {
+    const found = this.#target.entryKeys(keys, { signal: call.options.signal });
+    const distinct = call.skipsRepeats ? firstOccurrences(found) : found;
+    if (!call.hasFilter) return distinct;
+    const keeps = async (kv: RawKeyValue): Promise<boolean> => (await this.#match(call, keys, kv)) !== false;
+    return keysOfKeptEntries(this.#store, distinct, keeps, call.options);
+  }
+
+  async #match(call: BulkCall, keys: Selection, kv: RawKeyValue): ReturnType<EntryTest> {
+    if (!this.#target.isInRange(kv, keys) || (await this.#codec.isLock(kv))) return false;
+    return await call.test(kv);
+  }
+
+  async #write(transaction: OpenTransaction, outcomes: readonly { kv: KeyValue; outcome: Outcome }[]): Promise<void> {
+    const writes = outcomes.flatMap(({ kv, outcome }) =>
+      outcome === 'unchanged' || outcome instanceof InvalidValueError ? [] : [{ key: this.#keyOf(kv), ...outcome }],
+    );
+    await this.#writer.writeMany(transaction, writes);
+  }
+
+  #keyOf({ key, keyText }: KeyValue): string {
+    if (isSameKey(toKey(keyText), key)) return keyText.slice(this.#codec.prefix.length);
+    throw new InvalidValueError(keyText, [{ message: 'the key is not valid UTF-8: delete it with store.delete()' }]);
+  }
+
+  #invalidEntry(kv: KeyValue): Entry<unknown> {
+    return { key: this.#keyOf(kv), value: jsonOrText(kv), revision: kv.modRevision };
+  }
+}
+
+/** Other libraries take options such as a limit after the query. To ignore them would change more than was meant. */
+function refuseExtraArgument({ name }: QueryCall, extra: unknown): void {
+  if (extra === undefined) return;
+  throw new InvalidArgumentError(
+    `${name}() takes its options in the query, as in { prefix, signal }: got ${describe(extra)} as a further argument`,
+  );
+}
+
+/** A missing variable must not widen a delete, as `{ to: undefined }`, `{ filter: undefined }` or `{ prefix: '' }` would. */
+function requireExplicitSelection(call: string, query: UncheckedQuery & BulkOptions): void {
+  for (const name of [...SELECTORS, 'filter'] as const)
+    if (name in query && (query[name] === undefined || query[name] === null))
+      throw new InvalidArgumentError(
+        `in ${call}(), "${name}" is ${query[name]}: give it a value, or leave it out to select without it`,
+      );
+  const { all = false, from = '', to, prefix = '', where = {} } = query;
+  if (typeof all !== 'boolean') throw new InvalidArgumentError(`"all" must be true or false: got ${describe(all)}`);
+  const hasFields = isFields(where) && Object.keys(where).length > 0;
+  if (all || from !== '' || to !== undefined || prefix !== '' || hasFields) return;
+  // A filter alone is a selection. But it does not excuse an empty bound, which may have been meant to name a tenant.
+  const hasFilter = query.filter !== undefined;
+  if (hasFilter && !SELECTORS.some((name) => name in query)) return;
+  const problem = hasFilter ? 'applies its filter to every entry, because its bounds are empty' : 'selects every entry';
+  throw new InvalidArgumentError(
+    `this query of ${call}() ${problem}: narrow it, or pass { all: true } if you mean that`,
+  );
+}
+
+function withoutRepeats(keys: readonly Uint8Array[]): Uint8Array[] {
+  return [...new Map(keys.map((key) => [toByteString(key), key])).values()];
+}
+
+async function* firstOccurrences(keys: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const seen = new Set<string>();
+  for await (const key of keys) {
+    const name = toByteString(key);
+    if (seen.has(name)) continue;
+    seen.add(name);
+    yield key;
+  }
+}

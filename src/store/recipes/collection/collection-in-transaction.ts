@@ -1,0 +1,233 @@
+/**
+ * A collection as part of a transaction. Validation is asynchronous, so a write reaches the transaction some time after
+ * the call. Each call therefore waits for the earlier writes, and takes effect in order even if it is not awaited.
+ * The keys that a write needs are fetched without that wait, so writes that are started together share their requests.
+ */
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { expectedRead } from '../../client/kv/conditional-writes.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
+import type { OptionNames } from '../../client/kv/options/unknown-options.ts';
+import { checkWriteOptions } from '../../client/kv/options/unsafe-options.ts';
+import { wholeTransaction } from '../../client/kv/transact/prefixed-transaction.ts';
+import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
+import type { TransactionRangeOptions } from '../../client/kv/transact/transaction.ts';
+import { type Entry, type EntryCodec, jsonOrText } from './entry-codec.ts';
+import { entryKey, storeKeys } from './entry-key.ts';
+import { type EntryPut, type EntryWriter, writeIf } from './entry-writer.ts';
+import type { IndexDefinitions } from './indexes/definitions.ts';
+import { indexReader } from './indexes/lookups.ts';
+import type { IndexReader } from './indexes/types.ts';
+import { keyOrdering } from './key-ordering.ts';
+import {
+  type EntryCountOptions,
+  type FilterOptions,
+  keyListCall,
+  type Page,
+  type PageOptions,
+  Queries,
+} from './queries.ts';
+import type { Bounds } from './query-range.ts';
+import { type ReadScope, transactionReader } from './snapshot.ts';
+import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
+
+type ListOptions<Output> = Bounds & PageOptions & FilterOptions<Output> & Pick<TransactionRangeOptions, 'pageSize'>;
+
+/**
+ * A collection as part of a transaction. The calls are those of `Collection`, and see the transaction's own writes. An
+ * entry that is not committed yet has revision 0. A call that rejects fails the transaction, unless it is caught.
+ */
+export interface CollectionInTransaction<Input, Output = Input, Indexes = unknown> {
+  get(key: string): Promise<Entry<Output> | null>;
+  getMany(keys: readonly string[]): Promise<(Entry<Output> | null)[]>;
+  put(key: string, value: Input, options?: Omit<EntryPutOptions, 'signal'>): Promise<boolean>;
+  delete(key: string, options?: Omit<ConditionOptions, 'signal'>): Promise<boolean>;
+  update(
+    key: string,
+    change: (value: Output | null) => Input | Promise<Input>,
+    options?: Omit<UpdateOptions, 'signal'>,
+  ): Promise<void>;
+  /**
+   * Iterates over the entries in key order. A concurrent change to the part that was read is a conflict, even to an
+   * entry that the filter excludes.
+   */
+  list(
+    options?: Bounds & PageOptions & FilterOptions<Output> & Pick<TransactionRangeOptions, 'pageSize'>,
+  ): AsyncIterable<Entry<Output>>;
+  page(options?: Bounds & PageOptions & FilterOptions<Output>): Promise<Page<Output>>;
+  /** Counts entries by reading their keys, and with a filter also their values. */
+  count(options?: Bounds & EntryCountOptions & FilterOptions<Output>): Promise<number>;
+  /** A concurrent write that would change the result of a lookup is a conflict. */
+  index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]>;
+}
+
+/**
+ * It must not refer to its transaction. V8's minor collections keep the values of a `WeakMap` alive, so every transaction
+ * would stay in memory until a full collection.
+ */
+interface WriteOrder {
+  /** Resolves when the latest write has ended, in any way. */
+  last: Promise<unknown>;
+  /** Number of writes that have not ended. */
+  pending: number;
+}
+
+interface UpdateOrder extends WriteOrder {
+  /** All namespaces of a transaction have one order, or updates that read each other's collections would deadlock. */
+  readonly transaction: object;
+}
+
+const DELETE_OPTIONS: OptionNames<Omit<ConditionOptions, 'signal'>> = { if: true };
+const PUT_OPTIONS: OptionNames<Omit<EntryPutOptions, 'signal'>> = {
+  ttlMs: true,
+  lease: true,
+  if: true,
+  ifAbsent: true,
+};
+const UPDATE_OPTIONS: OptionNames<Omit<UpdateOptions, 'signal'>> = { ttlMs: true, lease: true, repair: true };
+const LIST = keyListCall('collection.in(tx).list', { pageSize: true });
+/** The types lack these methods, but JavaScript can call them. */
+const BULK_REFUSALS = { deleteMany: refuseBulkCall, updateMany: refuseBulkCall };
+
+const orders = new WeakMap<object, WriteOrder>();
+/** Calls that the function of an `update` makes have their own order, or they would wait for that `update` forever. */
+const orderInUpdate = new AsyncLocalStorage<UpdateOrder>();
+
+export class JoinedCollection<Input, Output, Indexes> implements CollectionInTransaction<Input, Output, Indexes> {
+  readonly deleteMany: () => never = refuseBulkCall;
+  readonly updateMany: () => never = refuseBulkCall;
+  readonly #transaction: OpenTransaction;
+  readonly #codec: EntryCodec<Input, Output>;
+  readonly #writer: EntryWriter;
+  readonly #definitions: IndexDefinitions;
+  readonly #scope: ReadScope = {
+    optionNames: {},
+    open: () => this.#order().last.then(() => this.#transaction.view().then(transactionReader)),
+    run: (_, query) => this.#read(() => this.#transaction.view().then(transactionReader).then(query)),
+  };
+
+  constructor(
+    transaction: OpenTransaction,
+    codec: EntryCodec<Input, Output>,
+    writer: EntryWriter,
+    definitions: IndexDefinitions,
+  ) {
+    this.#transaction = transaction;
+    this.#codec = codec;
+    this.#writer = writer;
+    this.#definitions = definitions;
+  }
+
+  get(key: string): Promise<Entry<Output> | null> {
+    const { prefix } = this.#codec;
+    return this.#read(async () => {
+      const kv = await this.#transaction.get(prefix + entryKey(prefix, key, 'read'));
+      return kv && this.#codec.read(kv);
+    });
+  }
+
+  getMany(keys: readonly string[]): Promise<(Entry<Output> | null)[]> {
+    const wanted = storeKeys(this.#codec.prefix, keys);
+    return this.#read(async () => this.#codec.readMany(await this.#transaction.getMany(wanted)));
+  }
+
+  page(options?: Bounds & PageOptions & FilterOptions<Output>): Promise<Page<Output>> {
+    return this.#byKey().page(options);
+  }
+
+  count(options?: Bounds & EntryCountOptions & FilterOptions<Output>): Promise<number> {
+    return this.#byKey().count(options);
+  }
+
+  index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]> {
+    const reader = indexReader<Output, Indexes[Name]>(this.#scope, this.#codec, this.#definitions, name);
+    return { ...reader, ...BULK_REFUSALS };
+  }
+
+  put(given: string, value: Input, options: Omit<EntryPutOptions, 'signal'> = {}): Promise<boolean> {
+    checkWriteOptions('collection.in(tx).put', options, PUT_OPTIONS);
+    const { lease = 0n, ttlMs } = options;
+    const entry = expectedRead(options);
+    const key = entryKey(this.#codec.prefix, given, 'write');
+    const transaction = this.#transaction;
+    const prepare = async (): Promise<EntryPut> => {
+      const put = { ...(await this.#codec.encode(key, value)), expiry: { lease, ttlMs } };
+      const fetched = entry === undefined ? null : this.#writer.read(transaction, key, put);
+      await Promise.all([fetched, this.#writer.prefetch(transaction, key, put.json, put.output)]);
+      return put;
+    };
+    return this.#write(prepare(), (put) => writeIf(this.#writer, transaction, key, put, entry));
+  }
+
+  delete(given: string, options: Omit<ConditionOptions, 'signal'> = {}): Promise<boolean> {
+    checkWriteOptions('collection.in(tx).delete', options, DELETE_OPTIONS);
+    const key = entryKey(this.#codec.prefix, given, 'write');
+    const fetched = this.#writer.read(this.#transaction, key, null);
+    return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, options.if));
+  }
+
+  update(
+    given: string,
+    change: (value: Output | null) => Input | Promise<Input>,
+    options: Omit<UpdateOptions, 'signal'> = {},
+  ): Promise<void> {
+    checkWriteOptions('collection.in(tx).update', options, UPDATE_OPTIONS);
+    const { lease = 0n, ttlMs, repair } = options;
+    const transaction = this.#transaction;
+    const key = entryKey(this.#codec.prefix, given, 'write');
+    const read = () => this.#writer.read(transaction, key, null);
+    const isWaiting = this.#order().pending > 0;
+    const prepare = async (): Promise<void> => {
+      const kv = await read();
+      // Most updates keep their unique values. Only an update that must wait anyway has time for this guess.
+      if (isWaiting && kv !== null) await this.#writer.prefetch(transaction, key, jsonOrText(kv));
+    };
+    return this.#write(prepare(), async () => {
+      const kv = await read();
+      const inner: UpdateOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
+      const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
+      await inner.last;
+      await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
+    });
+  }
+
+  list(options: ListOptions<Output> = {}): AsyncIterable<Entry<Output>> {
+    this.#transaction.checkOpen();
+    return this.#byKey().list(options, LIST);
+  }
+
+  #byKey(): Queries<Output> {
+    return new Queries(this.#scope, this.#codec, keyOrdering(this.#codec));
+  }
+
+  #read<R>(read: () => Promise<R>): Promise<R> {
+    return this.#transaction.waitFor(this.#order().last.then(read));
+  }
+
+  /** @param prepared  work that need not wait for earlier writes, such as fetching the key into the transaction's cache */
+  #write<Prepared, R>(prepared: Promise<Prepared>, write: (prepared: Prepared) => Promise<R>): Promise<R> {
+    const order = this.#order();
+    const written = Promise.allSettled([order.last, prepared]).then(async () => write(await prepared));
+    const onEnded = (): void => {
+      order.pending -= 1;
+    };
+    order.pending += 1;
+    order.last = written.then(onEnded, onEnded);
+    return this.#transaction.waitFor(written);
+  }
+
+  #order(): WriteOrder {
+    const transaction = wholeTransaction(this.#transaction);
+    const inner = orderInUpdate.getStore();
+    if (inner?.transaction === transaction) return inner;
+    const order = orders.get(transaction) ?? { last: Promise.resolve(), pending: 0 };
+    orders.set(transaction, order);
+    return order;
+  }
+}
+
+function refuseBulkCall(): never {
+  throw new InvalidArgumentError(
+    'deleteMany() and updateMany() cannot be part of a transaction: call them after it, or list the entries and change each one',
+  );
+}

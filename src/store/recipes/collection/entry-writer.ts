@@ -1,0 +1,66 @@
+import type { Bytes } from '../../client/kv/bytes.ts';
+import type { KeyValue } from '../../client/kv/key-value.ts';
+import type { PutShape } from '../../client/kv/operations.ts';
+import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
+import type { EncodedValue, Entry } from './entry-codec.ts';
+import { joinKey } from './entry-key.ts';
+
+export type EntryPut = EncodedValue & { readonly expiry: Pick<PutShape, 'lease' | 'ttlMs'> };
+
+export interface EntryWrite {
+  readonly key: string;
+  /** Null for a delete. */
+  readonly put: EntryPut | null;
+}
+
+/** Writes a collection's entries in a transaction, with or without indexes. */
+export interface EntryWriter {
+  /** The keys that every write reads besides its entry. */
+  readonly sharedKeys: readonly string[];
+  /**
+   * Stores the schema's output for the indexed fields that an update has changed, or for all of them if it has changed
+   * nothing. `write` does so only for changed fields, and only where it would otherwise be refused.
+   */
+  normalize(key: string, value: EncodedValue): Promise<EncodedValue>;
+  /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
+  read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null>;
+  /** Fetches what a put of `json` will need into the transaction's cache, so that concurrent puts share requests. */
+  prefetch(transaction: OpenTransaction, key: string, json: unknown, output?: unknown): Promise<void>;
+  /** Puts the entry, or deletes it for null. If this rejects, the entry is unchanged. */
+  write(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<void>;
+  /** Writes distinct entries that the transaction has read. It reads their index rows together, and skips the right ones. */
+  writeMany(transaction: OpenTransaction, writes: readonly EntryWrite[]): Promise<void>;
+}
+
+export function plainWriter(prefix: string): EntryWriter {
+  return {
+    sharedKeys: [],
+    normalize: async (_key, value) => value,
+    read: (transaction, key) => transaction.get(joinKey(prefix, key)),
+    async prefetch() {},
+    async write(transaction, key, put) {
+      if (put === null) transaction.delete(joinKey(prefix, key));
+      else transaction.put(joinKey(prefix, key), put.text, put.expiry);
+    },
+    async writeMany(transaction, writes) {
+      for (const { key, put } of writes) await this.write(transaction, key, put);
+    },
+  };
+}
+
+/** Resolves with false if the entry is not the `expected` one, or if there is nothing to delete. */
+export async function writeIf(
+  writer: EntryWriter,
+  transaction: OpenTransaction,
+  key: string,
+  put: EntryPut | null,
+  expected: Entry<unknown> | null | undefined,
+): Promise<boolean> {
+  if (expected !== undefined || put === null) {
+    const kv = await writer.read(transaction, key, put);
+    if (expected !== undefined && kv?.modRevision !== expected?.revision) return false;
+    if (kv === null && put === null) return false;
+  }
+  await writer.write(transaction, key, put);
+  return true;
+}

@@ -1,0 +1,193 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { z } from 'zod';
+import { open } from '../../../exports/coterie.ts';
+import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
+
+const store = await open(':memory:');
+after(() => store.close());
+
+const Status = z.enum(['due', 'paid']);
+const Card = z.object({ kind: z.literal('card'), last4: z.string() }).catch({ kind: 'card', last4: '' });
+const WALLET = { kind: 'wallet', address: 'x' };
+const viewed = (value) => ({ ...value, views: 1 });
+const update = (change) => (collection) => collection.update('k', change);
+const updateField = (change) => update((value) => ({ ...value, a: change(value.a) }));
+
+/** A newer instance stores the field `a`, and an older one makes a call. Returns what is then stored in `a`. */
+async function afterCall(field, a, call, index?) {
+  const options = index && { indexes: { index } };
+  await store.delete({ prefix: '' });
+  await store.collection('c/', z.any(), options).put('k', { a, views: 0 });
+  await call(store.collection('c/', z.object({ a: field, views: z.number() }), options));
+  return (await store.get('c/k')).json().a;
+}
+
+async function assertKept(field, a, index?) {
+  for (const call of [update(viewed), (collection) => collection.updateMany({ all: true }, viewed)]) {
+    for (const each of new Set([undefined, index])) assert.deepEqual(await afterCall(field, a, call, each), a);
+  }
+}
+
+test('an update keeps an element whose fallback equals another element', async () => {
+  await assertKept(z.array(Status.catch('due')), ['due', 'refunded'], { fields: ['a'], arrayField: 'a' });
+});
+
+test('an update keeps an object without an id whose fallback equals the text of another element', async () => {
+  await assertKept(z.array(z.object({ status: Status.catch('due'), cents: z.number() })), [
+    { status: 'refunded', cents: 1, reason: 'late' },
+    { status: 'due', cents: 2 },
+  ]);
+});
+
+test('an update keeps an array or an object for which its schema has only a fallback', async () => {
+  for (const fallback of [[], ['due'], ['due', 'paid'], ['due', 'due', 'due']])
+    await assertKept(z.array(Status).catch(fallback), ['paid', 'refunded'], { fields: ['a'], arrayField: 'a' });
+  await assertKept(Card, WALLET, { fields: ['a.last4'] });
+  await assertKept(z.record(z.string(), Status).catch({}), { x: 'refunded' }, { fields: ['a.x'] });
+  await assertKept(z.array(Card), [WALLET, { kind: 'card', last4: '1234' }, { kind: 'cash' }]);
+});
+
+test('what a fallback hides moves with its element, and is replaced if the function changes the fallback', async () => {
+  const lines = z.array(z.object({ id: z.number(), tags: z.array(Status).catch(() => []) }));
+  const stored = [1, 2].map((id) => ({ id, tags: [`new ${id}`] }));
+  const reverse = update((value) => ({ ...value, a: value.a.toReversed() }));
+  assert.deepEqual(await afterCall(lines, stored, reverse), stored.toReversed());
+  const push = update((value) => {
+    value.a.push('paid');
+    return value;
+  });
+  assert.deepEqual(await afterCall(z.array(Status).catch([]), ['refunded'], push), ['paid']);
+});
+
+test('an update keeps a value whose fallback differs with each read, or with the time', async (t) => {
+  collectWarnings(t);
+  for (const readsPerTick of [1, 2, 3, 4, 5, 7]) {
+    let reads = 0;
+    const now = () => Math.floor(reads++ / readsPerTick);
+    await assertKept(z.number().min(0).catch(now), -1, { fields: ['a'] });
+  }
+});
+
+test('removing a value that has an old name does not store the fallback of another field', async () => {
+  const user = z.object({ alias: z.string().optional(), status: Status.catch('due') });
+  const renamed = z.preprocess(({ nick, ...rest }) => ({ ...(nick && { alias: nick }), ...rest }), user);
+  const remove = update((value) => ({ ...value, a: { status: value.a.status } }));
+  assert.deepEqual(await afterCall(renamed, { nick: 'ada', status: 'refunded' }, remove), { status: 'refunded' });
+});
+
+test('a value that the schema caps does not come back when the cap is raised', async () => {
+  const capped = z.object({ n: z.number(), max: z.number() }).transform(({ n, max }) => ({ n: Math.min(n, max), max }));
+  const raise = update((value) => ({ ...value, a: { ...value.a, max: 20 } }));
+  assert.deepEqual(await afterCall(capped, { n: 12, max: 9, unit: 'kg' }, raise), { n: 9, max: 20, unit: 'kg' });
+});
+
+test('a rewrite stores the whole fallback that has an indexed field', async () => {
+  const rewrite = (collection) => collection.updateMany({ all: true }, (same) => same);
+  assert.deepEqual(await afterCall(Card, WALLET, rewrite), WALLET);
+  for (const field of ['a.kind', 'a.last4'])
+    assert.deepEqual(await afterCall(Card, WALLET, rewrite, { fields: [field] }), { kind: 'card', last4: '' });
+});
+
+test('an update stores defaults and converted shapes, also in a part that has a fallback', async () => {
+  const distinct = z.array(z.string()).transform((all) => [...new Set(all)]);
+  assert.deepEqual(await afterCall(distinct.catch([]), ['x', 'x'], update(viewed)), ['x']);
+  const sized = z.object({ size: z.coerce.number(), unit: z.string().default('cm') }).catch({ size: 0, unit: 'cm' });
+  assert.deepEqual(await afterCall(sized, { size: '5' }, update(viewed)), { size: 5, unit: 'cm' });
+  assert.deepEqual(await afterCall(sized, { size: 0 }, update(viewed)), { size: 0, unit: 'cm' });
+});
+
+test('the elements of an array that the schema converts and sorts are not taken for fallbacks', async () => {
+  const sorted = z.array(z.coerce.number()).transform((all) => all.toSorted());
+  const field = z.object({ sorted, id: z.number().default(Math.random) });
+  assert.deepEqual((await afterCall(field, { sorted: [2, '1'] }, update(viewed))).sorted, [1, 2]);
+});
+
+async function assertChanges(field, stored, cases) {
+  for (const [change, expected] of cases)
+    assert.deepEqual(await afterCall(field, stored, updateField(change)), expected, String(change));
+}
+
+test('a hidden value does not move to an equal element', async () => {
+  const stored = ['refunded', 'due'];
+  await assertChanges(z.array(Status.catch('due')), stored, [
+    [(all) => all.with(0, 'paid'), ['paid', 'due']],
+    [(all) => all.with(1, 'paid'), ['refunded', 'paid']],
+    [(all) => all.slice(1), ['due']],
+    [(all) => ['paid', ...all], ['paid', ...stored]],
+    [structuredClone, stored],
+  ]);
+});
+
+test('a hidden value does not move to an object that shows the same strings', async () => {
+  const lines = z.array(z.object({ status: Status.catch('due'), cents: z.number() }));
+  const [refunded, due] = ['refunded', 'due'].map((status) => (cents) => ({ status, cents }));
+  for (const cents of [1, 2]) {
+    const stored = [refunded(1), due(cents)];
+    await assertChanges(lines, stored, [
+      [(all) => all.slice(1).map((line) => ({ ...line, cents: 9 })), [due(9)]],
+      [(all) => [all[1], due(7)], [due(cents), due(7)]],
+      [(all) => all.map((line) => ({ ...line, cents: 9 })), [refunded(9), due(9)]],
+      [structuredClone, stored],
+    ]);
+  }
+  await assertChanges(lines, [refunded(1)], [[([{ status }]) => [{ status, cents: 9 }], [refunded(9)]]]);
+});
+
+test('an asynchronous schema gets no meaningless value, and its constant fallbacks are found', async () => {
+  const named = z.preprocess(async (all) => all.map((name) => name.name ?? name), z.array(z.string()));
+  const field = z.object({ named, card: Card });
+  const result = await afterCall(field, { named: [{ name: 'x' }], card: WALLET }, update(viewed));
+  assert.deepEqual(result, { named: ['x'], card: WALLET });
+  await new Promise(setImmediate); // An unhandled rejection fails the test.
+});
+
+test('a changed fallback is stored without what it hid, and the other fields stay', async () => {
+  const field = z.object({ status: Status.catch('due'), id: z.coerce.string(), cards: z.array(Card), card: Card });
+  const card = { kind: 'card', last4: '1234' };
+  for (const hidden of [WALLET, { ...WALLET, last4: '9' }]) {
+    const stored = { status: 'refunded', id: 2 ** 60, cards: [hidden, hidden], card: hidden };
+    await assertChanges(field, stored, [
+      [(old) => ({ ...old, card }), { ...stored, card }],
+      [(old) => ({ ...old, cards: old.cards.with(0, card) }), { ...stored, cards: [card, hidden] }],
+    ]);
+  }
+});
+
+test('a valid object that only looks like its fallback is merged', async () => {
+  const field = z.object({ status: Status.catch('due'), n: z.number().default(0) }).catch({ status: 'due', n: 0 });
+  for (const status of ['due', 'refunded'])
+    await assertChanges(field, { status, note: 'x' }, [[(old) => ({ ...old, n: 1 }), { status, n: 1, note: 'x' }]]);
+});
+
+test('a new array or object that equals the fallback replaces what is stored', async () => {
+  for (const roles of [[], ['guest'], ['guest', 'guest']]) {
+    const revoke = (value) => ({ ...value, a: [...roles] });
+    for (const fallback of [roles, () => [...roles]]) {
+      const field = z.array(z.enum(['admin', 'guest'])).catch(fallback);
+      for (const call of [update(revoke), (collection) => collection.updateMany({ all: true }, revoke)])
+        assert.deepEqual(await afterCall(field, ['admin', 'billing'], call), roles);
+    }
+  }
+  await assertChanges(Card, WALLET, [[structuredClone, { kind: 'card', last4: '' }]]);
+});
+
+test('the function gets a constant fallback itself, without a mark', async () => {
+  const unknown = { kind: 'unknown' };
+  const text = '[{"kind":"wallet","id":9007199254740993},{"kind":"cash"}]';
+  await store.put('constants/k', text);
+  await store.collection('constants/', z.array(Card.unwrap().catch(unknown))).update('k', (cards) => {
+    for (const card of cards) assert.equal(card, unknown);
+    return cards;
+  });
+  assert.deepEqual(Reflect.ownKeys(unknown), ['kind']);
+  assert.equal((await store.get('constants/k')).valueText, text);
+});
+
+test('the constant fallback of one member of a union is found after another member', async () => {
+  const member = (type, list) => z.object({ type: z.literal(type), list });
+  const union = z.union([member('ids', z.array(z.coerce.string())), member('states', z.array(Status).catch([]))]);
+  const states = { type: 'states', list: ['refunded'] };
+  const result = await afterCall(z.array(union), [{ type: 'ids', list: [1] }, states], update(viewed));
+  assert.deepEqual(result, [{ type: 'ids', list: ['1'] }, states]);
+});

@@ -1,0 +1,78 @@
+/**
+ * Verifies or repairs an index without the collection's schema. Only the schema can show that an index is complete, so
+ * this changes neither the state of an index nor the progress of its build.
+ */
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import type { CallOptions } from '../../../client/kv/options/call-options.ts';
+import { EntryCodec } from '../entry-codec.ts';
+import { ANY_JSON, type IndexedCollection } from './catalog.ts';
+import { AdoptedIndexes, IndexDefinitions } from './definitions.ts';
+import type { RowFix } from './differences.ts';
+import { type BatchHandler, IndexScan, type ScannedBatch } from './index-scan.ts';
+import type { IndexProblem } from './types.ts';
+
+export interface IndexFault extends Omit<IndexProblem, 'type'> {
+  readonly type: RowFix['type'] | IndexProblem['type'];
+  readonly isRepaired: boolean;
+}
+
+export interface CheckOptions extends CallOptions {
+  /** Whether to correct the rows. Otherwise nothing is written. */
+  readonly repair: boolean;
+  /** Called, and awaited, once for each fault. */
+  onFault(fault: IndexFault): unknown;
+  onProgress(soFar: CheckResult): void;
+}
+
+export interface CheckResult {
+  state: 'building' | 'ready';
+  /** Numbers of the rows and the entries that were read. */
+  rows: number;
+  entries: number;
+  /** Includes those that are `repaired`. */
+  faults: number;
+  repaired: number;
+}
+
+export async function checkIndex(
+  store: KeyValueStore,
+  { prefix, indexes }: IndexedCollection,
+  name: string,
+  { repair, onFault, onProgress, signal }: CheckOptions,
+): Promise<CheckResult> {
+  const codec = new EntryCodec(prefix, ANY_JSON);
+  const definitions = new IndexDefinitions(codec, new AdoptedIndexes(indexes), store);
+  const index = definitions.named(name);
+  const scan = new IndexScan(store, codec, definitions, index, { signal });
+  const state = index.definition.state === 'ready' ? 'ready' : 'building';
+  const result: CheckResult = { state, rows: 0, entries: 0, faults: 0, repaired: 0 };
+  const handlerFor =
+    (counter: 'rows' | 'entries'): BatchHandler =>
+    async (batch) => {
+      if (repair && !(await scan.commit(batch))) return 'failed';
+      for (const fault of faultsOf(batch, counter, repair)) {
+        result.faults += 1;
+        if (fault.isRepaired) result.repaired += 1;
+        await onFault(fault);
+      }
+      result[counter] += batch.count;
+      onProgress(result);
+      return 'done';
+    };
+  await scan.rows(handlerFor('rows'));
+  await scan.entries(prefix, handlerFor('entries'));
+  return result;
+}
+
+function faultsOf(
+  { fixes, problems, state }: ScannedBatch,
+  pass: 'rows' | 'entries',
+  isRepaired: boolean,
+): IndexFault[] {
+  // Both passes find a wrong lease. And until an index is ready, its build has yet to write the missing rows.
+  const wrongRows = fixes.filter(({ type }) => pass === 'rows' || (type === 'missingRow' && state === 'ready'));
+  return [
+    ...wrongRows.map(({ type, key, message }) => ({ type, key, message, isRepaired })),
+    ...problems.map((problem) => ({ ...problem, isRepaired: false })),
+  ];
+}

@@ -1,0 +1,76 @@
+/**
+ * Sends the puts and deletes of one key in the order of the calls. Validation is asynchronous, and takes longer for some
+ * values than for others, so a later write could otherwise overtake an earlier one.
+ *
+ * Writes that take the same steps before their request are pipelined. Any other write waits for the earlier results.
+ */
+
+import { untilAborted } from '../../api/calls/until-aborted.ts';
+import { isUnavailableOrUnknown } from '../../client/kv/errors.ts';
+
+export interface OrderedWrite {
+  /** Whether the write reads first, and may be retried, as with indexes. */
+  readonly isTransaction: boolean;
+  /** A write with a TTL may wait for a lease, which it shares with the writes that have the same TTL. */
+  readonly ttlMs: number | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The writes of one key that are in progress. */
+interface KeyWrites {
+  latest?: {
+    readonly ttlMs: number | undefined;
+    /** Resolves when this write, and all before it, have been sent. */
+    readonly sent: Promise<void>;
+    /** Resolves when they have ended, or need not be waited for. */
+    readonly ended: Promise<void>;
+  };
+  /** Number of writes that have failed because the store did not answer. */
+  timeouts: number;
+}
+
+export class KeyWriteOrder {
+  readonly #byKey = new Map<string, KeyWrites>();
+
+  /**
+   * Calls `send` once `prepared` has resolved, and the earlier writes of `key` cannot be overtaken.
+   * @param prepared  null if there is nothing to prepare
+   */
+  async run<Prepared, Result>(
+    key: string,
+    prepared: Promise<Prepared> | null,
+    send: (prepared: Prepared | null) => Promise<Result>,
+    { isTransaction, ttlMs, signal }: OrderedWrite,
+  ): Promise<Result> {
+    const writes = this.#byKey.get(key) ?? { timeouts: 0 };
+    const { latest: earlier, timeouts: timeoutsAtCall } = writes;
+    const sendsAtOnce = !isTransaction && ttlMs === undefined;
+    if (earlier === undefined && prepared === null && sendsAtOnce) return await send(null);
+    const [sent, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const latest = { ttlMs, sent: after(earlier?.sent, sent.promise), ended: after(earlier?.ended, ended.promise) };
+    writes.latest = latest;
+    this.#byKey.set(key, writes);
+    void latest.ended.then(() => writes.latest === latest && this.#byKey.delete(key));
+    try {
+      const value = await prepared;
+      const isPipelined = !isTransaction && earlier?.ttlMs === ttlMs;
+      if (earlier !== undefined) await untilAborted(isPipelined ? earlier.sent : earlier.ended, signal);
+      const result = send(value);
+      sent.resolve();
+      // In an outage, the waiting writes would otherwise time out one after another.
+      if (sendsAtOnce || writes.timeouts > timeoutsAtCall) ended.resolve();
+      return await result;
+    } catch (error) {
+      if (isUnavailableOrUnknown(error)) writes.timeouts += 1;
+      throw error;
+    } finally {
+      // If this write was never sent, the next must still wait for all that this one would have waited for.
+      void after(earlier?.ended, Promise.resolve()).then(sent.resolve);
+      ended.resolve();
+    }
+  }
+}
+
+function after(first: Promise<void> | undefined, second: Promise<void>): Promise<void> {
+  return first?.then(() => second) ?? second;
+}

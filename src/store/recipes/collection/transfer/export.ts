@@ -1,0 +1,116 @@
+/** Reads the entries of a collection as JSON Lines, without its schema. */
+
+import { isWaiter } from '../../../api/lock-keys.ts';
+import { toBytes, toText } from '../../../client/kv/bytes.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import type { CallOptions } from '../../../client/kv/options/call-options.ts';
+import { scan } from '../../../client/kv/scan.ts';
+import { formatEntryLine, toLineText } from './entry-line.ts';
+import { reservedFor } from './reserved-keys.ts';
+
+/** Bounds the size of a response when large values follow small ones. */
+const PAGE_KEYS_MAX = 128;
+const CHUNK_BYTES = 1 << 20;
+const CHUNK_KEYS_MAX = 512;
+/** As many as a store can have. A long export may see more, one after another. */
+const REMEMBERED_LEASES_MAX = 100_000;
+
+export interface ExportSource extends Pick<KeyValueStore, 'range' | 'clock'> {
+  /** Resolves with the whole seconds that a lease has left, or a negative number if it no longer exists. */
+  secondsLeft(lease: bigint): Promise<number>;
+}
+
+export interface ExportOptions extends CallOptions {
+  /** Receives whole lines. The export waits for it, and so holds only one chunk. */
+  write(lines: string, soFar: ExportResult): Promise<void>;
+  /** Called for each key that is left out because its value is not JSON. */
+  onNotJson(key: string): void;
+}
+
+export interface ExportResult {
+  exported: number;
+  /** Number of exported entries that have a TTL or a lease. */
+  withTtl: number;
+  /** Number of keys that are left out because their values are not JSON. */
+  notJson: number;
+  /** Number of keys that are left out because they belong to locks, queues and the like. */
+  reserved: number;
+  /** False if a compaction has made the export continue at a later revision. */
+  isSnapshot: boolean;
+}
+
+export async function exportEntries(
+  store: ExportSource,
+  prefix: string,
+  options: ExportOptions,
+): Promise<ExportResult> {
+  const result: ExportResult = { exported: 0, withTtl: 0, notJson: 0, reserved: 0, isSnapshot: true };
+  const prefixLength = toBytes(prefix, 'a prefix').length;
+  const deadlines = new LeaseDeadlines(store);
+  const toLine = (kv: KeyValue): string => {
+    const key = kv.key.subarray(prefixLength);
+    const text = toLineText(kv.value);
+    // The key of a real entry may also end in its lease's id, as in a service registry.
+    if (reservedFor(kv.keyText) !== null || (text === null && isWaiter(kv))) {
+      result.reserved += 1;
+      return '';
+    }
+    if (text === null) {
+      result.notJson += 1;
+      options.onNotJson(toText(key));
+      return '';
+    }
+    result.exported += 1;
+    if (kv.lease !== 0n) result.withTtl += 1;
+    return formatEntryLine({ key, text, expiresAtMs: deadlines.of(kv) });
+  };
+  const kvs = scan(store, { prefix }, { pageSize: PAGE_KEYS_MAX, signal: options.signal }, () => {
+    result.isSnapshot = false;
+  });
+  for await (const chunk of inChunks(kvs)) {
+    await deadlines.fetch(chunk);
+    await options.write(chunk.map(toLine).join(''), result);
+  }
+  return result;
+}
+
+async function* inChunks(kvs: AsyncIterable<KeyValue>): AsyncGenerator<KeyValue[]> {
+  const chunk: KeyValue[] = [];
+  let bytes = 0;
+  for await (const kv of kvs) {
+    chunk.push(kv);
+    bytes += kv.key.length + kv.value.length;
+    if (bytes < CHUNK_BYTES && chunk.length < CHUNK_KEYS_MAX) continue;
+    yield chunk.splice(0);
+    bytes = 0;
+  }
+  if (chunk.length > 0) yield chunk;
+}
+
+/** The wall-clock times at which leases expire, with one request for each lease. */
+class LeaseDeadlines {
+  readonly #store: ExportSource;
+  readonly #deadlinesMs = new Map<bigint, number>();
+
+  constructor(store: ExportSource) {
+    this.#store = store;
+  }
+
+  async fetch(kvs: readonly KeyValue[]): Promise<void> {
+    if (this.#deadlinesMs.size > REMEMBERED_LEASES_MAX) this.#deadlinesMs.clear();
+    const unknown = new Set(kvs.map(({ lease }) => lease).filter((id) => id !== 0n && !this.#deadlinesMs.has(id)));
+    await Promise.all(
+      Array.from(unknown, async (id) => {
+        // The store rounds down. For a lease that has ended, this gives the present time.
+        const seconds = (await this.#store.secondsLeft(id)) + 1;
+        this.#deadlinesMs.set(id, this.#store.clock.date().getTime() + seconds * 1_000);
+      }),
+    );
+  }
+
+  /** Returns null for a key without a lease. */
+  of({ lease }: KeyValue): number | null {
+    return this.#deadlinesMs.get(lease) ?? null;
+  }
+}

@@ -1,0 +1,160 @@
+/** Inspects, triggers and removes a cron, from any process. */
+
+import { type LastRun, parseBody, parseCronState } from '../../api/calls/cron-state.ts';
+import { parseScheduleId, timesOf } from '../../api/calls/cron-times.ts';
+import { CronError } from '../../client/kv/errors.ts';
+import type { KeyValue } from '../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
+import { compare, op } from '../../client/kv/operations.ts';
+import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../client/kv/options/call-options.ts';
+import { warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { checkWriteOptions, refuseFilter } from '../../client/kv/options/unsafe-options.ts';
+import { keysRead } from '../../client/kv/results.ts';
+import { sortableTimestamp, wallMicros } from '../names.ts';
+import { type JobKeys, JobState, type StateKey } from '../queue/records/job-keys.ts';
+import { CronKeys, newTriggerId, parseSkipped } from './cron-keys.ts';
+import type { SkippedRuns } from './skipped-runs.ts';
+
+/** A cron as returned by `Store.crons`. */
+export interface CronStatus {
+  readonly name: string;
+  /**
+   * While a deploy changes the pattern or time zone, this is the newest schedule that a live instance follows. Null if
+   * the pattern has no future time and no instance is alive.
+   */
+  readonly pattern: string | null;
+  readonly timeZone: string | null;
+  /**
+   * The time of the next scheduled run that has not started, or null if there is none. It is in the past if the run is
+   * overdue, for example because no instance is alive.
+   */
+  readonly nextRun: Date | null;
+  /** Null until a run has ended. Instances of Coterie 0.2 do not record their runs. */
+  readonly lastRun: LastRun | null;
+  /** The latest ten ranges of due times that did not run, newest first. Absent if none is recorded. */
+  readonly skipped?: readonly SkippedRuns[];
+  /** Whether a live instance is executing a run. */
+  readonly isRunning: boolean;
+  /** When the current attempt started, if it has outlasted three due times and so may be hung. Absent otherwise. */
+  readonly overrunningSince?: Date;
+  /** Number of live processes that run this cron. One that crashed counts until its `ttlSeconds` have passed. */
+  readonly instances: number;
+}
+
+/** Maximum number of schedules and triggered runs that one status reads. */
+const JOBS_MAX = 128;
+/** A run that outlasts this many due times is reported. */
+export const OVERRUN_DUE_TIMES = 3;
+
+/** Returns null if the keys below `cron/NAME/` are not those of a cron, or if there are none. */
+export async function readCronStatus(
+  store: KeyValueStore,
+  name: string,
+  options: ReadOptions,
+): Promise<CronStatus | null> {
+  const { jobs, lastRun: lastRunKey, skipped: skippedKey } = new CronKeys(name);
+  const success = [
+    op.get({ prefix: jobs.body('') }, { limit: JOBS_MAX }),
+    op.get({ prefix: jobs.worker() }),
+    op.get(jobs.stateKeys('active'), { limit: JOBS_MAX }),
+    op.get(lastRunKey),
+    op.get(skippedKey),
+  ];
+  const { results } = await store.commit({ success }, options);
+  const [bodies = [], workers = [], active = [], [last] = [], [ranges] = []] = results.map(keysRead);
+  const state = parseCronState(jobs, { bodies, workers, active, lastRun: last });
+  if (state === null) return null;
+  const { schedules, dedications, running, lastRun } = state;
+  const nowMs = store.clock.date().getTime();
+  const nextRuns = schedules.flatMap(({ id, dueMs, hasStarted }) =>
+    hasStarted ? (timesOf(id)(Math.max(dueMs, nowMs)) ?? []) : dueMs,
+  );
+  const schedule = parseScheduleId(schedules[0]?.id ?? dedications[0] ?? '');
+  const skipped = parseSkipped(ranges).map(
+    ({ fromMs, toMs, count, reason }): SkippedRuns => ({ from: new Date(fromMs), to: new Date(toMs), count, reason }),
+  );
+  // The oldest claim executes, and the others wait for it.
+  const startMs = running[0] && startOf(jobs.readLeniently(running[0]), jobs, bodies, lastRun);
+  const isOverrunning = startMs !== undefined && schedules.some(({ id }) => overrunsAt(id, startMs) <= nowMs);
+  return {
+    name,
+    pattern: schedule?.pattern ?? null,
+    timeZone: schedule?.timeZone ?? null,
+    nextRun: nextRuns.length === 0 ? null : new Date(Math.min(...nextRuns)),
+    lastRun,
+    ...(skipped.length > 0 && { skipped }),
+    isRunning: running.length > 0,
+    ...(isOverrunning && { overrunningSince: new Date(startMs) }),
+    instances: dedications.length,
+  };
+}
+
+/** A run starts once it is claimed and due, and the previous one has ended. Versions 0.2 and 0.3 store no claim time. */
+function startOf(run: StateKey, jobs: JobKeys, bodies: readonly KeyValue[], lastRun: LastRun | null): number {
+  const [due] = bodies.filter(({ keyText }) => keyText === jobs.body(run.id)).map(parseBody);
+  return Math.max(run.progress.startedAtMs ?? 0, due?.getTime() ?? 0, lastRun?.finishedAt.getTime() ?? 0);
+}
+
+function overrunsAt(schedule: string, startMs: number): number {
+  const nextTime = timesOf(schedule);
+  let atMs: number | null = startMs;
+  for (let passed = 0; passed < OVERRUN_DUE_TIMES && atMs !== null; passed += 1) atMs = nextTime(atMs);
+  return atMs ?? Number.POSITIVE_INFINITY;
+}
+
+/** Adds a job beside the cron's schedule, which stays as it is. */
+export async function triggerCron(store: KeyValueStore, name: string, options: CallOptions): Promise<void> {
+  refuseFilter('triggerCron', options);
+  warnOfUnknownOptions('triggerCron', options, CALL_OPTIONS);
+  const { jobs } = new CronKeys(name);
+  const { clock } = store;
+  const { signal } = options;
+  const id = newTriggerId(clock);
+  const workers = { prefix: jobs.worker() };
+  const { succeeded } = await store.commit(
+    {
+      // False if there is no worker.
+      compares: [compare.value(workers).notEquals('')],
+      success: [
+        op.put(jobs.body(id), JSON.stringify(clock.date())),
+        jobs.put('waiting', sortableTimestamp(wallMicros(clock)), id, { attempts: 0 }),
+      ],
+    },
+    { signal },
+  );
+  if (succeeded) return;
+  const refused = `cannot trigger cron "${name}"`;
+  if ((await readCronStatus(store, name, { signal })) === null) {
+    throw new CronError('cronNotFound', `${refused}: there is no cron with this name; list the crons to check it`);
+  }
+  throw new CronError('cronNoInstance', `${refused}: no live process runs it; start one first`);
+}
+
+export async function removeCron(store: KeyValueStore, name: string, options: CallOptions): Promise<boolean> {
+  checkWriteOptions('removeCron', options, CALL_OPTIONS);
+  const { jobs, claims, lastRun } = new CronKeys(name);
+  const { signal } = options;
+  if ((await readCronStatus(store, name, { signal })) === null) return false;
+  const workers = { prefix: jobs.worker() };
+  const own = [
+    ...JobState.map((state) => jobs.stateKeys(state)),
+    { prefix: jobs.body('') },
+    { prefix: claims },
+    lastRun,
+  ];
+  const { succeeded, results } = await store.commit(
+    {
+      compares: [compare.version(workers).equals(0)],
+      success: own.map((keys) => op.delete(keys)),
+      failure: [op.get(workers, { keysOnly: true })],
+    },
+    { signal },
+  );
+  if (succeeded) return results.some((result) => result.type === 'delete' && result.deleted > 0);
+  const { length } = keysRead(results[0]);
+  throw new CronError(
+    'cronInUse',
+    `cannot remove cron "${name}": ${length === 1 ? '1 live process runs' : `${length} live processes run`} it; ` +
+      'stop every instance first, and after a crash wait for its ttlSeconds',
+  );
+}

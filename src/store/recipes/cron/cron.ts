@@ -1,0 +1,107 @@
+import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
+import { op, positive } from '../../client/kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { refuseFilter } from '../../client/kv/options/unsafe-options.ts';
+import { describeRecipe } from '../../client/kv/scope.ts';
+import { inBackground } from '../../client/kv/traces.ts';
+import { asWrite } from '../../client/kv/transact/outside-writes.ts';
+import { warn } from '../../client/kv/warnings.ts';
+import { traceCronRun } from '../queue/job-spans.ts';
+import type { Job } from '../queue/worker/job.ts';
+import { QueueWorker, type Worker } from '../queue/worker/worker.ts';
+import { CronSchedule } from './cron-schedule.ts';
+
+export interface CronOptions {
+  /**
+   * IANA time zone in which the pattern is evaluated, such as `Europe/Paris`. Default: `UTC`, because machines may have
+   * different local zones.
+   */
+  readonly timeZone?: string;
+  /**
+   * Skips a run that cannot start within this many seconds of its scheduled time, for example because all instances
+   * were down. Default: no deadline. After an outage, only the latest due time is made up.
+   */
+  readonly startingDeadlineSeconds?: number;
+  /**
+   * Time limit for each attempt at a run, in milliseconds. After it the run's signal aborts, and the attempt has failed.
+   * A handler that ignores its signal can then overlap with later runs. Default: no limit.
+   */
+  readonly timeoutMs?: number;
+  /**
+   * TTL of the worker's lease. If the process crashes during a run, another process retries the run after this time.
+   * Default: 10.
+   */
+  readonly ttlSeconds?: number;
+  /**
+   * Called when a run throws, and with an undefined `run` when an error stops the cron. Default: emits a process
+   * warning.
+   */
+  readonly onError?: (error: unknown, run: Run | undefined) => unknown;
+}
+
+/** One run of a cron. */
+export interface Run extends Pick<Job<never>, 'attempt' | 'signal' | 'holds' | 'token' | 'done' | 'transact'> {
+  /** The time for which the run was scheduled, or at which `triggerCron` was called. */
+  readonly at: Date;
+}
+
+const CRON_OPTIONS: OptionNames<CronOptions> = {
+  timeZone: true,
+  startingDeadlineSeconds: true,
+  timeoutMs: true,
+  ttlSeconds: true,
+  onError: true,
+};
+
+/** Starts a worker for a queue whose only jobs are the cron's schedules. See `CronSchedule`. */
+export async function cron(
+  store: KeyValueStore,
+  name: string,
+  pattern: string,
+  work: (run: Run) => unknown,
+  options: CronOptions,
+): Promise<Worker> {
+  refuseFilter('cron', options);
+  warnOfUnknownOptions('cron', options, CRON_OPTIONS);
+  const { timeZone = 'UTC', startingDeadlineSeconds, timeoutMs, ttlSeconds = 10, onError } = options;
+  positive(ttlSeconds, 'ttlSeconds');
+  if (startingDeadlineSeconds !== undefined) positive(startingDeadlineSeconds, 'startingDeadlineSeconds');
+  if (timeoutMs !== undefined) positive(timeoutMs, 'timeoutMs');
+  const lateMs = 1_000 * (startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
+  const schedule = new CronSchedule(store, name, pattern, timeZone);
+  const pending = await asWrite(store, null, () => schedule.create());
+  const label = describeRecipe(store, 'cron', name);
+  if (pending === null) {
+    warn('cronNeverRuns', `${label} will never run: no future time in ${timeZone} matches the pattern '${pattern}'`);
+  }
+  const revision = pending?.revision ?? (await store.commit({ success: [op.count(schedule.keys.worker())] })).revision;
+  const worker = new QueueWorker<string>(store, schedule.keys, {
+    label,
+    ttlSeconds,
+    concurrency: 1,
+    completion: schedule,
+    dedicatedTo: schedule.id,
+    async handler(job) {
+      if (!(await inBackground(() => schedule.admit(job, lateMs)))) return;
+      // The worker's own time limit would include the wait for an earlier run.
+      await traceCronRun(name, job, () => job.run(() => work(toRun(job, schedule)), timeoutMs));
+    },
+    onError: onError && ((error, job) => onError(error, job && toRun(job, schedule))),
+    background: (signal) => schedule.keepScheduled(pending, signal),
+  });
+  // From here on the caller expects `crons`, `triggerCron` and `removeCron` to see this instance. The worker keeps
+  // trying through an outage, so an outage ends only the wait.
+  const outage = new AbortController();
+  const stopTimer = store.clock.after(1_000 * ttlSeconds, () => outage.abort());
+  await inBackground(() => schedule.untilRegistered(revision, AbortSignal.any([worker.signal, outage.signal])));
+  stopTimer();
+  return worker;
+}
+
+function toRun(job: Job<string>, schedule: CronSchedule): Run & { toJSON(): object } {
+  const { attempt, signal, holds, token } = job;
+  const at = schedule.timeOf(job);
+  const done: Run['done'] = (...operations) => job.done(...operations);
+  const transact: Run['transact'] = (body) => job.transact(body);
+  return { at, attempt, signal, holds, token, done, transact, toJSON: () => ({ at, attempt, token }) };
+}

@@ -1,0 +1,131 @@
+/**
+ * Removes the jobs that were waiting or delayed at a revision.
+ *
+ * A pass reads the blocked, then the delayed, then the claimable jobs. Jobs move only in that direction unless a worker
+ * runs them, so none escapes, and a group's slot is freed only when no old job is left to take it. Each range is read
+ * from a snapshot, so producers cannot prolong a pass. Passes repeat until one removes nothing, which catches the jobs
+ * whose attempt has failed meanwhile.
+ */
+import { fromByteString, toByteString } from '../../../api/byte-string.ts';
+import { afterUnfaked } from '../../../client/kv/after-unfaked.ts';
+import { prefixEnd, toKey } from '../../../client/kv/bytes.ts';
+import { RefusedError } from '../../../client/kv/errors.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import { compare, op } from '../../../client/kv/operations.ts';
+import type { CallOptions } from '../../../client/kv/options/call-options.ts';
+import { keysRead } from '../../../client/kv/results.ts';
+import { scan } from '../../../client/kv/scan.ts';
+import { commitEach } from '../batches.ts';
+import { LIMITS } from '../limits.ts';
+import type { JobKeys, StateKey } from '../records/job-keys.ts';
+import type { JobOutcomes } from '../records/job-outcomes.ts';
+import { findJobAt } from './find-job.ts';
+import { cancelUnclaimed } from './remove-job.ts';
+
+/** Outcomes take more space than small jobs, so after this many jobs each batch shares one. */
+const OWN_OUTCOMES_MAX = 1_000;
+
+/** All that another request needs to continue a drain. */
+export interface DrainCursor {
+  readonly revision: number;
+  /** The key at which the pass continues, as a byte string, or '' at its start. */
+  readonly start: string;
+  readonly removed: number;
+  readonly removedBeforePass: number;
+}
+
+/** Yields after each batch. */
+export async function* drainQueue(
+  store: KeyValueStore,
+  keys: JobKeys,
+  outcomes: JobOutcomes,
+  { revision, start, removed, removedBeforePass }: DrainCursor,
+  options: CallOptions,
+): AsyncGenerator<DrainCursor> {
+  const admitted = [...keys.stateRanges('delayed'), ...keys.claimable].map(({ prefix }) => prefix);
+  const prefixes = [keys.blocked(), ...admitted, keys.groupRequests()];
+  for (;;) {
+    const current = prefixes.findIndex((prefix) => start.startsWith(prefix));
+    for (const prefix of prefixes.slice(Math.max(0, current))) {
+      const range = { from: fromByteString(start.startsWith(prefix) ? start : prefix), to: prefixEnd(toKey(prefix)) };
+      for await (const batch of inBatches(scan(store, range, options))) {
+        if (prefix === keys.groupRequests()) await forgetEmptyGroups(store, keys, batch, options);
+        else {
+          const jobs = await unclaimedAt(store, keys, batch, revision, options);
+          removed += await cancelUnclaimed(store, keys, outcomes, jobs, removed >= OWN_OUTCOMES_MAX, options);
+        }
+        await yieldToEventLoop(store);
+        yield { revision, start: toByteString(batch.at(-1)?.key ?? range.from), removed, removedBeforePass };
+      }
+    }
+    if (removed === removedBeforePass) return;
+    [start, removedBeforePass] = ['', removed];
+  }
+}
+
+/** An embedded store can answer without a turn of the event loop. */
+function yieldToEventLoop({ clock }: KeyValueStore): Promise<void> {
+  const turn = new Promise<void>((resolve) => afterUnfaked(clock, 1, resolve));
+  return turn.finally(clock.keepProcess());
+}
+
+async function* inBatches(kvs: AsyncIterable<KeyValue>): AsyncGenerator<readonly KeyValue[]> {
+  const batch: KeyValue[] = [];
+  let bytes = 0;
+  for await (const kv of kvs) {
+    bytes += kv.key.length + kv.value.length;
+    if (batch.push(kv) < LIMITS.pageKeys && bytes < LIMITS.batchBytes) continue;
+    yield batch.splice(0);
+    bytes = 0;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Each move creates a state key, so only the body distinguishes a job that has moved from a new one. */
+async function unclaimedAt(
+  store: KeyValueStore,
+  keys: JobKeys,
+  batch: readonly KeyValue[],
+  revision: number,
+  options: CallOptions,
+): Promise<StateKey[]> {
+  const jobs = batch.map((kv) => keys.readLeniently(kv)).filter(({ id }) => id !== '');
+  const reads = jobs
+    .filter((job) => job.revision > revision)
+    .map(({ id }) => op.get(keys.body(id), { keysOnly: true }));
+  const bodies = (await commitEach(store, reads, options)).flatMap(keysRead);
+  const old = new Set(bodies.filter((body) => body.modRevision <= revision).map(({ keyText }) => keyText));
+  const wasUnclaimed = async ({ id, progress }: StateKey): Promise<boolean> => {
+    if (progress.attempts === 0 && progress.startedAtMs === undefined && progress.error === undefined) return true;
+    try {
+      const found = await findJobAt(store, keys, id, { ...options, revision }, ['failed']);
+      return found.type !== 'queued' || !['active', 'failed'].includes(found.stateKey.state);
+    } catch (error) {
+      if (error instanceof RefusedError && error.code === 'compacted') return false; // in doubt, the job stays
+      throw error;
+    }
+  };
+  const unclaimed: StateKey[] = [];
+  for (const job of jobs) {
+    if (job.revision <= revision || (old.has(keys.body(job.id)) && (await wasUnclaimed(job)))) unclaimed.push(job);
+  }
+  return unclaimed;
+}
+
+/** Deletes the requests to check groups that have no blocked job. Workers would check them all before a new group. */
+async function forgetEmptyGroups(
+  store: KeyValueStore,
+  keys: JobKeys,
+  requests: readonly KeyValue[],
+  options: CallOptions,
+): Promise<void> {
+  const deletes = requests.map(({ key, keyText }) => {
+    const group = decodeURIComponent(keys.parse(keyText).ownerOrTime);
+    return op.txn({
+      compares: [compare.version({ prefix: keys.blocked(group) }).equals(0)],
+      success: [op.delete(key)],
+    });
+  });
+  await commitEach(store, deletes, options);
+}

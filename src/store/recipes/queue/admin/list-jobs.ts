@@ -1,0 +1,59 @@
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import { wholeNumber } from '../../../client/kv/operations.ts';
+import type { CallOptions } from '../../../client/kv/options/call-options.ts';
+import { scan } from '../../../client/kv/scan.ts';
+import { isBlank } from '../records/job-body.ts';
+import type { JobKeys, JobState } from '../records/job-keys.ts';
+import { type JobStatus, toStatus } from './job-status.ts';
+
+export interface ListJobsOptions extends CallOptions {
+  /** Maximum number of jobs. Default: 0, which lists all. */
+  readonly limit?: number | undefined;
+}
+
+export async function* listJobs<T>(
+  store: KeyValueStore,
+  keys: JobKeys,
+  state: JobState,
+  { limit, signal, ...undeclared }: ListJobsOptions,
+): AsyncGenerator<JobStatus<T>> {
+  // Programs may rely on the options of `range`, such as `order`, which have always taken effect here.
+  const options = { ...undeclared, signal };
+  // The scans have no limit, because a job that is skipped below does not count.
+  let remaining = wholeNumber(limit, 'limit') || Number.POSITIVE_INFINITY;
+  const scans = keys.stateRanges(state).map((range) => scan(store, range, options));
+  // A blocked job's position starts with its group, so it cannot be compared with the others.
+  const positionOf = ({ keyText }: KeyValue): string => {
+    const { isBlocked, ownerOrTime } = keys.parse(keyText);
+    return isBlocked ? '\uffff' : ownerOrTime;
+  };
+  for await (const kv of merge(scans, positionOf)) {
+    const stateKey = keys.readLeniently(kv);
+    const body = await store.get(keys.body(stateKey.id), options);
+    // The job may have ended since its state key was listed, and a new job may have its id.
+    if (body === null || isBlank(body) || body.createRevision > kv.modRevision) continue;
+    yield toStatus(stateKey, body);
+    remaining -= 1;
+    if (remaining === 0) return;
+  }
+}
+
+/** Merges sorted sequences. */
+async function* merge<Item>(
+  sources: readonly AsyncIterator<Item>[],
+  keyOf: (item: Item) => string,
+): AsyncGenerator<Item> {
+  const heads = new Map<AsyncIterator<Item>, Item>();
+  const advance = async (source: AsyncIterator<Item>): Promise<void> => {
+    const { done, value } = await source.next();
+    if (done) heads.delete(source);
+    else heads.set(source, value);
+  };
+  await Promise.all(sources.map(advance));
+  while (heads.size > 0) {
+    const [source, item] = [...heads].reduce((least, head) => (keyOf(head[1]) < keyOf(least[1]) ? head : least));
+    yield item;
+    await advance(source);
+  }
+}

@@ -1,0 +1,38 @@
+// Slow: the quick run omits this file.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulate } from '../../../exports/testing.ts';
+import { Groups } from './groups.ts';
+import { JobKeys } from './records/job-keys.ts';
+
+const keys = new JobKeys('queue/q/');
+
+/** Runs `program` with a blocked job whose group has no request to check it. */
+const withUncheckedGroup = (program) =>
+  simulate({ seed: 1, members: 1, faults: [], shrink: false }, async ({ store }) => {
+    const id = await store.queue('q').add(null, { group: 'g' });
+    await store.delete({ prefix: keys.groupRequests() });
+    await program(store, id);
+  });
+
+test('only one of the workers that start together repairs the groups', () =>
+  withUncheckedGroup(async (store) => {
+    const workers = ['a', 'b', 'c'];
+    for (const worker of workers) await store.put(keys.worker(worker), '');
+    await Promise.all(workers.map((worker) => new Groups(store, keys, worker, 1).repair()));
+    assert.equal((await store.get(keys.groupRequests('g'))).version, 1);
+  }));
+
+for (const [how, isAlive, withinMs] of [
+  ['has died', false, 1_000],
+  ['never finishes', true, 11_000],
+]) {
+  test(`a worker takes over the repair from one that ${how}`, () =>
+    withUncheckedGroup(async (store, id) => {
+      await store.put(keys.groupsChecked, 'other');
+      if (isAlive) await store.put(keys.worker('other'), '');
+      await using _worker = store.queue('q').work(() => {});
+      await store.clock.wait(withinMs);
+      assert.equal((await store.queue('q').get(id)).state, 'completed');
+    }));
+}

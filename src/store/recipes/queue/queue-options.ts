@@ -1,0 +1,113 @@
+import { describe } from '../../client/kv/bytes.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
+import { positive, wholeNumber } from '../../client/kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { validTtl } from '../../client/kv/ttl.ts';
+import { type RateLimit, validRateLimit } from '../rate-limiter/permits.ts';
+import { validDelay } from './producer/new-jobs.ts';
+import { BACKOFF_MS_MAX } from './records/job-keys.ts';
+import { DEFAULT_KEEP_MS } from './records/job-outcomes.ts';
+import type { Job } from './worker/job.ts';
+
+/** Give every process the same options. Workers apply their own, except that a job carries its `keepResultsMs` and `deadLetter`. */
+export interface QueueOptions {
+  /**
+   * Maximum number of attempts per job. After the last one, the job stays in the `failed` state until `retry()` or
+   * `discard()`. Default: 5.
+   */
+  readonly attempts?: number;
+  /**
+   * Initial delay of the exponential backoff between attempts, in milliseconds. It doubles after each failure, up to
+   * `backoffMaxMs`. Default: 1000.
+   */
+  readonly backoffMs?: number;
+  /** Maximum delay between attempts, in milliseconds. Default: one hour. */
+  readonly backoffMaxMs?: number;
+  /**
+   * Shortens each delay by a random share of at most this, from 0 to 1, so that jobs which fail together are not retried
+   * together. Default: 0.
+   */
+  readonly backoffJitter?: number;
+  /**
+   * Time limit for each attempt of a job that has none of its own, in milliseconds. After it the job's signal aborts, the
+   * attempt has failed, and the worker goes on even if the handler does not stop. Default: no limit.
+   */
+  readonly timeoutMs?: number;
+  /** All workers together start at most `limit` attempts in any period of `windowMs`. Default: no limit. */
+  readonly rateLimit?: RateLimit;
+  /**
+   * How long `result()` and `get()` know of a job after it has completed or been cancelled, in milliseconds. 0 stores no
+   * results. Default: one hour.
+   */
+  readonly keepResultsMs?: number;
+  /** Maximum number of jobs of one `group` that run, or wait for a retry, at once across all workers. Default: 1. */
+  readonly groupConcurrency?: number;
+  /**
+   * The name of another queue. When a job fails for good, the same transaction adds a job with its value to that queue.
+   * Default: none.
+   */
+  readonly deadLetter?: string;
+}
+
+export interface WorkOptions<T = unknown> {
+  /** Maximum number of jobs that this worker runs at once. Default: 1. */
+  readonly concurrency?: number;
+  /**
+   * TTL of the worker's lease. If the process crashes, other workers take over its jobs after this time. Default: 10.
+   */
+  readonly ttlSeconds?: number;
+  /**
+   * Lets concurrent `job.transact` and `job.done` calls share a write, which is cheaper if they cross shards. Their
+   * changes then share a revision, so a watch must resume from a cursor, not from the next revision. Default: false.
+   */
+  readonly batchCompletions?: boolean;
+  /**
+   * Called when a handler throws, and with an undefined `job` when the store refuses a request of the worker. The worker
+   * goes on unless its `signal` has aborted. Default: emits a process warning.
+   */
+  readonly onError?: (error: unknown, job: Job<T> | undefined) => unknown;
+}
+
+/** The options of a queue, validated and with their defaults. */
+export interface QueueSettings extends Required<Omit<QueueOptions, 'timeoutMs' | 'rateLimit' | 'deadLetter'>> {
+  readonly name: string;
+  readonly timeoutMs: number | undefined;
+  readonly rateLimit: RateLimit | undefined;
+  readonly deadLetter: string | undefined;
+}
+
+const QUEUE_OPTIONS: OptionNames<QueueOptions> = {
+  attempts: true,
+  backoffMs: true,
+  backoffMaxMs: true,
+  backoffJitter: true,
+  timeoutMs: true,
+  rateLimit: true,
+  keepResultsMs: true,
+  groupConcurrency: true,
+  deadLetter: true,
+};
+
+export function toSettings(name: string, options: QueueOptions): QueueSettings {
+  warnOfUnknownOptions('queue', options, QUEUE_OPTIONS);
+  const { attempts = 5, backoffMs = 1_000, backoffMaxMs = BACKOFF_MS_MAX, backoffJitter = 0 } = options;
+  const { timeoutMs, rateLimit, keepResultsMs = DEFAULT_KEEP_MS, groupConcurrency = 1, deadLetter } = options;
+  if (wholeNumber(keepResultsMs, 'keepResultsMs') > 0) validTtl(keepResultsMs, 'keepResultsMs');
+  if (typeof backoffJitter !== 'number' || !(backoffJitter >= 0 && backoffJitter <= 1))
+    throw new InvalidArgumentError(`backoffJitter must be a number from 0 to 1: got ${describe(backoffJitter)}`);
+  const isOtherQueue = typeof deadLetter === 'string' && deadLetter.isWellFormed() && !['', name].includes(deadLetter);
+  if (deadLetter !== undefined && !isOtherQueue)
+    throw new InvalidArgumentError(`deadLetter must be the name of another queue: got ${describe(deadLetter)}`);
+  return {
+    name,
+    attempts: positive(attempts, 'attempts'),
+    backoffMs: wholeNumber(backoffMs, 'backoffMs'),
+    backoffMaxMs: validDelay(backoffMaxMs, 'backoffMaxMs'),
+    backoffJitter,
+    timeoutMs: timeoutMs === undefined ? undefined : positive(timeoutMs, 'timeoutMs'),
+    rateLimit: rateLimit === undefined ? undefined : validRateLimit('rateLimit', rateLimit),
+    keepResultsMs,
+    groupConcurrency: positive(groupConcurrency, 'groupConcurrency'),
+    deadLetter,
+  };
+}

@@ -1,0 +1,409 @@
+import type { Operation } from '../../api/kv_pb.ts';
+import { describe } from '../../client/kv/bytes.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
+import { asHandleOf } from '../../client/kv/handles.ts';
+import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
+import { op, positive } from '../../client/kv/operations.ts';
+import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../client/kv/options/call-options.ts';
+import { type OptionNames, unknownNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import {
+  checkWriteOptions,
+  givenUnknownNames,
+  refuseFilter,
+  unsupported,
+} from '../../client/kv/options/unsafe-options.ts';
+import { scan } from '../../client/kv/scan.ts';
+import { describeRecipe } from '../../client/kv/scope.ts';
+import { asWrite } from '../../client/kv/transact/outside-writes.ts';
+import { joinTransaction, type OpenTransaction } from '../../client/kv/transact/transact.ts';
+import type { Transaction } from '../../client/kv/transact/transaction.ts';
+import { warnOnce } from '../../client/kv/warnings.ts';
+import { keyPrefix } from '../names.ts';
+import { changeDelay, changingDelayIn } from './admin/change-delay.ts';
+import { type DrainCursor, drainQueue } from './admin/drain-queue.ts';
+import { findJob } from './admin/find-job.ts';
+import { type JobDetails, type JobStatus, toDetails } from './admin/job-status.ts';
+import { type ListJobsOptions, listJobs } from './admin/list-jobs.ts';
+import { cancelJob, cancellingIn, discardJob } from './admin/remove-job.ts';
+import { retryJob } from './admin/retry-job.ts';
+import { JobSpans } from './job-spans.ts';
+import { addMany } from './producer/add-many.ts';
+import { Debouncer } from './producer/debounce.ts';
+import { JobResults, type ResultOptions } from './producer/job-results.ts';
+import {
+  type AddOptions,
+  type DebounceOption,
+  type DuplicateOption,
+  type NewJob,
+  NewJobs,
+  toDelayMs,
+} from './producer/new-jobs.ts';
+import {
+  addInTransaction,
+  addManyInTransaction,
+  changeInTransaction,
+  type Destination,
+  type QueueInTransaction,
+} from './producer/queue-in-transaction.ts';
+import { type QueueOptions, type QueueSettings, toSettings, type WorkOptions } from './queue-options.ts';
+import { toId } from './records/job-ids.ts';
+import { JobKeys, JobState, type StateKey } from './records/job-keys.ts';
+import { JobOutcomes } from './records/job-outcomes.ts';
+import { QueuePolicy } from './worker/attempt/queue-policy.ts';
+import { QueueLimiter } from './worker/claim/queue-limiter.ts';
+import type { Job } from './worker/job.ts';
+import { callListener } from './worker/job-events.ts';
+import { QueueWorker, type Worker } from './worker/worker.ts';
+
+export type { ListJobsOptions } from './admin/list-jobs.ts';
+export type { QueueOptions, WorkOptions } from './queue-options.ts';
+
+/** Runs a job. It resolves with the job's result, or with nothing after `job.done()`, `doneWith()` or `release()`. */
+export type JobHandler<T, Result = unknown> = (job: Job<T, Result>) => Promise<Result | undefined> | Promise<void>;
+
+/** A durable job queue with at-least-once delivery. Each job is held by one worker at a time. */
+export interface Queue<T, Result = unknown> {
+  /** Adds a job. Once it is durable, resolves with the id of the job that will run the value. */
+  add(value: T, options?: AddOptions & DebounceOption & DuplicateOption & CallOptions): Promise<string>;
+  /**
+   * Adds any number of jobs, and resolves with their ids in the same order. If one is invalid, none is added. They are
+   * written in order, in atomic batches of up to 100 jobs and 1 MiB, so a failure may leave the first batches in the
+   * queue. Give each job an `id` to make the call safe to repeat.
+   */
+  addMany(jobs: readonly (NewJob<T> & DebounceOption)[], options?: DuplicateOption & CallOptions): Promise<string[]>;
+  /**
+   * Returns an operation that adds a job as part of a transaction: `store.txn().then(op.put('order/7', 'paid'),
+   * mail.adds({ … })).commit()`.
+   */
+  adds(value: T, options?: AddOptions): Operation;
+  /** Returns the queue as part of a transaction of the same store, to add, cancel or move jobs: `mail.in(tx).add(value)`. */
+  in(transaction: Transaction): QueueInTransaction<T>;
+  /**
+   * Starts a worker in this process. A job completes when the handler resolves, and is retried if the handler throws.
+   * What the handler resolves with is the job's result.
+   */
+  work(
+    handler: (job: Job<T, Result>) => Result | void | PromiseLike<Result | undefined> | PromiseLike<void>,
+    options?: WorkOptions<T>,
+  ): Worker<T, Result>;
+  /**
+   * Waits until a job has completed, which it may have already, and resolves with its result. It waits through retries
+   * and outages: pass `signal` to limit that.
+   * @throws JobError with the code `jobFailed`, `jobCancelled`, `jobNotFound` or `resultNotStored`
+   */
+  result(id: string, options?: ResultOptions): Promise<Result>;
+  /**
+   * Returns a job's state, or null if the job does not exist, was discarded, or completed or was cancelled longer than
+   * `keepResultsMs` ago. A completed job is also found for as long as its `id` is deduplicated.
+   */
+  get(id: string, options?: CallOptions): Promise<JobDetails<T, Result> | null>;
+  /**
+   * Removes a waiting, delayed or active job, and frees its id. An active job's signal aborts, and its `done()` writes
+   * nothing. Resolves with false if the job has already completed or failed, or does not exist.
+   */
+  cancel(id: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * Makes a delayed job due `delayMs` from now, also one that waits for a retry. With 0, it runs as soon as a worker and
+   * its group are free. Resolves with false if the job is not delayed, or does not exist.
+   */
+  changeDelay(id: string, delayMs: number, options?: CallOptions): Promise<boolean>;
+  /**
+   * Cancels all jobs that are waiting or delayed at the call, and resolves with their number. Active and
+   * failed jobs stay. It works in batches, also on a full store, so a failure may leave some of the jobs in the queue.
+   */
+  drain(options?: CallOptions): Promise<number>;
+  /** Stops all workers from claiming jobs until `resume()`. Running jobs finish, and jobs can still be added. */
+  pause(options?: CallOptions): Promise<void>;
+  /** Lets workers claim jobs again after `pause()`. */
+  resume(options?: CallOptions): Promise<void>;
+  /** Whether the queue is paused. */
+  isPaused(options?: CallOptions): Promise<boolean>;
+  /** Counts the jobs in each state. */
+  counts(options?: CallOptions): Promise<Readonly<Record<JobState, number>>>;
+  /**
+   * Lists the jobs in one state. Waiting jobs come by priority and then oldest first, failed jobs oldest first, delayed
+   * jobs by due time, and active jobs by worker. The jobs that wait for their turn in a group come last.
+   */
+  list(state: JobState, options?: ListJobsOptions): AsyncIterable<JobStatus<T>>;
+  /**
+   * Puts a failed job at the end of the queue or of its group, and resets its attempts. Without `id`, requeues all failed jobs. Resolves with the number
+   * requeued. A job whose `debounceKey` has a newer value is discarded instead.
+   */
+  retry(id?: string): Promise<number>;
+  /**
+   * Deletes a failed job. Without an argument, deletes all failed jobs; an explicit `undefined` is refused. Resolves with
+   * the number deleted.
+   */
+  discard(id?: string): Promise<number>;
+}
+
+const RESULT_OPTIONS: OptionNames<ResultOptions> = { onProgress: true, signal: true };
+const LIST_OPTIONS: OptionNames<ListJobsOptions> = { limit: true, signal: true };
+const WORK_OPTIONS: OptionNames<WorkOptions> = {
+  concurrency: true,
+  ttlSeconds: true,
+  batchCompletions: true,
+  onError: true,
+};
+const ADD_MANY_OPTIONS: OptionNames<DuplicateOption & CallOptions> = { onDuplicate: true, signal: true };
+
+export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
+  readonly #store: KeyValueStore;
+  readonly #keys: JobKeys;
+  readonly #settings: QueueSettings;
+  readonly #newJobs: NewJobs;
+  readonly #outcomes: JobOutcomes;
+  readonly #destination: Destination;
+  readonly #results: JobResults;
+  readonly #spans: JobSpans;
+
+  constructor(store: KeyValueStore, name: string, options: QueueOptions) {
+    this.#store = store;
+    this.#keys = new JobKeys(keyPrefix('queue', name));
+    this.#settings = toSettings(name, options);
+    this.#newJobs = new NewJobs(store.clock, this.#keys, this.#settings);
+    this.#outcomes = new JobOutcomes(this.#keys, this.#settings.keepResultsMs);
+    this.#destination = { keys: this.#keys, debouncer: new Debouncer(store, this.#keys, this.#outcomes) };
+    this.#results = new JobResults(store, this.#keys);
+    this.#spans = new JobSpans(name);
+  }
+
+  add(value: T, options: AddOptions & DebounceOption & DuplicateOption & CallOptions = {}): Promise<string> {
+    return this.#spans.send(async (span) => {
+      const { id, txn, debounced } = this.#newJobs.one(value, options, span);
+      const onDuplicate = duplicateListener(options);
+      if (debounced !== null) {
+        const { debouncer } = this.#destination;
+        const takenBy = await asWrite(this.#store, 'queue.add()', () => debouncer.add(debounced, options.signal));
+        span.describe([takenBy]);
+        return takenBy;
+      }
+      const commit = () => this.#store.commit(txn(), { signal: options.signal });
+      if (!(await asWrite(this.#store, 'queue.add()', commit)).succeeded) onDuplicate(id);
+      return id;
+    });
+  }
+
+  addMany(jobs: readonly NewJob<T>[], options: DuplicateOption & CallOptions = {}): Promise<string[]> {
+    return this.#spans.send(async (span) => {
+      refuseFilter('addMany', options);
+      warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
+      const additions = this.#newJobs.many(jobs, span);
+      return await asWrite(this.#store, 'queue.addMany()', () =>
+        addMany(this.#store, this.#destination, additions, duplicateListener(options), { signal: options.signal }),
+      );
+    });
+  }
+
+  adds(value: T, options: AddOptions = {}): Operation {
+    const { txn, debounced } = this.#spans.create((span) => this.#newJobs.one(value, options, span));
+    if (debounced !== null) {
+      const remedy = 'use queue.in(tx).add() in store.transact() or job.transact()';
+      throw new InvalidArgumentError(`adds() takes no debounceKey, because it cannot read the key's jobs: ${remedy}`);
+    }
+    return asHandleOf(this.#store, 'the result of queue.adds()', op.txn(txn()));
+  }
+
+  in(transaction: Transaction): QueueInTransaction<T> {
+    const open = joinTransaction(this.#store, transaction, `queue "${this.#settings.name}"`);
+    const listener = (options: DuplicateOption) =>
+      options.onDuplicate === undefined ? null : duplicateListener(options);
+    const add = (value: T, options: AddOptions & DuplicateOption = {}) =>
+      this.#spans.create((span) =>
+        addInTransaction(open, this.#destination, this.#newJobs.one(value, options, span), listener(options)),
+      );
+    const addMany = (jobs: readonly NewJob<T>[], options: DuplicateOption = {}) => {
+      refuseFilter('addMany', options);
+      warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
+      return this.#spans.create((span) =>
+        addManyInTransaction(open, this.#destination, this.#newJobs.many(jobs, span), listener(options)),
+      );
+    };
+    // The compiler cannot infer that only a `debounceKey` makes the result a promise.
+    const adding = { add, addMany } as Pick<QueueInTransaction<T>, 'add' | 'addMany'>;
+    return {
+      ...adding,
+      cancel: (id, options = {}) => open.waitFor(this.#cancelIn(open, id, options)),
+      changeDelay: (id, delayMs, options = {}) => open.waitFor(this.#changeDelayIn(open, id, delayMs, options)),
+    };
+  }
+
+  async #cancelIn(open: OpenTransaction, given: string, options: CallOptions): Promise<boolean> {
+    checkWriteOptions('cancel', options, CALL_OPTIONS);
+    const id = toId(given);
+    return changeInTransaction(open, this.#keys, { call: 'cancel()', id, signal: options.signal }, () =>
+      cancellingIn(open, this.#keys, this.#outcomes, id),
+    );
+  }
+
+  async #changeDelayIn(open: OpenTransaction, given: string, givenMs: number, options: CallOptions): Promise<boolean> {
+    checkWriteOptions('changeDelay', options, CALL_OPTIONS);
+    const [delayMs, id] = [toNewDelayMs(givenMs), toId(given)];
+    return changeInTransaction(open, this.#keys, { call: 'changeDelay()', id, signal: options.signal }, () =>
+      changingDelayIn(open, this.#store.clock, this.#keys, id, delayMs),
+    );
+  }
+
+  work(handler: (job: Job<T, Result>) => unknown, options: WorkOptions<T> = {}): Worker<T, Result> {
+    refuseFilter('work', options);
+    warnOfUnknownOptions('work', options, WORK_OPTIONS);
+    const { concurrency = 1, ttlSeconds = 10, batchCompletions = false, onError } = options;
+    if (typeof batchCompletions !== 'boolean')
+      throw new InvalidArgumentError(`batchCompletions must be true or false: got ${describe(batchCompletions)}`);
+    const { name, timeoutMs, rateLimit, groupConcurrency } = this.#settings;
+    const worker: Worker<T> = new QueueWorker<T>(this.#store, this.#keys, {
+      label: describeRecipe(this.#store, 'queue', name),
+      handler,
+      spans: this.#spans,
+      onError,
+      completion: new QueuePolicy(this.#store.clock, this.#keys, this.#settings),
+      concurrency: positive(concurrency, 'concurrency'),
+      ttlSeconds: positive(ttlSeconds, 'ttlSeconds'),
+      groupConcurrency,
+      batchCompletions,
+      timeoutMs,
+      limiter: rateLimit && new QueueLimiter(this.#store, this.#keys, rateLimit),
+    });
+    return worker as Worker<T, Result>;
+  }
+
+  async result(id: string, options: ResultOptions = {}): Promise<Result> {
+    warnOfUnknownOptions('result', options, RESULT_OPTIONS);
+    const { name, keepResultsMs } = this.#settings;
+    requireListener('onProgress', options.onProgress);
+    if (keepResultsMs === 0)
+      throw new InvalidArgumentError(`result() needs a keepResultsMs above 0: queue "${name}" has 0`);
+    return (await this.#results.wait(toId(id), options)) as Result;
+  }
+
+  async get(id: string, options: CallOptions = {}): Promise<JobDetails<T, Result> | null> {
+    warnOfUnknownOptions('queue.get', options, CALL_OPTIONS);
+    const valid = toId(id);
+    return toDetails<T, Result>(valid, await findJob(this.#store, this.#keys, valid, options));
+  }
+
+  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
+    checkWriteOptions('cancel', options, CALL_OPTIONS);
+    return asWrite(this.#store, 'queue.cancel()', () =>
+      cancelJob(this.#store, this.#keys, this.#outcomes, toId(id), options),
+    );
+  }
+
+  async changeDelay(id: string, delayMs: number, options: CallOptions = {}): Promise<boolean> {
+    checkWriteOptions('changeDelay', options, CALL_OPTIONS);
+    const validMs = toNewDelayMs(delayMs);
+    return asWrite(this.#store, 'queue.changeDelay()', () =>
+      changeDelay(this.#store, this.#keys, toId(id), validMs, options),
+    );
+  }
+
+  async drain(options: CallOptions = {}): Promise<number> {
+    // Any other argument may be meant to spare some jobs, as `false` is in BullMQ.
+    const unknown = typeof options === 'object' && options !== null ? unknownNames(options, CALL_OPTIONS) : [options];
+    if (unknown.length > 0)
+      throw unsupported(
+        'drain',
+        describe(unknown[0]),
+        'it removes all waiting and delayed jobs; cancel(id) removes one',
+      );
+    const { revision } = await this.#store.commit({ success: [op.count(this.#keys.paused)] }, options);
+    let cursor: DrainCursor = { revision, start: '', removed: 0, removedBeforePass: 0 };
+    for await (const next of drainQueue(this.#store, this.#keys, this.#outcomes, cursor, options)) cursor = next;
+    return cursor.removed;
+  }
+
+  async pause(options: CallOptions = {}): Promise<void> {
+    refuseFilter('pause', options);
+    refuseGroup(options);
+    warnOfUnknownOptions('pause', options, CALL_OPTIONS);
+    await this.#store.put(this.#keys.paused, '', { signal: options.signal });
+  }
+
+  async resume(options: CallOptions = {}): Promise<void> {
+    refuseFilter('resume', options);
+    warnOfUnknownOptions('resume', options, CALL_OPTIONS);
+    await this.#store.delete(this.#keys.paused, { signal: options.signal });
+  }
+
+  async isPaused(options: CallOptions = {}): Promise<boolean> {
+    warnOfUnknownOptions('isPaused', options, CALL_OPTIONS);
+    return (await this.#store.get(this.#keys.paused, { signal: options.signal })) !== null;
+  }
+
+  async counts(options: CallOptions = {}): Promise<Record<JobState, number>> {
+    warnOfUnknownOptions('counts', options, READ_OPTIONS);
+    const ranges = JobState.flatMap((state) => this.#keys.stateRanges(state).map((range) => ({ state, range })));
+    const { results } = await this.#store.commit({ success: ranges.map(({ range }) => op.count(range)) }, options);
+    const counts = { waiting: 0, delayed: 0, active: 0, failed: 0 };
+    for (const [index, { state }] of ranges.entries()) {
+      const result = results[index];
+      if (result?.type === 'get') counts[state] += result.count;
+    }
+    return counts;
+  }
+
+  list(state: JobState, options: ListJobsOptions = {}): AsyncIterable<JobStatus<T>> {
+    warnOfUnknownOptions('queue.list', options, LIST_OPTIONS);
+    if (!JobState.includes(state)) {
+      const message = `list() returns nothing for the unknown state ${describe(state)}: the states are ${JobState.join(', ')}`;
+      warnOnce('unknownOption', `list ${state}`, message);
+    }
+    return { [Symbol.asyncIterator]: () => listJobs<T>(this.#store, this.#keys, state, options) };
+  }
+
+  async retry(id?: string, options?: unknown): Promise<number> {
+    refuseFilter('retry', options);
+    return this.#resolveFailed(id, (job) => retryJob(this.#store, this.#keys, this.#outcomes, job));
+  }
+
+  async discard(...given: [id?: string, options?: unknown]): Promise<number> {
+    refuseFilter('discard', given[1]);
+    if (given.length > 0 && given[0] === undefined) {
+      const remedy = 'to delete every failed job, call discard() without an argument';
+      throw new InvalidArgumentError(`discard() got undefined as the job's id, and deleted nothing: ${remedy}`);
+    }
+    return this.#resolveFailed(given[0], (job) => discardJob(this.#store, this.#keys, this.#outcomes, job));
+  }
+
+  /** Calls `resolve` for the failed job `id`, or for all failed jobs. Returns the number of jobs that it changed. */
+  async #resolveFailed(id: string | undefined, resolve: (job: StateKey) => Promise<boolean>): Promise<number> {
+    const [store, keys] = [this.#store, this.#keys];
+    if (id === null || id === '') return 0;
+    if (id !== undefined) {
+      const job = await findJob(store, keys, toId(id), {}, ['failed']);
+      return Number(job.type === 'queued' && job.stateKey.state === 'failed' && (await resolve(job.stateKey)));
+    }
+    // Leave out the jobs that fail again meanwhile.
+    const { revision: maxCreateRevision } = await store.commit({ success: [op.count(keys.paused)] });
+    let changed = 0;
+    for (const range of keys.stateRanges('failed')) {
+      for await (const kv of scan(store, range, { maxCreateRevision })) {
+        if (await resolve(keys.readLeniently(kv))) changed += 1;
+      }
+    }
+    return changed;
+  }
+}
+
+function refuseGroup(options: unknown): void {
+  if (typeof options !== 'object' || options === null || !givenUnknownNames(options, CALL_OPTIONS).includes('group'))
+    return;
+  const advice =
+    "it pauses the whole queue. To hold back one group, call job.retryAfter() in the handler of that group's jobs";
+  throw unsupported('pause', '"group"', advice);
+}
+
+function toNewDelayMs(delayMs: number | undefined): number {
+  if (delayMs !== undefined) return toDelayMs(delayMs);
+  throw new InvalidArgumentError('changeDelay() needs a delay in milliseconds, or 0 to run the job now: got undefined');
+}
+
+function requireListener(name: string, listener: unknown): void {
+  if (listener !== undefined && typeof listener !== 'function')
+    throw new InvalidArgumentError(`${name} must be a function: got ${describe(listener)}`);
+}
+
+function duplicateListener({ onDuplicate }: DuplicateOption): (id: string) => void {
+  requireListener('onDuplicate', onDuplicate);
+  return (id) => callListener(`onDuplicate of job "${id}"`, () => onDuplicate?.(id));
+}

@@ -1,0 +1,212 @@
+/**
+ * The transaction that ends one or more attempts, all or none. It deletes their keys under `active/`, and commits their
+ * other writes and the queue's totals.
+ *
+ * The transaction requires the claims, so it applies at most once, and can be repeated until the store answers. It also
+ * writes a receipt under the worker's lease. If a repetition finds a claim gone, there are three cases:
+ *
+ * - The receipt exists: an earlier copy has committed.
+ * - The worker's key exists, so the receipt would too: nothing was written, and the job was cancelled.
+ * - The lease has ended: nothing was written, unless a copy was left without an answer. Then the outcome is unknown.
+ *
+ * The store refuses the ending of `job.transact` after a conflict. A copy that was left without an answer could still
+ * commit later, if a key that the body found missing is deleted again. So that copy is revoked before the body runs again:
+ * the transaction requires that its receipt's key is unchanged, and the revocation overwrites that key.
+ */
+import type { Compare, Operation, TxnRequest } from '../../../../api/kv_pb.ts';
+import { LeaseLostError, RefusedError, UnknownOutcomeError } from '../../../../client/kv/errors.ts';
+import type { KeyValueStore } from '../../../../client/kv/key-value-store.ts';
+import type { Lease } from '../../../../client/kv/lease.ts';
+import { compare, op } from '../../../../client/kv/operations.ts';
+import { keysRead, type TxnResult } from '../../../../client/kv/results.ts';
+import { isGuardFailure } from '../../../../client/kv/transact/commit-if.ts';
+import { isTransient } from '../../../retry.ts';
+import { inChunks } from '../../batches.ts';
+import type { JobKeys } from '../../records/job-keys.ts';
+import type { ThroughputCounter } from '../../records/throughput.ts';
+import { isOutcomeUnknown } from '../worker-errors.ts';
+import type { ReceiptKey, ReceiptKeys } from './receipt-keys.ts';
+
+const RETRY_DELAY_MS = 100;
+
+export interface Ending {
+  readonly id: string;
+  /** The condition that the worker holds the job. */
+  readonly holds: Compare;
+  readonly writes: readonly Operation[];
+  /** The writes that the handler passed to `done()`. */
+  readonly operations: readonly Operation[];
+  /** The compares with which `guarded` has built `operations`, whose refusal may then be a conflict. */
+  readonly guards: readonly Compare[];
+  /** The total that counts this ending, if any. */
+  readonly total: 'completed' | 'failed' | null;
+}
+
+/** What the requests of a worker under one lease share. */
+export interface EndingRequestContext {
+  readonly store: KeyValueStore;
+  readonly keys: JobKeys;
+  readonly lease: Lease;
+  readonly worker: string;
+  readonly receipts: ReceiptKeys;
+  readonly throughput: ThroughputCounter;
+  /** Called with each error after which a transaction is repeated. */
+  onError(error: unknown): void;
+}
+
+export class EndingRequest {
+  readonly txn: TxnRequest;
+  readonly #context: EndingRequestContext;
+  readonly #receipt: ReceiptKey;
+  /** The receipt's value. */
+  readonly #serial: string;
+  /** One of the compares of `txn`. */
+  readonly #isNotRevoked: Compare;
+  readonly #isGuarded: boolean;
+  /** Whether a copy was left without an answer. */
+  #isInDoubt = false;
+  /** Whether the store has executed a copy, or the revocation. No other copy can commit afterwards. */
+  #isAnswered = false;
+
+  constructor(context: EndingRequestContext, endings: readonly Ending[]) {
+    const { lease, receipts } = context;
+    const receipt = receipts.take();
+    this.#context = context;
+    this.#receipt = receipt;
+    this.#serial = receipts.nextSerial();
+    this.#isNotRevoked = compare.modRevision(receipt.key).lessThan(receipt.revision + 1);
+    this.#isGuarded = endings.some(({ guards }) => guards.length > 0);
+    const own = [op.put(receipt.key, this.#serial, { lease }), ...countTotals(context, endings)];
+    this.txn = op.txn({
+      compares: [...endings.map(({ holds }) => holds), this.#isNotRevoked],
+      success: successOf(endings, own),
+      failure: receipt.reads,
+    });
+  }
+
+  /**
+   * Repeats the transaction until the store answers, and releases the receipt's key. Resolves with true if it has
+   * committed, and with false if a job was cancelled.
+   * @param first  the response to the first copy, if the caller has sent that inside another request
+   * @throws LeaseLostError or RefusedError if nothing was written, and UnknownOutcomeError if that cannot be known
+   */
+  async commit(first?: Promise<TxnResult>): Promise<boolean> {
+    try {
+      const result = await this.#repeatUntilAnswered(this.txn, first);
+      return result.succeeded || this.#hasReceipt(result);
+    } catch (error) {
+      if (!this.#isInDoubt) throw error;
+      if (!this.#isGuarded || !isGuardFailure(error)) throw unknownOutcome(error);
+      if (await this.revoke()) return true;
+      throw error;
+    } finally {
+      if (!this.#isInDoubt || this.#isAnswered) this.releaseReceipt();
+    }
+  }
+
+  /** Sends one copy. The caller must `revoke` it if no answer arrives, and release the receipt's key in the end. */
+  async sendOnce(): Promise<TxnResult> {
+    return this.#noteAnswer(await this.#context.store.commit(this.txn));
+  }
+
+  /**
+   * Resolves once no unanswered copy can commit any more, with whether one has.
+   * @throws UnknownOutcomeError
+   */
+  async revoke(): Promise<boolean> {
+    const { key, reads } = this.#receipt;
+    const success = [op.put(key, '', { lease: this.#context.lease })];
+    const revocation = op.txn({ compares: [this.#isNotRevoked], success, failure: reads });
+    try {
+      const result = await this.#repeatUntilAnswered(revocation);
+      return !result.succeeded && this.#hasReceipt(result);
+    } catch (error) {
+      throw unknownOutcome(error);
+    }
+  }
+
+  releaseReceipt(): void {
+    this.#context.receipts.release(this.#receipt);
+  }
+
+  /**
+   * Gives up when the lease ends. `retryTransient` would add a microtask, and the jobs that were claimed in the same request
+   * could then end before this receipt's key is free for them.
+   */
+  async #repeatUntilAnswered(txn: TxnRequest, first?: Promise<TxnResult>): Promise<TxnResult> {
+    const { store, lease, onError } = this.#context;
+    for (let sent = first ?? store.commit(txn); ; sent = store.commit(txn)) {
+      try {
+        return this.#noteAnswer(await sent);
+      } catch (error) {
+        this.#isInDoubt ||= isOutcomeUnknown(error);
+        if (!isTransient(error)) throw (await this.#isLeaseGone(error)) ? this.#leaseLost() : error;
+        onError(error);
+      }
+      await store.clock.wait(RETRY_DELAY_MS, lease.signal);
+    }
+  }
+
+  #noteAnswer(result: TxnResult): TxnResult {
+    this.#isAnswered = true;
+    this.#receipt.revision = Math.max(this.#receipt.revision, result.revision);
+    return result;
+  }
+
+  /** Distinguishes the three cases in which a claim is gone. */
+  #hasReceipt({ results }: TxnResult): boolean {
+    const [[receipt] = [], [workerKey] = []] = results.map(keysRead);
+    if (receipt?.valueText === this.#serial) return true;
+    if (workerKey !== undefined) return false;
+    throw this.#leaseLost();
+  }
+
+  /** The lease that the store did not find may also be one in the handler's own writes. */
+  async #isLeaseGone(error: unknown): Promise<boolean> {
+    if (!(error instanceof RefusedError && error.code === 'leaseNotFound')) return false;
+    const { store, keys, worker } = this.#context;
+    return (await store.get(keys.worker(worker)).catch(() => null)) === null;
+  }
+
+  #leaseLost(): LeaseLostError {
+    return new LeaseLostError(this.#context.lease.id, 'this worker no longer holds its jobs');
+  }
+}
+
+function countTotals(context: EndingRequestContext, endings: readonly Ending[]): Operation[] {
+  const { store, keys, throughput } = context;
+  if (!keys.isQueue) return [];
+  const hasOperations = endings.some(({ operations }) => operations.length > 0);
+  const writes: Operation[] = [];
+  for (const total of ['completed', 'failed'] as const) {
+    const { length } = endings.filter((ending) => ending.total === total);
+    if (length === 0) continue;
+    const isStriped = total === 'completed' && length === 1 && hasOperations;
+    const stripe = isStriped ? throughput.nextStripe() : null;
+    writes.push(...throughput.count(total, length, store.clock.date().getTime(), stripe));
+  }
+  return writes;
+}
+
+/** Returns the operations that end the attempts, beside the transaction's `own` receipt and totals. */
+function successOf(endings: readonly Ending[], own: readonly Operation[]): readonly Operation[] {
+  const operations: Operation[] = [];
+  const writes = [...own];
+  for (const ending of endings) {
+    for (const operation of ending.operations) operations.push(operation);
+    writes.push(...ending.writes);
+  }
+  if (operations.length > 0 && endings.length > 1) return [...endings.map(sharedPart), op.txn({ success: own })];
+  // With two nested lists, the store's limit on operations leaves the most for the handler.
+  return operations.length === 0 ? inChunks(writes) : [op.txn({ success: operations }), op.txn({ success: writes })];
+}
+
+/** Returns all that an ending reads and writes in a transaction that it shares. */
+export function sharedPart({ operations, writes }: Ending): Operation {
+  return op.txn({ success: [...operations, ...writes] });
+}
+
+function unknownOutcome(cause: unknown): UnknownOutcomeError {
+  const message = "no response arrived to the write that ends the job, and the worker's lease or connection has ended";
+  return new UnknownOutcomeError(message, { cause });
+}

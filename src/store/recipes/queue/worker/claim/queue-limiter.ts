@@ -1,0 +1,84 @@
+/**
+ * A worker's share of a queue's rate limit. A claim takes its permits in the same transaction, so no window has more
+ * claims than the limit. If the response to a claim is late, the permit no longer says when the handler starts, so the
+ * job takes a new permit first.
+ */
+
+import { untilAborted } from '../../../../api/calls/until-aborted.ts';
+import type { KeyValueStore } from '../../../../client/kv/key-value-store.ts';
+import { Permits, type RateLimit } from '../../../rate-limiter/permits.ts';
+import { isTransient } from '../../../retry.ts';
+import type { JobKeys } from '../../records/job-keys.ts';
+
+const RETRY_DELAY_MS = 100;
+const LATE_MS_MIN = 250;
+const LATE_SHARE = 1 / 10;
+const REREAD_MS_MIN = 1_000;
+const REREAD_SHARE = 1 / 16;
+
+export class QueueLimiter {
+  readonly permits: Permits;
+  /** A handler may start this long after its permit was requested. */
+  readonly lateMs: number;
+  /** How often to read the permits while none is free. The store can free one sooner than this worker can know. */
+  readonly rereadMs: number;
+  readonly #store: KeyValueStore;
+  /** The claimed jobs that need a new permit, oldest first. */
+  readonly #waiters: Set<PromiseWithResolvers<void>> = new Set();
+  #granting: Promise<void> | null = null;
+
+  constructor(store: KeyValueStore, keys: JobKeys, rate: RateLimit) {
+    this.#store = store;
+    this.permits = new Permits(store, keys.rateLimit, rate);
+    this.lateMs = Math.max(LATE_MS_MIN, rate.windowMs * LATE_SHARE);
+    this.rereadMs = Math.max(REREAD_MS_MIN, rate.windowMs * REREAD_SHARE);
+  }
+
+  /** Waits for a permit that arrives in time. Concurrent calls share their requests, so that they do not race. */
+  async acquire(signal: AbortSignal): Promise<void> {
+    const granted = Promise.withResolvers<void>();
+    this.#waiters.add(granted);
+    this.#granting ??= this.#grant();
+    await untilAborted(granted.promise, signal).finally(() => this.#waiters.delete(granted));
+  }
+
+  /** The tolerance doubles with each late response, in case the store is always slow. */
+  async #grant(): Promise<void> {
+    const { clock } = this.#store;
+    let { lateMs } = this;
+    while (this.#waiters.size > 0) {
+      try {
+        await this.permits.read();
+        const permits = this.permits.reserve(this.#waiters.size);
+        if (permits === null) {
+          await this.#pause(Math.min(this.permits.retryAfterMs, this.rereadMs));
+          continue;
+        }
+        const sentAtMs = clock.now();
+        const { succeeded, revision } = await this.#store.commit({
+          compares: [permits.compare],
+          success: permits.operations,
+        });
+        if (!succeeded) continue;
+        permits.committed(revision);
+        if (clock.now() - sentAtMs > lateMs) lateMs *= 2;
+        else for (const waiter of this.#takeWaiters(permits.count)) waiter.resolve();
+      } catch (error) {
+        if (isTransient(error)) await this.#pause(RETRY_DELAY_MS);
+        else for (const waiter of this.#takeWaiters(this.#waiters.size)) waiter.reject(error);
+      }
+    }
+    this.#granting = null;
+  }
+
+  #takeWaiters(count: number): PromiseWithResolvers<void>[] {
+    const first = [...this.#waiters].slice(0, count);
+    for (const waiter of first) this.#waiters.delete(waiter);
+    return first;
+  }
+
+  /** Unlike `clock.wait`, it does not keep the process alive after the worker has closed. */
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#store.clock.after(ms, resolve));
+  }
+}

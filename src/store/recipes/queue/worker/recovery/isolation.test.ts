@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { chargedAttempts } from '../../../../api/calls/job-record.ts';
+import { chosenBy } from '../claim/rules.fixture.ts';
+import { afterStall, Isolation } from './isolation.ts';
+
+const SUSPECT = { attempts: 2, uncharged: 2, stalls: 2 };
+const running = (stalls) => [{ id: 'running', stalls, claimedAtMs: 0 }];
+
+/** Returns what one worker chooses at each of the times. */
+function choices(role, staying, jobs, timesMs = [0]) {
+  let nowMs = 0;
+  const isolation = new Isolation({ now: () => nowMs }, 5);
+  return timesMs.map((atMs) => {
+    nowMs = atMs;
+    return chosenBy([isolation[`${role}Rule`](staying, 100)], jobs);
+  });
+}
+
+test('a stall is charged to a job that ran alone, and a culprit also pays for its earlier stalls', () => {
+  const charged = (progress, wasAlone) => chargedAttempts(afterStall(progress, 'w', wasAlone));
+  assert.equal(charged({ attempts: 1 }, false), 0);
+  assert.equal(charged({ attempts: 1 }, true), 1);
+  assert.equal(charged({ ...SUSPECT, attempts: 3 }, true), 3);
+  assert.equal(charged({ attempts: 11, uncharged: 10, stalls: 10 }, false), 1);
+});
+
+test('a culprit does not pay for the attempts that an outage has excused before its stalls', () => {
+  const progress = { attempts: 8, uncharged: 5, stalls: 2, outage: { sinceMs: 0, attempts: 5 } };
+  assert.equal(chargedAttempts(afterStall(progress, 'w', true)), 3);
+});
+
+test('a senior claims a suspect alone, unless that has no attempt left', () => {
+  assert.deepEqual(choices('senior', [], { a: {}, s: SUSPECT, b: {} }), ['a']);
+  assert.deepEqual(choices('senior', [], { s: SUSPECT, b: {} }), ['s']);
+  assert.deepEqual(choices('senior', [], { s: { attempts: 5, stalls: 2 }, b: {} }), ['sb']);
+});
+
+test('a senior waits for its other jobs for 30 seconds', () => {
+  assert.deepEqual(choices('senior', running(0), { s: SUSPECT, b: {} }, [0, 29_999, 30_000]), ['', '', 's']);
+});
+
+test("a suspect keeps a senior's other jobs out for twice as long after each stall", () => {
+  assert.deepEqual(choices('senior', running(2), { a: {} }, [29_999, 30_000]), ['', 'a']);
+  assert.deepEqual(choices('senior', running(3), { a: {} }, [59_999, 60_000]), ['', 'a']);
+});
+
+test('a junior passes over a suspect for a minute', () => {
+  assert.deepEqual(choices('junior', running(0), { s: SUSPECT, b: {} }, [0, 59_999, 60_000]), ['b', 'b', 's']);
+});
+
+test('only an empty junior takes a suspect as its last resort', () => {
+  const lastResort = (staying) => {
+    const rule = new Isolation({ now: () => 0 }, 5).juniorRule(staying, 100);
+    chosenBy([rule], { s: SUSPECT });
+    return rule.lastResort()?.id;
+  };
+  assert.deepEqual([lastResort([]), lastResort(running(0))], ['s', undefined]);
+});

@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { calm } from '../../client/calm.fixture.ts';
+import { Permits } from './permits.ts';
+import { RateLimiters } from './rate-limiter.ts';
+
+test('an idle key remembers how old its permits are, however many other keys there are', () =>
+  calm(async ({ store }) => {
+    const limiter = store.rateLimiter('api', { limit: 1, windowMs: 60_000 });
+    assert.equal((await limiter.take('ada')).allowed, true);
+    await store.clock.wait(50_000);
+    await Promise.all(Array.from({ length: 200 }, (_, index) => limiter.take(`other-${index}`)));
+    const { allowed, retryAfterMs } = await limiter.take('ada');
+    assert.ok(!allowed && retryAfterMs <= 10_600, `${retryAfterMs} ms`);
+    await store.clock.wait(retryAfterMs);
+    assert.equal((await limiter.take('ada')).allowed, true);
+  }));
+
+test('an idle key goes on adding to its own bucket', () =>
+  calm(async ({ store }) => {
+    const limiter = store.rateLimiter('api', { limit: 100, windowMs: 60_000 });
+    for (const remaining of [99, 98, 97])
+      for (const key of ['ada', 'bob']) assert.equal((await limiter.take(key)).remaining, remaining);
+    assert.equal(await store.count({ prefix: '' }), 2);
+  }));
+
+test('an idle key remembers when the lease that blocks it expires', () =>
+  calm(async ({ store }) => {
+    const rate = { limit: 1, windowMs: 60_000 };
+    await store.rateLimiter('api', rate).take();
+    let questions = 0;
+    const secondsLeft = async () => {
+      questions += 1;
+      return 10;
+    };
+    const limiter = new RateLimiters(store, secondsLeft).named('api', rate);
+    for (let call = 0; call < 3; call += 1) {
+      assert.ok((await limiter.take()).retryAfterMs <= 12_000);
+      await limiter.take(`other-${call}`);
+    }
+    assert.equal(questions, 1);
+  }));
+
+test('a key that is in use again is not packed when another key falls idle', () =>
+  calm(async ({ store }) => {
+    let commits = 0;
+    let held = null;
+    const commit = async (txn) => {
+      commits += 1;
+      await held?.promise;
+      return store.commit(txn);
+    };
+    const limiter = new RateLimiters({ clock: store.clock, commit }, async () => 0).named('api', {
+      limit: 100,
+      windowMs: 60_000,
+    });
+    await limiter.take('ada');
+    held = Promise.withResolvers();
+    const { resolve } = held;
+    const second = limiter.take('ada');
+    held = null;
+    await limiter.take('bob');
+    const third = limiter.take('ada');
+    assert.equal(commits, 3, 'the third call waits for the second');
+    resolve();
+    assert.deepEqual([(await second).remaining, (await third).remaining], [98, 97]);
+  }));
+
+test('an idle key notices that another client has added to a bucket', () =>
+  calm(async ({ store }) => {
+    const rate = { limit: 40, windowMs: 60_000 };
+    const [limiter, other] = [1, 2].map(() => new RateLimiters(store, async () => 0).named('api', rate));
+    for (let remaining = 39; remaining > 0; remaining -= 2) {
+      assert.equal((await other.take('ada')).remaining, remaining);
+      assert.equal((await limiter.take('ada')).remaining, remaining - 1);
+      await limiter.take('bob');
+    }
+    assert.equal((await limiter.take('ada')).allowed, false);
+  }));
+
+test('a read forgets the last bucket once the store has deleted it', () =>
+  calm(async ({ store }) => {
+    const permits = new Permits(store, 'limit/', { limit: 1, windowMs: 60_000 });
+    await permits.takeUnconditionally(1);
+    assert.equal(permits.available, 0);
+    await store.delete({ prefix: 'limit/' });
+    await permits.read();
+    assert.equal(permits.available, 1);
+  }));
+
+test('packing again keeps what was read since, and that a bucket was given up after a failed write', () =>
+  calm(async ({ store }) => {
+    const rate = { limit: 100, windowMs: 60_000 };
+    const resume = (from: Permits, through = store): Permits => {
+      const resumed = new Permits(through, 'limit/', rate);
+      resumed.unpack(from.pack());
+      return resumed;
+    };
+    const first = new Permits(store, 'limit/', rate);
+    await first.takeUnconditionally(1);
+    await new Permits(store, 'limit/', rate).takeUnconditionally(1);
+    const reading = resume(first);
+    await reading.read();
+    assert.equal(resume(reading).available, 98);
+
+    const failing = resume(reading, { clock: store.clock, commit: () => Promise.reject(new Error('no answer')) });
+    await assert.rejects(failing.takeUnconditionally(1), /no answer/);
+    await resume(failing).takeUnconditionally(1);
+    assert.equal(await store.count({ prefix: 'limit/' }), 3);
+  }));

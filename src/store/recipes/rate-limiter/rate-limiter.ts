@@ -1,0 +1,236 @@
+/** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
+
+import { untilAborted } from '../../api/calls/until-aborted.ts';
+import { describe, toBytes } from '../../client/kv/bytes.ts';
+import { rejectForCaller } from '../../client/kv/caller-stack.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
+import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
+import { CALL_OPTIONS, type CallOptions } from '../../client/kv/options/call-options.ts';
+import { warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { refuseFilter } from '../../client/kv/options/unsafe-options.ts';
+import { keysRead } from '../../client/kv/results.ts';
+import { keyPrefix } from '../names.ts';
+import { Permits, type RateLimit, validRateLimit } from './permits.ts';
+
+export interface RateLimitResult {
+  /** Whether the call got a permit. */
+  readonly allowed: boolean;
+  /** Number of permits that were left after this call. */
+  readonly remaining: number;
+  /** 0 if the call was allowed. Otherwise the time after which a permit is free, unless another caller takes it. */
+  readonly retryAfterMs: number;
+}
+
+/** A sliding-window rate limit that all clients of the store share. */
+export interface RateLimiter {
+  /**
+   * Takes one permit if one is free. A call that rejects has no permit, but may have used one up.
+   * @param key  each key, such as a user id, has its own limit. Default: the empty string.
+   */
+  take(key?: string, options?: CallOptions): Promise<RateLimitResult>;
+}
+
+/** Resolves with the whole seconds that a lease has left. */
+type SecondsLeft = (lease: bigint) => Promise<number>;
+
+interface Waiter extends PromiseWithResolvers<RateLimitResult> {
+  readonly signal: AbortSignal | undefined;
+}
+
+/** When the store will have deleted the keys of a lease, on `clock.now()`. */
+interface LeaseExpiry {
+  readonly lease: bigint;
+  readonly atMs: number;
+}
+
+/** What is kept of a `LimitedKey` between calls. A client may have hundreds of thousands. */
+interface IdleKey {
+  /** The result of `Permits.pack`. */
+  readonly permits: string;
+  readonly expiry: LeaseExpiry | null;
+  /** When the store has normally deleted every bucket in `permits`, on `clock.now()`. */
+  readonly obsoleteAtMs: number;
+}
+
+/** After this many failed compares, a client takes its permits without one. */
+const CONFLICTS_MAX = 2;
+/** A call waits out the margin for clock drift, instead of being denied, if the margin is no longer than this. */
+const MARGIN_WAIT_MS_MAX = 1_000;
+/** Covers the rounding of a lease's remaining time, and the store's delay in deleting its keys. */
+const EXPIRY_DELAY_MS = 2_000;
+const SWEEP_SIZE_MIN = 64;
+
+/** The limits that one client uses. Limiters with the same name and options share their state. */
+export class RateLimiters {
+  readonly #store: KeyValueStore;
+  readonly #secondsLeft: SecondsLeft;
+  readonly #keys = new Map<string, LimitedKey | IdleKey>();
+  /** The key that fell idle last. It stays unpacked, because a denied caller often calls again at once. */
+  #lastIdleId: string | null = null;
+  #sweepSize = SWEEP_SIZE_MIN;
+
+  constructor(store: KeyValueStore, secondsLeft: SecondsLeft) {
+    this.#store = store;
+    this.#secondsLeft = secondsLeft;
+  }
+
+  named(name: string, options: RateLimit): RateLimiter {
+    const prefix = keyPrefix('limiter', name);
+    const rate = validRateLimit('rateLimiter', options);
+    return {
+      take: async (key = '', callOptions = {}) => {
+        if (typeof key !== 'string')
+          throw new InvalidArgumentError(`a rate limiter's key must be a string: got ${describe(key)}`);
+        toBytes(key, "a rate limiter's key");
+        refuseFilter('take', callOptions);
+        warnOfUnknownOptions('take', callOptions, CALL_OPTIONS);
+        callOptions.signal?.throwIfAborted();
+        return this.#limitedKey(`${prefix}${encodeURIComponent(key)}/`, rate).take(callOptions.signal);
+      },
+    };
+  }
+
+  #limitedKey(prefix: string, rate: RateLimit): LimitedKey {
+    const id = `${prefix}${rate.limit}/${rate.windowMs}`;
+    const known = this.#keys.get(id);
+    if (known instanceof LimitedKey) return known;
+    if (known === undefined && this.#keys.size >= this.#sweepSize) this.#sweep();
+    const created = new LimitedKey(this.#store, prefix, rate, this.#secondsLeft, () => this.#onIdle(id));
+    if (known !== undefined) created.resume(known);
+    this.#keys.set(id, created);
+    return created;
+  }
+
+  #onIdle(id: string): void {
+    const previousId = this.#lastIdleId;
+    this.#lastIdleId = id;
+    if (previousId === null || previousId === id) return;
+    const previous = this.#keys.get(previousId);
+    if (previous instanceof LimitedKey && !previous.isServing) this.#keys.set(previousId, previous.pack());
+  }
+
+  #sweep(): void {
+    const nowMs = this.#store.clock.now();
+    for (const [id, key] of this.#keys)
+      if (!(key instanceof LimitedKey) && nowMs > key.obsoleteAtMs) this.#keys.delete(id);
+    this.#sweepSize = Math.max(SWEEP_SIZE_MIN, 2 * this.#keys.size);
+  }
+}
+
+/**
+ * Serves the calls for one key in arrival order. Calls that arrive during a request share the next one. Between calls,
+ * an `IdleKey` can take its place.
+ */
+class LimitedKey {
+  readonly #store: KeyValueStore;
+  readonly #rate: RateLimit;
+  readonly #permits: Permits;
+  readonly #secondsLeft: SecondsLeft;
+  readonly #onIdle: () => void;
+  #waiters: Waiter[] = [];
+  #isServing = false;
+  /** Of the lease that was last asked about. */
+  #expiry: LeaseExpiry | null = null;
+
+  constructor(store: KeyValueStore, prefix: string, rate: RateLimit, secondsLeft: SecondsLeft, onIdle: () => void) {
+    this.#store = store;
+    this.#rate = rate;
+    this.#permits = new Permits(store, prefix, rate, `.window-${rate.windowMs}/`);
+    this.#secondsLeft = secondsLeft;
+    this.#onIdle = onIdle;
+  }
+
+  get isServing(): boolean {
+    return this.#isServing;
+  }
+
+  pack(): IdleKey {
+    const obsoleteAtMs = this.#store.clock.now() + 2 * (this.#rate.windowMs + EXPIRY_DELAY_MS);
+    return { permits: this.#permits.pack(), expiry: this.#expiry, obsoleteAtMs };
+  }
+
+  resume({ permits, expiry }: IdleKey): void {
+    this.#permits.unpack(permits);
+    this.#expiry = expiry;
+  }
+
+  take(signal: AbortSignal | undefined): Promise<RateLimitResult> {
+    const waiter = { ...Promise.withResolvers<RateLimitResult>(), signal };
+    this.#waiters.push(waiter);
+    if (!this.#isServing) void this.#serve();
+    return untilAborted(waiter.promise, signal).catch((error) => rejectForCaller(error, signal));
+  }
+
+  async #serve(): Promise<void> {
+    this.#isServing = true;
+    while (this.#waiters.length > 0) {
+      const batch = this.#waiters.splice(0).filter(({ signal }) => !signal?.aborted);
+      try {
+        if (batch.length > 0) await this.#answer(batch);
+      } catch (error) {
+        for (const { reject } of batch) reject(error);
+      }
+    }
+    this.#isServing = false;
+    this.#onIdle();
+  }
+
+  async #answer(batch: readonly Waiter[]): Promise<void> {
+    const granted = await this.#acquire(batch.length);
+    if (granted === 0) {
+      const retryAfterMs = await this.#retryAfterMs();
+      for (const { resolve } of batch) resolve({ allowed: false, remaining: 0, retryAfterMs });
+      return;
+    }
+    const { available } = this.#permits;
+    for (const [index, { resolve }] of batch.slice(0, granted).entries()) {
+      const remaining = Math.min(available + granted - 1 - index, this.#rate.limit - 1);
+      resolve({ allowed: true, remaining, retryAfterMs: 0 });
+    }
+    this.#waiters = [...batch.slice(granted), ...this.#waiters];
+  }
+
+  /** Takes up to `wanted` permits. Returns 0 only after a request has shown that none is free. */
+  async #acquire(wanted: number): Promise<number> {
+    const permits = this.#permits;
+    let conflicts = 0;
+    if (permits.available === 0) await permits.read();
+    for (;;) {
+      const reservation = permits.reserve(wanted);
+      if (reservation === null) {
+        const { retryAfterMs } = permits;
+        if (retryAfterMs > this.#marginWaitMs()) return 0;
+        await this.#store.clock.wait(retryAfterMs);
+        continue;
+      }
+      if (conflicts === CONFLICTS_MAX) return permits.takeUnconditionally(wanted);
+      const txn = { compares: [reservation.compare], success: reservation.operations, failure: [permits.query] };
+      const { succeeded, revision, results } = await this.#store.commit(txn);
+      if (succeeded) {
+        reservation.committed(revision);
+        return reservation.count;
+      }
+      permits.observe(keysRead(results[0]));
+      conflicts += 1;
+    }
+  }
+
+  #marginWaitMs(): number {
+    const { driftMarginMs } = this.#permits;
+    return driftMarginMs <= MARGIN_WAIT_MS_MAX ? Math.ceil(driftMarginMs) + 1 : 0;
+  }
+
+  async #retryAfterMs(): Promise<number> {
+    const { clock } = this.#store;
+    const { blockingLease: lease, retryAfterMs: observedMs } = this.#permits;
+    // This client may have seen the bucket long after it was written. The bucket's lease then gives an earlier time.
+    if (lease !== 0n && observedMs > 2 * EXPIRY_DELAY_MS && this.#expiry?.lease !== lease) {
+      const seconds = await this.#secondsLeft(lease).catch(() => null);
+      if (seconds !== null) this.#expiry = { lease, atMs: clock.now() + seconds * 1_000 + EXPIRY_DELAY_MS };
+    }
+    const expiryMs = this.#expiry?.lease === lease ? this.#expiry.atMs - clock.now() : 0;
+    const waitMs = Math.min(this.#permits.retryAfterMs, expiryMs > 0 ? expiryMs : Number.POSITIVE_INFINITY);
+    // The next call waits out the margin itself.
+    return Math.max(1, Math.ceil(this.#marginWaitMs() > 0 ? Math.min(waitMs, this.#rate.windowMs) : waitMs));
+  }
+}

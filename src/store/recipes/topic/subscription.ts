@@ -1,0 +1,127 @@
+/**
+ * Reads a topic's messages. The history has every message, even an expired one, so a watch misses nothing. If the
+ * history that a subscriber needs is compacted, it reads the messages that remained at the oldest revision instead.
+ *
+ * A message that expired before that revision has left no trace. It took one revision to publish and one to delete, so
+ * there was none if all compacted revisions but one published a message that remains. An older message that remains is
+ * no proof, because messages expire out of order: publishers have their own leases, and may differ in `keepSeconds`.
+ */
+import { isWaiter } from '../../api/lock-keys.ts';
+import { RefusedError } from '../../client/kv/errors.ts';
+import type { KeyValue } from '../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
+import { op, type ReadShape } from '../../client/kv/operations.ts';
+import { keysRead } from '../../client/kv/results.ts';
+import { WatchCompactedError } from '../../client/kv/watch-position.ts';
+import { comparePositions, isAfter } from './positions.ts';
+
+/** A part of a topic in which messages may have expired before a subscriber received them. */
+export interface PossibleGap {
+  /** The subscriber has missed nothing up to this revision, apart from gaps that were reported earlier. */
+  readonly after: number;
+  /** Last revision that a missed message can have. */
+  readonly through: number;
+  /**
+   * Whether a message from before the gap was still retained. If so, a loss is unlikely: it takes a publisher with a
+   * shorter `keepSeconds`, a deletion, or a message that was itself about to expire.
+   */
+  readonly hasOlderMessage: boolean;
+}
+
+const PAGE_SIZE = 128;
+
+export class Subscription {
+  readonly #store: KeyValueStore;
+  readonly #keys: { readonly prefix: string };
+  readonly #onPossibleGap: (gap: PossibleGap) => unknown;
+  readonly #signal: AbortSignal | undefined;
+  /** First revision whose messages have not all been read. */
+  #next = 0;
+
+  constructor(
+    store: KeyValueStore,
+    prefix: string,
+    onPossibleGap: (gap: PossibleGap) => unknown,
+    signal: AbortSignal | undefined,
+  ) {
+    this.#store = store;
+    this.#keys = { prefix };
+    this.#onPossibleGap = onPossibleGap;
+    this.#signal = signal;
+  }
+
+  /** Yields the keys of the messages after a position, or of new messages. */
+  async *messages(after: number | undefined): AsyncGenerator<KeyValue, never> {
+    const signal = this.#signal;
+    // As at the start of a watch, the read never runs, so the revision is available even while the topic's shard is down.
+    const start = after ?? (await this.#store.commit({ failure: [op.count(this.#keys)] }, { signal })).revision;
+    this.#next = Math.floor(start) + 1;
+    // The messages delivered of the latest revision. A compaction can end the watch within a very large one.
+    const delivered = new Set<string>();
+    const isWanted = (kv: KeyValue): boolean => !isWaiter(kv) && isAfter(kv, start) && !delivered.has(kv.keyText);
+    for (;;) {
+      try {
+        for await (const { revision, kv } of this.#store.watch(this.#keys, { revision: this.#next, signal })) {
+          if (revision >= this.#next) delivered.clear();
+          this.#next = revision + 1;
+          if (kv === null || !isWanted(kv)) continue;
+          delivered.add(kv.keyText);
+          yield kv;
+        }
+      } catch (error) {
+        if (!(error instanceof WatchCompactedError)) throw error;
+        if (error.nextRevision >= this.#next) delivered.clear();
+        this.#next = error.nextRevision;
+        for await (const kv of this.#catchUp(error.oldestRevision, start)) if (isWanted(kv)) yield kv;
+      }
+    }
+  }
+
+  /** Yields the messages that remained at `oldest`. If that revision is compacted too, it reads the latest state. */
+  async *#catchUp(oldest: number, start: number): AsyncGenerator<KeyValue> {
+    let revision = oldest;
+    let isReported = false;
+    for (;;) {
+      const page = await this.#page(revision);
+      if (page === null) {
+        revision = (await this.#store.commit({ success: [op.count(this.#keys.prefix)] }, { signal: this.#signal }))
+          .revision;
+        isReported = false;
+        continue;
+      }
+      const { kvs, last, hasOlderMessage } = page;
+      const unexplained = last - this.#next + 1 - new Set(kvs.map((kv) => kv.createRevision)).size;
+      // Before the last page, the second unexplained revision may be yet to come.
+      if (!isReported && unexplained > (last === revision ? 1 : 0)) {
+        isReported = true;
+        await this.#onPossibleGap({ after: Math.max(start, this.#next - 1), through: revision, hasOlderMessage });
+      }
+      yield* kvs;
+      this.#next = last + 1;
+      if (last === revision) return;
+    }
+  }
+
+  /** Reads all messages from `#next` to some revision `last`. Returns null if `revision` is compacted. */
+  async #page(revision: number): Promise<{ kvs: KeyValue[]; last: number; hasOlderMessage: boolean } | null> {
+    const read = async (shape: ReadShape): Promise<readonly KeyValue[]> => {
+      const success = [op.get(this.#keys, { ...shape, revision })];
+      return keysRead((await this.#store.commit({ success }, { signal: this.#signal })).results[0]);
+    };
+    try {
+      let kvs = await read({ sortBy: 'create', minCreateRevision: this.#next, limit: PAGE_SIZE });
+      const last = kvs[PAGE_SIZE - 1]?.createRevision ?? revision;
+      if (kvs.length === PAGE_SIZE) {
+        // The limit may have cut off some messages of the last transaction.
+        const rest = await read({ minCreateRevision: last, maxCreateRevision: last });
+        kvs = [...kvs.filter((kv) => kv.createRevision < last), ...rest];
+      }
+      const older = await read({ maxCreateRevision: this.#next, limit: 1, keysOnly: true });
+      const hasOlderMessage = older.some((kv) => !isWaiter(kv));
+      return { kvs: kvs.toSorted(comparePositions), last, hasOlderMessage };
+    } catch (error) {
+      if (error instanceof RefusedError && error.code === 'compacted') return null;
+      throw error;
+    }
+  }
+}

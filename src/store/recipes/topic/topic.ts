@@ -1,0 +1,152 @@
+import { describe } from '../../client/kv/bytes.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
+import { interruptible } from '../../client/kv/interruptible.ts';
+import { toJson } from '../../client/kv/json-value.ts';
+import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
+import { op, positive, wholeNumber } from '../../client/kv/operations.ts';
+import { CALL_OPTIONS, type CallOptions } from '../../client/kv/options/call-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { refuseFilter, refuseLongerRetention } from '../../client/kv/options/unsafe-options.ts';
+import { describeRecipe } from '../../client/kv/scope.ts';
+import { backgroundIterator } from '../../client/kv/traces.ts';
+import { asWrite } from '../../client/kv/transact/outside-writes.ts';
+import { joinTransaction, type OpenTransaction } from '../../client/kv/transact/transact.ts';
+import type { Transaction } from '../../client/kv/transact/transaction.ts';
+import { TTL_MS_MAX } from '../../client/kv/ttl.ts';
+import { warn } from '../../client/kv/warnings.ts';
+import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';
+import { keySuffix, MESSAGES_PER_TRANSACTION_MAX, positionOf } from './positions.ts';
+import { type PossibleGap, Subscription } from './subscription.ts';
+
+export type { PossibleGap };
+
+export interface TopicOptions {
+  /** Retention in seconds. A message expires like a key with this TTL: never early, and a little late. Default: 3600. */
+  readonly keepSeconds?: number;
+}
+
+export interface SubscribeOptions extends CallOptions {
+  /**
+   * Delivers the messages published after this revision, starting with the oldest one still retained. Default: only new
+   * messages.
+   */
+  readonly after?: number;
+  /**
+   * Called, and awaited, before the subscriber continues past a part of the topic in which messages may have expired
+   * unread. Every real gap is reported. An error that it throws ends the subscription. Default: a process warning.
+   */
+  readonly onPossibleGap?: (gap: PossibleGap) => unknown;
+}
+
+export interface Message<T> {
+  readonly value: T;
+  /**
+   * The message's position in the topic. Later messages have higher revisions. Pass it as `after` to resume. If one
+   * transaction publishes several messages, all but the last have a fraction: 41.001, 41.002, 42.
+   */
+  readonly revision: number;
+}
+
+/** A publish-subscribe topic. Every subscriber receives all messages in the same order. */
+export interface Topic<T> {
+  /** Publishes a JSON value, and resolves with the message's revision. */
+  publish(value: T, options?: CallOptions): Promise<number>;
+  /** Streams messages as they are published. It resumes where it left off after a disconnect. */
+  subscribe(options?: SubscribeOptions): AsyncIterable<Message<T>>;
+  /** Returns the topic as part of a transaction of the same store: `news.in(tx).publish(value)`. */
+  in(transaction: Transaction): TopicInTransaction<T>;
+}
+
+/** A topic as part of a transaction. */
+export interface TopicInTransaction<T> {
+  /** Publishes a JSON value if and when the transaction commits. Like `tx.put`, the call is buffered. */
+  publish(value: T): void;
+}
+
+/** The messages that one transaction publishes to one topic. They share the longest TTL, so they expire together. */
+interface Batch {
+  count: number;
+  ttlMs: number;
+}
+
+/** Each transaction's batches by topic prefix. */
+const batches = new WeakMap<OpenTransaction, Map<string, Batch>>();
+
+const TOPIC_OPTIONS: OptionNames<TopicOptions> = { keepSeconds: true };
+const SUBSCRIBE_OPTIONS: OptionNames<SubscribeOptions> = { after: true, onPossibleGap: true, signal: true };
+
+export class StoredTopic<T> implements Topic<T> {
+  readonly #store: KeyValueStore;
+  readonly #name: string;
+  readonly #prefix: string;
+  readonly #ttlMs: number;
+
+  constructor(store: KeyValueStore, name: string, options: TopicOptions) {
+    warnOfUnknownOptions('topic', options, TOPIC_OPTIONS);
+    const { keepSeconds = 3_600 } = options;
+    if (options.keepSeconds === undefined) refuseLongerRetention('topic', options, TOPIC_OPTIONS, keepSeconds);
+    this.#store = store;
+    this.#name = name;
+    this.#prefix = keyPrefix('topic', name);
+    this.#ttlMs = Math.min(positive(keepSeconds, 'keepSeconds') * 1_000, TTL_MS_MAX);
+  }
+
+  async publish(value: T, options: CallOptions = {}): Promise<number> {
+    refuseFilter('publish', options);
+    warnOfUnknownOptions('publish', options, CALL_OPTIONS);
+    const { signal } = options;
+    const text = toJson(value, 'a message');
+    const put = () => this.#store.put(this.#newKey(), text, { ttlMs: this.#ttlMs, signal });
+    return (await asWrite(this.#store, 'topic.publish()', put)).revision;
+  }
+
+  in(transaction: Transaction): TopicInTransaction<T> {
+    const open = joinTransaction(this.#store, transaction, `topic "${this.#name}"`);
+    return {
+      publish: (value, options?: unknown) => {
+        refuseFilter('publish', options);
+        this.#publishIn(open, value);
+      },
+    };
+  }
+
+  subscribe(options: SubscribeOptions = {}): AsyncIterable<Message<T>> {
+    warnOfUnknownOptions('subscribe', options, SUBSCRIBE_OPTIONS);
+    const { after, signal, onPossibleGap = (gap) => this.#warnOf(gap) } = options;
+    if (after !== undefined) wholeNumber(typeof after === 'number' ? Math.floor(after) : after, 'after');
+    if (typeof onPossibleGap !== 'function')
+      throw new InvalidArgumentError(`onPossibleGap must be a function: got ${describe(onPossibleGap)}`);
+    const subscribe = (until: AbortSignal) =>
+      backgroundIterator(this.#messages(new Subscription(this.#store, this.#prefix, onPossibleGap, until), after));
+    return { [Symbol.asyncIterator]: () => interruptible(signal, subscribe) };
+  }
+
+  async *#messages(subscription: Subscription, after: number | undefined): AsyncGenerator<Message<T>> {
+    for await (const kv of subscription.messages(after)) yield { value: kv.json() as T, revision: positionOf(kv) };
+  }
+
+  #publishIn(transaction: OpenTransaction, value: T): void {
+    const text = toJson(value, 'a message');
+    const byPrefix = batches.get(transaction) ?? new Map<string, Batch>();
+    const batch = byPrefix.get(this.#prefix) ?? { count: 0, ttlMs: 0 };
+    batches.set(transaction, byPrefix.set(this.#prefix, batch));
+    const index = batch.count;
+    if (index === MESSAGES_PER_TRANSACTION_MAX)
+      throw new InvalidArgumentError(`a transaction can publish at most ${index} messages to a topic: split it`);
+    const key = this.#newKey();
+    transaction.append(key, () => op.put(key + keySuffix(index, batch.count), text, { ttlMs: batch.ttlMs }));
+    batch.count += 1;
+    batch.ttlMs = Math.max(batch.ttlMs, this.#ttlMs);
+  }
+
+  #newKey(): string {
+    const { clock } = this.#store;
+    return `${this.#prefix}${sortableTimestamp(distinctMicros(clock))}/${clock.random().toString(36).slice(2)}`;
+  }
+
+  #warnOf({ after, through }: PossibleGap): void {
+    const topic = describeRecipe(this.#store, 'topic', this.#name);
+    const what = `a subscriber of the ${topic} may have missed messages that expired between revisions ${after} and ${through}`;
+    warn('possibleGap', `${what}, whose history is compacted: pass onPossibleGap to subscribe() to handle this`);
+  }
+}
