@@ -5,7 +5,6 @@
 import '../../bin/check-node.cjs';
 
 export { CertificateError, type TlsOptions } from '../runtimes/host/tls/certificates.ts';
-export type { ContinuousBackupOptions } from '../store/api/backup-target.ts';
 export type { LastRun } from '../store/api/calls/cron-state.ts';
 export type { FailedJob } from '../store/api/calls/job-record.ts';
 export type { QueueStatus } from '../store/api/calls/queue-stats.ts';
@@ -32,6 +31,7 @@ export type {
   RetentionPolicy,
 } from '../store/api/member-status.ts';
 export type { SecurityOptions } from '../store/api/security/options.ts';
+export type { ContinuousBackupOptions } from '../store/backup/target.ts';
 export type { BackupOptions, SavedBackup, StoreStatus } from '../store/client/backends/backend.ts';
 export { type ConnectOptions, connect } from '../store/client/connection.ts';
 export type { Bytes } from '../store/client/kv/bytes.ts';

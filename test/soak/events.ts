@@ -1,7 +1,7 @@
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { isCoterieError, type Store } from '../../src/exports/coterie.ts';
-import { checkBackup } from '../../src/store/server/maintenance/backup-file.ts';
+import { checkBackup } from '../../src/store/backup/file/backup-file.ts';
 import { retryThroughOutages } from './books.ts';
 import { type Deployment, NAMES } from './deployment.ts';
 

@@ -1,6 +1,6 @@
 /** `--aws-credentials`, which needs an optional peer dependency. Nothing else loads that package. */
 import { isError } from '../../kernel/realms.ts';
-import type { DestinationOptions } from '../../store/api/backup-target.ts';
+import type { DestinationOptions } from '../../store/backup/target.ts';
 import { CommandFailure } from '../command.ts';
 
 const PACKAGE = '@aws-sdk/credential-provider-node';

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { type Endpoint, formatEndpoint, splitList } from '../../runtimes/host/net/endpoint.ts';
 import { flagWords } from '../../runtimes/host/shell/words.ts';
+import type { RestoreOptions } from '../../store/backup/restore/restore-directory.ts';
 import { nodeIdOf } from '../../store/etcd/initial-cluster.ts';
-import type { RestoreOptions } from '../../store/server/maintenance/restore.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';
 import { parseCluster, parseHostPort, parseMemberName } from './host-port.ts';

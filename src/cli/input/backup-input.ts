@@ -1,8 +1,8 @@
 /** The FILE argument of the commands that read a backup, which may be `-` for standard input. */
 import { existsSync } from 'node:fs';
-import { withTemporaryFile } from '../../store/admin/temporary-file.ts';
-import { DOWNLOAD_EXAMPLE, describeUrl } from '../../store/api/backup-target.ts';
-import { BackupError } from '../../store/server/maintenance/backup-file.ts';
+import { BackupError } from '../../store/backup/file/backup-file.ts';
+import { withTemporaryFile } from '../../store/backup/file/temporary-file.ts';
+import { DOWNLOAD_EXAMPLE, describeUrl } from '../../store/backup/target.ts';
 import { UsageError } from '../command.ts';
 import type { Terminal } from '../terminal.ts';
 

@@ -1,12 +1,12 @@
 /** Describes what a continuous backup can restore. */
 import { formatDuration, SECOND_MS } from '../../kernel/duration.ts';
 import { printable } from '../../kernel/text/printable.ts';
-import type { ChainEntry } from '../../store/admin/restore/continuous/catalog.ts';
-import { describeMoment, formatTime, type Moment } from '../../store/admin/restore/continuous/moment.ts';
-import type { ChainSurvey, Coverage, Gap, Minute } from '../../store/admin/restore/continuous/survey.ts';
-import type { DestinationSurvey } from '../../store/admin/restore/continuous/survey-destination.ts';
-import type { ChainStart } from '../../store/backup/format.ts';
-import type { BackupError } from '../../store/server/maintenance/backup-error.ts';
+import type { ChainStart } from '../../store/backup/continuous/format.ts';
+import type { BackupError } from '../../store/backup/error.ts';
+import type { ChainEntry } from '../../store/backup/restore/continuous/catalog.ts';
+import { describeMoment, formatTime, type Moment } from '../../store/backup/restore/continuous/moment.ts';
+import type { ChainSurvey, Coverage, Gap, Minute } from '../../store/backup/restore/continuous/survey.ts';
+import type { DestinationSurvey } from '../../store/backup/restore/continuous/survey-destination.ts';
 import { columns, pluralize } from './columns.ts';
 
 interface ReportOptions {

@@ -1,6 +1,6 @@
 /** Parses the times and revisions that a restore takes. A time needs a zone, so that every machine reads it alike. */
 import { ANY_DURATION } from '../../kernel/duration.ts';
-import type { Target } from '../../store/admin/restore/continuous/moment.ts';
+import type { Target } from '../../store/backup/restore/continuous/moment.ts';
 import { wholeNumber } from '../arguments.ts';
 import { UsageError } from '../command.ts';
 import { parseDuration } from './duration.ts';

@@ -1,12 +1,12 @@
 import { isError } from '../../kernel/realms.ts';
 import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import { type Alarm, AlarmRequest, maintenanceService } from '../api/maintenance_pb.ts';
+import { BackupError } from '../backup/file/backup-file.ts';
 import { isServiceError, toCallFailure } from '../client/backends/call-failure.ts';
 import { GrpcEndpoint } from '../client/backends/grpc-endpoint.ts';
 import { cannotConnect, noMember, type RemoteBackend } from '../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../client/connection.ts';
 import { RefusedError } from '../client/kv/errors.ts';
-import { BackupError } from '../server/maintenance/backup-file.ts';
 
 const CONNECT_MS = 5_000;
 const STATUS_MS = 3_000;

@@ -3,7 +3,7 @@ import { printable } from '../../kernel/text/printable.ts';
 import { type DataPath, dataPath } from '../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint, schemesOf } from '../../runtimes/host/net/endpoint.ts';
 import { WITHOUT_TLS } from '../api/security/options.ts';
-import type { BackupSettings } from '../backup/hosted-uploader.ts';
+import type { BackupSettings } from '../backup/uploader/hosted-uploader.ts';
 import type { Backend } from '../client/backends/backend.ts';
 import { connectStore, toEndpoint } from '../client/connection.ts';
 import { DirectoryError, InvalidArgumentError } from '../client/kv/errors.ts';

@@ -10,8 +10,8 @@ import { printable } from '../../kernel/text/printable.ts';
 import { isWarningDisabled } from '../../runtimes/host/node-flags.ts';
 import { keepProcess, realNow, unfakedSleep } from '../../runtimes/host/time.ts';
 import { BucketContact } from '../backup/destinations/bucket-contact.ts';
-import type { BackupSettings } from '../backup/hosted-uploader.ts';
-import { type Progress, SharedProgress } from '../backup/shared-progress.ts';
+import type { BackupSettings } from '../backup/uploader/hosted-uploader.ts';
+import { type Progress, SharedProgress } from '../backup/uploader/shared-progress.ts';
 import type { Backend, StoreStatus } from '../client/backends/backend.ts';
 import { isIdempotent } from '../machine/validate.ts';
 

@@ -2,12 +2,13 @@
  * The server's entry point, for `open()` and the command line. It leaves out the client listeners in `etcd.ts`, so that an
  * embedded store does not load them.
  */
+
+export { prepareLocation, saveBackupAt } from '../backup/file/backup-directory.ts';
+export { BackupError, saveBackup, streamBackup } from '../backup/file/backup-file.ts';
+export { verifyStream } from '../backup/file/backup-stream.ts';
 export * from './api.ts';
 export type { Occasion } from './closed-time/closed-time.ts';
 export { goalOnRequest, watchParts } from './keyspace/watch-parts.ts';
-export { prepareLocation, saveBackupAt } from './maintenance/backup-directory.ts';
-export { BackupError, saveBackup, streamBackup } from './maintenance/backup-file.ts';
-export { verifyStream } from './maintenance/backup-stream.ts';
 export type { RunningMember } from './member/member.ts';
 export type { MemberOptions } from './member/options.ts';
 export { startMember } from './member/start-member.ts';

@@ -5,8 +5,8 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../../src/exports/coterie.ts';
-import { saveBackupAt } from '../../../src/store/server/maintenance/backup-directory.ts';
-import { saveBackup, streamBackup } from '../../../src/store/server/maintenance/backup-file.ts';
+import { saveBackupAt } from '../../../src/store/backup/file/backup-directory.ts';
+import { saveBackup, streamBackup } from '../../../src/store/backup/file/backup-file.ts';
 import { serveMember } from '../../../src/store/server/served.fixture.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

@@ -4,20 +4,15 @@ import { printable } from '../../../kernel/text/printable.ts';
 import { asGiven, type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
 import { downloadBackup } from '../../../store/admin/maintenance.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
-import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/api/backup-target.ts';
-import { describeMistake } from '../../../store/backup/destinations/mistyped.ts';
 import { refuseToCreate } from '../../../store/backup/destinations/placement.ts';
-import { writeBackup } from '../../../store/client/kv/backups/write-backup.ts';
+import { prepareLocation, repeatBackups, saveBackupAt } from '../../../store/backup/file/backup-directory.ts';
+import { BackupError, type OnProgress, saveBackup, streamBackup } from '../../../store/backup/file/backup-file.ts';
+import { verifyStream } from '../../../store/backup/file/backup-stream.ts';
+import { describeMistake } from '../../../store/backup/mistyped.ts';
+import { writeBackup } from '../../../store/backup/on-demand/write-backup.ts';
+import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/backup/target.ts';
 import { localClock } from '../../../store/client/kv/clock.ts';
 import { DirectoryError, InUseError } from '../../../store/client/kv/errors.ts';
-import { prepareLocation, repeatBackups, saveBackupAt } from '../../../store/server/maintenance/backup-directory.ts';
-import {
-  BackupError,
-  type OnProgress,
-  saveBackup,
-  streamBackup,
-} from '../../../store/server/maintenance/backup-file.ts';
-import { verifyStream } from '../../../store/server/maintenance/backup-stream.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, type Flag, UsageError } from '../../command.ts';
 import { DESTINATION_FLAGS } from '../../flags/destination.ts';

@@ -9,7 +9,7 @@ import { plainKeys } from '../../../../test/etcd-snapshots/snapshots.ts';
 import { Etcd, isEtcdMissing } from '../../../../test/support/servers/etcd.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { connect, open } from '../../../exports/coterie.ts';
-import { copyToNewDirectory } from '../../../store/admin/copy.ts';
+import { copyToNewDirectory } from '../../../store/backup/copy/copy.ts';
 import { connectNatively } from '../../../store/client/connection.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';

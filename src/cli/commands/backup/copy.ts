@@ -1,8 +1,14 @@
 import { resolve } from 'node:path';
 import { splitList } from '../../../runtimes/host/net/endpoint.ts';
-import { type CopyResult, copyStore, copyToNewDirectory, hasUsers, isSameStore } from '../../../store/admin/copy.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
 import { LONG_REVISION } from '../../../store/admin/start-revision.ts';
+import {
+  type CopyResult,
+  copyStore,
+  copyToNewDirectory,
+  hasUsers,
+  isSameStore,
+} from '../../../store/backup/copy/copy.ts';
 import type { Backend, StoreStatus } from '../../../store/client/backends/backend.ts';
 import { type ConnectOptions, connectNatively } from '../../../store/client/connection.ts';
 import { EmbeddedBackend } from '../../../store/embedded/member/embedded.ts';

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { connect, open } from '../../../exports/coterie.ts';
-import { ChainWriter, START_MS } from '../../../store/admin/restore/continuous/chain.fixture.ts';
 import { revisionClock } from '../../../store/admin/start-revision.ts';
+import { listChains } from '../../../store/backup/continuous/layout.ts';
 import { DirectoryDestination } from '../../../store/backup/destinations/directory.ts';
-import { listChains } from '../../../store/backup/layout.ts';
+import { ChainWriter, START_MS } from '../../../store/backup/restore/continuous/chain.fixture.ts';
 import { enableSharding, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -3,20 +3,20 @@ import { setMaxListeners } from 'node:events';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
+import { LONG_REVISION, unseenRevision } from '../../../store/admin/start-revision.ts';
+import { storeIdOf, takeOver } from '../../../store/backup/continuous/ownership.ts';
+import type { Destination } from '../../../store/backup/destinations/destination.ts';
+import { stateOf } from '../../../store/backup/file/restore-source.ts';
 import {
   type Catalog,
   chainsWithoutStart,
   endMs,
   highestSeen,
   readCatalog,
-} from '../../../store/admin/restore/continuous/catalog.ts';
-import { formatTime, type Moment } from '../../../store/admin/restore/continuous/moment.ts';
-import { type Selection, selectChain, withState } from '../../../store/admin/restore/continuous/read-state.ts';
-import { retryReads } from '../../../store/admin/restore/continuous/retry-reads.ts';
-import { LONG_REVISION, unseenRevision } from '../../../store/admin/start-revision.ts';
-import type { Destination } from '../../../store/backup/destinations/destination.ts';
-import { storeIdOf, takeOver } from '../../../store/backup/ownership.ts';
-import { stateOf } from '../../../store/server/maintenance/restore-source.ts';
+} from '../../../store/backup/restore/continuous/catalog.ts';
+import { formatTime, type Moment } from '../../../store/backup/restore/continuous/moment.ts';
+import { type Selection, selectChain, withState } from '../../../store/backup/restore/continuous/read-state.ts';
+import { retryReads } from '../../../store/backup/restore/continuous/retry-reads.ts';
 import type { Arguments } from '../../arguments.ts';
 import { CommandFailure } from '../../command.ts';
 import { DESTINATION_FLAGS, openGivenDestination } from '../../flags/destination.ts';

@@ -8,9 +8,9 @@ import { etcdctlKeys, fixture, plainKeys } from '../../../../test/etcd-snapshots
 import { freePorts } from '../../../../test/support/ports.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { connect } from '../../../exports/coterie.ts';
-import { checkRestoreFile } from '../../../store/admin/restore/restore-file.ts';
+import { restore } from '../../../store/backup/restore/restore-directory.ts';
+import { checkRestoreFile } from '../../../store/backup/restore/restore-file.ts';
 import { EVERYTHING, range } from '../../../store/machine/requests.ts';
-import { restore } from '../../../store/server/maintenance/restore.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -4,11 +4,11 @@ import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { fromByteString as bytes } from '../../../store/api/byte-string.ts';
+import { checkBackup, saveBackup, streamBackup } from '../../../store/backup/file/backup-file.ts';
+import { findOldestRevision } from '../../../store/backup/file/backup-history.ts';
 import { COMPACTION } from '../../../store/machine/mvcc/compaction.ts';
 import { rowKey } from '../../../store/machine/mvcc/row.ts';
 import { compact, EVERYTHING, put, range, remove, txn } from '../../../store/machine/requests.ts';
-import { checkBackup, saveBackup, streamBackup } from '../../../store/server/maintenance/backup-file.ts';
-import { findOldestRevision } from '../../../store/server/maintenance/backup-history.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -1,12 +1,12 @@
 /** `restore` for a backup file or an etcd snapshot. */
 import { printable } from '../../../kernel/text/printable.ts';
-import { readFileAt } from '../../../store/admin/restore/file-history.ts';
-import { LatestVersions } from '../../../store/admin/restore/latest-versions.ts';
-import { checkRestoreFile, type RestoreFile } from '../../../store/admin/restore/restore-file.ts';
 import { LONG_REVISION, revisionClock, unseenRevision } from '../../../store/admin/start-revision.ts';
+import { stateOf } from '../../../store/backup/file/restore-source.ts';
+import { readFileAt } from '../../../store/backup/restore/file-history.ts';
+import { LatestVersions } from '../../../store/backup/restore/latest-versions.ts';
+import { checkRestoreFile, type RestoreFile } from '../../../store/backup/restore/restore-file.ts';
 import { holdsEtcdData } from '../../../store/etcd/etcd-data.ts';
 import { describePasswordLoss } from '../../../store/etcd/snapshot/passwords.ts';
-import { stateOf } from '../../../store/server/maintenance/restore-source.ts';
 import type { Arguments } from '../../arguments.ts';
 import { CommandFailure, type Flag, UsageError } from '../../command.ts';
 import type { Plan } from '../../flags/restore-plan.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { DAY_MS, HOUR_MS } from '../../../kernel/duration.ts';
-import { ChainWriter, START_MS } from '../../../store/admin/restore/continuous/chain.fixture.ts';
 import { DirectoryDestination } from '../../../store/backup/destinations/directory.ts';
+import { ChainWriter, START_MS } from '../../../store/backup/restore/continuous/chain.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const CAUSES = /large uploads are refused, as behind nginx.* without close\(\)/;

@@ -3,8 +3,8 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
-import { ChainWriter, START_MS } from '../../../store/admin/restore/continuous/chain.fixture.ts';
 import { DirectoryDestination } from '../../../store/backup/destinations/directory.ts';
+import { ChainWriter, START_MS } from '../../../store/backup/restore/continuous/chain.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 async function backedUp(t) {

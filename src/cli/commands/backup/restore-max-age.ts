@@ -1,9 +1,9 @@
 /** `restore --max-age`: a quick check that a continuous backup has not stopped. */
 import { ANY_DURATION, formatDuration } from '../../../kernel/duration.ts';
 import { printable } from '../../../kernel/text/printable.ts';
-import { findLatestMoment } from '../../../store/admin/restore/continuous/latest-moment.ts';
-import { describeMoment } from '../../../store/admin/restore/continuous/moment.ts';
-import { BackupError } from '../../../store/server/maintenance/backup-error.ts';
+import { BackupError } from '../../../store/backup/error.ts';
+import { findLatestMoment } from '../../../store/backup/restore/continuous/latest-moment.ts';
+import { describeMoment } from '../../../store/backup/restore/continuous/moment.ts';
 import type { Arguments } from '../../arguments.ts';
 import { EXIT } from '../../command.ts';
 import { describeAge, momentToJson } from '../../output/backup-report.ts';

@@ -3,12 +3,12 @@ import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { schemesOf, splitList } from '../../../runtimes/host/net/endpoint.ts';
 import { shellLine } from '../../../runtimes/host/shell/words.ts';
-import { connectDestination, restoreInto } from '../../../store/admin/restore/restore-into.ts';
+import { connectDestination, restoreInto } from '../../../store/backup/restore/restore-into.ts';
 import {
   addUnknownLeases,
   type RestoreContents,
   UNKNOWN_LEASE_TTL_SECONDS,
-} from '../../../store/admin/restore/unknown-leases.ts';
+} from '../../../store/backup/restore/unknown-leases.ts';
 import { type ConnectOptions, connect } from '../../../store/client/connection.ts';
 import type { Arguments } from '../../arguments.ts';
 import { UsageError } from '../../command.ts';
@@ -171,8 +171,8 @@ export class RestoreRun implements Disposable {
 }
 
 /** Imported lazily, so that other commands do not load the storage engine. */
-function importServer(): Promise<typeof import('../../../store/server/maintenance/restore.ts')> {
-  return import('../../../store/server/maintenance/restore.ts');
+function importServer(): Promise<typeof import('../../../store/backup/restore/restore-directory.ts')> {
+  return import('../../../store/backup/restore/restore-directory.ts');
 }
 
 function ageSentence(age: string | null): string {

@@ -1,13 +1,13 @@
 /** The `snapshot` commands of etcdutl, with its flags, and the conversion of a backup to etcd's format. */
 import { stat } from 'node:fs/promises';
 import { printable } from '../../../kernel/text/printable.ts';
-import { checkRestoreFile, type RestoreFile } from '../../../store/admin/restore/restore-file.ts';
-import { describeUrl } from '../../../store/api/backup-target.ts';
 import { toByteString } from '../../../store/api/byte-string.ts';
+import { checkBackup, type OnProgress } from '../../../store/backup/file/backup-file.ts';
+import { checkRestoreFile, type RestoreFile } from '../../../store/backup/restore/restore-file.ts';
+import { describeUrl } from '../../../store/backup/target.ts';
 import { convertBackup } from '../../../store/etcd/snapshot/convert.ts';
 import { type DatabaseStatus, readDatabaseStatus } from '../../../store/etcd/snapshot/database-status.ts';
 import { describePasswordLoss } from '../../../store/etcd/snapshot/passwords.ts';
-import { checkBackup, type OnProgress } from '../../../store/server/maintenance/backup-file.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { ETCDUTL_FLAGS, planForEtcd } from '../../flags/restore-plan.ts';

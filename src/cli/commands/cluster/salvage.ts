@@ -25,7 +25,7 @@ Example:
 `,
   async run(given, terminal) {
     // Imported lazily, so that other commands do not load the storage engine.
-    const admin = await import('../../../store/admin/salvage.ts');
+    const admin = await import('../../../store/backup/restore/salvage/salvage.ts');
     const result = await admin.salvage(given.at(0), given.at(1));
     const { keys, revision, missingShards, uncertainKeys = [] } = result;
     if (missingShards.length > 0) {

@@ -11,7 +11,7 @@ import { Etcd, isEtcdMissing, runEtcdctl } from '../../../../test/support/server
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { connect, type KeyValue, open, type Store } from '../../../exports/coterie.ts';
-import { saveBackup, streamBackup } from '../../../store/server/maintenance/backup-file.ts';
+import { saveBackup, streamBackup } from '../../../store/backup/file/backup-file.ts';
 import { serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

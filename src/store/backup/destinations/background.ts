@@ -1,6 +1,6 @@
 import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
 import { onAbort } from '../../api/calls/abort.ts';
-import { BackupError } from '../../server/maintenance/backup-error.ts';
+import { BackupError } from '../error.ts';
 import type { Destination } from './destination.ts';
 import type { DestinationSettings } from './settings.ts';
 import { forThread } from './transfer.ts';

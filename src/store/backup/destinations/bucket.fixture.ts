@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { DestinationOptions } from '../../api/backup-target.ts';
+import type { DestinationOptions } from '../target.ts';
 import { type BucketSettings, resolveDestination } from './settings.ts';
 
 /** Timeouts that outlast a test, so that a busy machine causes no retry. */

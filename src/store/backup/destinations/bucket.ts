@@ -8,8 +8,8 @@
  * each object, and a check of the whole backup one GET.
  */
 import { getFips, hash } from 'node:crypto';
-import { UPLOAD_EXAMPLE } from '../../api/backup-target.ts';
-import { BackupError } from '../../server/maintenance/backup-error.ts';
+import { BackupError } from '../error.ts';
+import { UPLOAD_EXAMPLE } from '../target.ts';
 import { BucketClient, type Timeouts } from './bucket-client.ts';
 import { describeRefusal, errorCodeOf, isLocked, isNotImplemented, parseListing } from './bucket-responses.ts';
 import type { Destination } from './destination.ts';

@@ -2,7 +2,7 @@
 import { workerData } from 'node:worker_threads';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { ThreadData } from '../../../runtimes/host/thread.ts';
-import { seal } from '../envelope.ts';
+import { seal } from '../continuous/envelope.ts';
 import type { DestinationCall, DestinationCommand, DestinationReply } from './background.ts';
 import { BLOCKING_FILES } from './files.ts';
 import { openDestination } from './open.ts';

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { copyOwner, isError, isMissing } from '../../../runtimes/host/disk.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
-import { explainFileError } from '../../server/maintenance/backup-error.ts';
+import { explainFileError } from '../error.ts';
 import type { Destination } from './destination.ts';
 import { type Files, POOLED_FILES } from './files.ts';
 import { renameUnlessExists } from './rename-unless-exists.ts';

@@ -1,8 +1,8 @@
 /** Checks the options that name a destination, and completes them from AWS's environment variables. */
 import { absolutePath, type GivenPath } from '../../../runtimes/host/given-path.ts';
-import { type DestinationOptions, describeUrl } from '../../api/backup-target.ts';
+import { describeMistake, withoutCredentials } from '../mistyped.ts';
+import { type DestinationOptions, describeUrl } from '../target.ts';
 import { type Credentials, type CredentialsSource, PRINTABLE_LINE, toCredentialsSource } from './credentials.ts';
-import { describeMistake, withoutCredentials } from './mistyped.ts';
 
 /** `transfer.ts` passes them to a thread. */
 export type DestinationSettings = DirectorySettings | BucketSettings;

@@ -10,10 +10,10 @@
  * has continued the chain from there. Nothing shows which of the two is the original, so the uploader starts a fork.
  */
 import { untilAborted } from '../../api/calls/until-aborted.ts';
-import { BackupError } from '../../server/maintenance/backup-file.ts';
+import { type ChainStart, isDamage, orDamage, type Position } from '../continuous/format.ts';
+import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../continuous/layout.ts';
 import type { Destination } from '../destinations/destination.ts';
-import { type ChainStart, isDamage, orDamage, type Position } from '../format.ts';
-import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../layout.ts';
+import { BackupError } from '../file/backup-file.ts';
 import type { DifferingChains } from './differing-chains.ts';
 import { compareHistory, type HistorySource, readFingerprints } from './fingerprint.ts';
 

@@ -1,6 +1,6 @@
 /** Keeps a `SegmentWriter` running: after each failure it finds the end of the chain again, and starts another. */
-import type { Chain } from '../layout.ts';
-import { storeIdOf } from '../ownership.ts';
+import type { Chain } from '../continuous/layout.ts';
+import { storeIdOf } from '../continuous/ownership.ts';
 import { attach, isRefusal, type Tail } from './attach.ts';
 import type { Probe } from './change-buffer.ts';
 import { RETRY_MS_MAX, type UploaderContext } from './context.ts';

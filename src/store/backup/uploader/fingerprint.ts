@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
-import type { Fingerprint, Position } from '../format.ts';
+import type { Fingerprint, Position } from '../continuous/format.ts';
 import { changeOf, reachedBy, type SourceStore, WATCH_SILENCE_MS_MAX } from './source-store.ts';
 import type { UploaderClock } from './timing.ts';
 

@@ -8,8 +8,8 @@ import {
   manifestV1,
   orDamage,
   showsOtherUsers,
-} from '../format.ts';
-import { type Chain, firstSegmentOf, listChains } from '../layout.ts';
+} from '../continuous/format.ts';
+import { type Chain, firstSegmentOf, listChains } from '../continuous/layout.ts';
 import { openNewestFirst, type Tail } from './attach.ts';
 import type { ChainUploader } from './chain-uploader.ts';
 import { type Failures, type UploaderContext, uploadNew } from './context.ts';

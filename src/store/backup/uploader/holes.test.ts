@@ -5,8 +5,8 @@ import { setImmediate } from 'node:timers/promises';
 import { eventually } from '../../../../test/support/until.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { serveMember } from '../../server/served.fixture.ts';
+import { ChainFolder } from '../continuous/layout.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
-import { ChainFolder } from '../layout.ts';
 import { untilHole } from './holes.ts';
 import {
   assertChainEquals,

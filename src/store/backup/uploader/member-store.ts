@@ -3,7 +3,7 @@ import { WatchResponse } from '../../api/watch_pb.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
 import type { Member } from '../../server/api.ts';
 import { WatchGoal, watchParts } from '../../server/keyspace/watch-parts.ts';
-import { decodeRecord, type RestoreRecord } from '../../server/maintenance/restore-source.ts';
+import { decodeRecord, type RestoreRecord } from '../file/restore-source.ts';
 import { type ChangeStream, READ_REVISION, type Snapshot, type SourceStore, watchAllFrom } from './source-store.ts';
 
 export function followMember(member: Member): SourceStore {

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { eventually } from '../../../../test/support/until.ts';
-import { readCatalog } from '../../admin/restore/continuous/catalog.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { compact, remove } from '../../machine/requests.ts';
 import { serveMember } from '../../server/served.fixture.ts';
+import { ChainFolder } from '../continuous/layout.ts';
+import { isInUse, storeIdOf, takeOver } from '../continuous/ownership.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
-import { ChainFolder } from '../layout.ts';
-import { isInUse, storeIdOf, takeOver } from '../ownership.ts';
+import { readCatalog } from '../restore/continuous/catalog.ts';
 import { followMember } from './member-store.ts';
 import { takeOverUnlessOwner } from './take-over.ts';
 import {

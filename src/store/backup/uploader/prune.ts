@@ -6,9 +6,9 @@
  * The oldest chain is deleted first. Within a chain, the manifests are first and the start is last. So what an
  * interruption leaves is never taken for damage.
  */
-import { isDamage, type Manifest, orDamage } from '../format.ts';
-import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../layout.ts';
-import { lastActiveAtMs } from '../ownership.ts';
+import { isDamage, type Manifest, orDamage } from '../continuous/format.ts';
+import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../continuous/layout.ts';
+import { lastActiveAtMs } from '../continuous/ownership.ts';
 import { inBatches } from './context.ts';
 
 /** What is to be deleted of one chain. */

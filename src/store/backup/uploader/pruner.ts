@@ -2,7 +2,7 @@
  * Prunes the destination when an uploader starts, and then regularly. It waits for no upload, because a destination that
  * is full accepts none until it has been pruned.
  */
-import type { Chain } from '../layout.ts';
+import type { Chain } from '../continuous/layout.ts';
 import type { Failures, UploaderContext } from './context.ts';
 import { prune } from './prune.ts';
 import { backoffMs } from './timing.ts';

@@ -1,7 +1,7 @@
 import { KeyValue, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import { EVERYTHING } from '../../machine/requests.ts';
-import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
+import type { RestoreRecord } from '../file/restore-source.ts';
 
 /**
  * What an uploader needs of a store: a member in this thread, or Coterie or etcd over the network. No method writes to

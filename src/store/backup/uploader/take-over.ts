@@ -1,7 +1,8 @@
 /** Gives a destination to a running store. Unlike a restored store, that may share its id with a copy. */
+
+import { type Chain, listChains } from '../continuous/layout.ts';
+import { lastActiveAtMs, storeIdOf, takeOver } from '../continuous/ownership.ts';
 import type { Destination } from '../destinations/destination.ts';
-import { type Chain, listChains } from '../layout.ts';
-import { lastActiveAtMs, storeIdOf, takeOver } from '../ownership.ts';
 import { isAlwaysAccepted, openNewestFirst, readStartPosition } from './attach.ts';
 import { DifferingChains } from './differing-chains.ts';
 import { FINGERPRINTS_MAX } from './fingerprint.ts';

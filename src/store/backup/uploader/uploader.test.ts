@@ -4,14 +4,14 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { eventually } from '../../../../test/support/until.ts';
-import { connectDestination, restoreInto } from '../../admin/restore/restore-into.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { compact, put, remove, txn } from '../../machine/requests.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';
+import { listChains } from '../continuous/layout.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
-import { listChains } from '../layout.ts';
+import { connectDestination, restoreInto } from '../restore/restore-into.ts';
 import { followMember } from './member-store.ts';
 import {
   assertChainEquals,

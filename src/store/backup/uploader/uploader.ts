@@ -7,8 +7,8 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import { keepProcess } from '../../../runtimes/host/time.ts';
 import type { ContinuousBackupStatus } from '../../api/member-status.ts';
+import type { Chain } from '../continuous/layout.ts';
 import type { Destination } from '../destinations/destination.ts';
-import type { Chain } from '../layout.ts';
 import type { Tail } from './attach.ts';
 import { Backlog, type BacklogState, PROBE_AGE_MS_MAX } from './backlog.ts';
 import { ChainUploader } from './chain-uploader.ts';

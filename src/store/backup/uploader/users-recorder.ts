@@ -7,8 +7,8 @@
  */
 import { isError } from '../../../kernel/realms.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
-import { encodeObject, type UsersRecord, usersRecordV1 } from '../format.ts';
-import { type Chain, firstSegmentOf, newBackupName } from '../layout.ts';
+import { encodeObject, type UsersRecord, usersRecordV1 } from '../continuous/format.ts';
+import { type Chain, firstSegmentOf, newBackupName } from '../continuous/layout.ts';
 import type { Tail } from './attach.ts';
 import type { Probe } from './change-buffer.ts';
 import { type Failures, type UploaderContext, uploadNew } from './context.ts';

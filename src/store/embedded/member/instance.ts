@@ -7,7 +7,7 @@ import { printable } from '../../../kernel/text/printable.ts';
 import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
-import type { BackupSettings } from '../../backup/hosted-uploader.ts';
+import type { BackupSettings } from '../../backup/uploader/hosted-uploader.ts';
 import type { ConnectOptions } from '../../client/connection.ts';
 import { isWarningEvent } from '../../client/kv/warnings.ts';
 import { consoleListener } from '../../console/listener.ts';
@@ -105,7 +105,7 @@ async function withBackup(
 ): Promise<InstanceRuntime<Server>> {
   if (!backup) return runtime;
   const { checkNewStore } = await import('../options/backup-option.ts');
-  const { HostedUploader } = await import('../../backup/hosted-uploader.ts');
+  const { HostedUploader } = await import('../../backup/uploader/hosted-uploader.ts');
   const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
   const destination = new BackgroundDestination(backup.destination); // its thread ends with the member's
   const startServer: typeof runtime.startServer = async (member) => {

@@ -3,10 +3,10 @@
  * heartbeats or replication. Each request from the main thread gets one response.
  */
 import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
-import type { BackupPart } from '../../api/backup-target.ts';
 import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import type { BackupPart } from '../../backup/target.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { startInstance } from './instance.ts';

@@ -5,13 +5,13 @@ import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { requireInstallation } from '../../../runtimes/host/installation.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
-import type { BackupPart } from '../../api/backup-target.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { backupForThread } from '../../backup/destinations/transfer.ts';
+import type { BackupPart } from '../../backup/target.ts';
 import type {
   Backend,
   BackupOptions,

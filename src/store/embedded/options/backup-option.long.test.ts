@@ -14,8 +14,8 @@ import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { open } from '../../../exports/coterie.ts';
 import { simulate } from '../../../exports/testing.ts';
 import { givenPath } from '../../../runtimes/host/given-path.ts';
+import { listChains } from '../../backup/continuous/layout.ts';
 import { DirectoryDestination } from '../../backup/destinations/directory.ts';
-import { listChains } from '../../backup/layout.ts';
 import { scrape } from '../../server/monitoring/scrape.fixture.ts';
 import { Ownership } from '../shared/ownership.ts';
 

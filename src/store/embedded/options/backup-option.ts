@@ -3,7 +3,8 @@ import { errorMessage } from '../../../kernel/realms.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
 import { argumentWords, flagWords, quotedCommand, shellLine } from '../../../runtimes/host/shell/words.ts';
-import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../api/backup-target.ts';
+import { isInUse } from '../../backup/continuous/ownership.ts';
+import { readRetention } from '../../backup/continuous/retention.ts';
 import { contactMemoryFor } from '../../backup/destinations/bucket-contact.ts';
 import { openDestination } from '../../backup/destinations/open.ts';
 import { checkPlacement, refuseToCreate } from '../../backup/destinations/placement.ts';
@@ -13,11 +14,10 @@ import {
   type OptionSource,
   resolveDestination,
 } from '../../backup/destinations/settings.ts';
-import type { BackupSettings } from '../../backup/hosted-uploader.ts';
-import { destinationIdOf } from '../../backup/local-record.ts';
-import { isInUse } from '../../backup/ownership.ts';
-import { readRetention } from '../../backup/retention.ts';
-import { createProgressMemory } from '../../backup/shared-progress.ts';
+import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../backup/target.ts';
+import type { BackupSettings } from '../../backup/uploader/hosted-uploader.ts';
+import { destinationIdOf } from '../../backup/uploader/local-record.ts';
+import { createProgressMemory } from '../../backup/uploader/shared-progress.ts';
 import { describe } from '../../client/kv/bytes.ts';
 import { DirectoryError, InvalidArgumentError } from '../../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';

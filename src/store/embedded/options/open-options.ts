@@ -3,10 +3,10 @@
 import { workingDirectory } from '../../../runtimes/host/given-path.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { GivenTlsOptions } from '../../../runtimes/host/tls/certificates.ts';
-import type { ContinuousBackupOptions } from '../../api/backup-target.ts';
 import { monitoredNamespacesProblem } from '../../api/namespace-prefix.ts';
 import { allowedHostsProblem } from '../../api/security/allowed-hosts.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
+import type { ContinuousBackupOptions } from '../../backup/target.ts';
 import type { ConnectOptions } from '../../client/connection.ts';
 import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';

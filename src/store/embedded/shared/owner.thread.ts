@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
-import type { HostedUploader } from '../../backup/hosted-uploader.ts';
-import { localRecordIn, NO_BACKUP } from '../../backup/local-record.ts';
+import type { HostedUploader } from '../../backup/uploader/hosted-uploader.ts';
+import { localRecordIn, NO_BACKUP } from '../../backup/uploader/local-record.ts';
 import { isWarningEvent } from '../../client/kv/warnings.ts';
 import type { Listener, ServerParts } from '../../server/index.ts';
 import { startSharedServer } from '../../server/shared-server.ts';
@@ -58,7 +58,7 @@ async function run(): Promise<void> {
 /** As the first listener, it is closed last, when no process can write any more. */
 async function startUploader({ member }: ServerParts): Promise<Listener> {
   if (options.backup === null) return noteMissingBackup(member.node.guard ?? null);
-  const { HostedUploader } = await import('../../backup/hosted-uploader.ts');
+  const { HostedUploader } = await import('../../backup/uploader/hosted-uploader.ts');
   const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
   const hosted = new HostedUploader(member, {
     ...options.backup,

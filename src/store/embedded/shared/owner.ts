@@ -6,7 +6,7 @@ import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import { backupForThread } from '../../backup/destinations/transfer.ts';
-import type { BackupSettings } from '../../backup/hosted-uploader.ts';
+import type { BackupSettings } from '../../backup/uploader/hosted-uploader.ts';
 import { type WarningCode, warn } from '../../client/kv/warnings.ts';
 import type { MemberSettings, Occasion } from '../member/embedded.ts';
 import { deserializeError, type SerializedError } from '../member/thread-errors.ts';

@@ -1,11 +1,11 @@
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
-import type { BackupPart } from '../../api/backup-target.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import { describeHoldUp } from '../../api/calls/member-warnings.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import type { BackupPart } from '../../backup/target.ts';
 import type {
   Backend,
   BackupOptions,

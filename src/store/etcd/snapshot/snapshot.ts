@@ -14,8 +14,8 @@ import {
   damaged,
   type OnProgress,
   verifyChecksum,
-} from '../../server/maintenance/backup-file.ts';
-import type { KeyHistory, RestoreRecord, RestoreSource } from '../../server/maintenance/restore-source.ts';
+} from '../../backup/file/backup-file.ts';
+import type { KeyHistory, RestoreRecord, RestoreSource } from '../../backup/file/restore-source.ts';
 import { Bbolt, BboltError } from './bbolt.ts';
 import { usersNeedingPasswords } from './passwords.ts';
 import {

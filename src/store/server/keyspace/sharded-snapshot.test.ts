@@ -13,6 +13,9 @@ import type { KeyValue } from '../../api/kv_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { spanOf } from '../../api/span.ts';
+import { saveBackup, streamBackup } from '../../backup/file/backup-file.ts';
+import { backupState } from '../../backup/file/initial-state.ts';
+import { restore } from '../../backup/restore/restore-directory.ts';
 import { execute } from '../../machine/execute.fixture.ts';
 import { StoreMachine } from '../../machine/machine.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
@@ -20,9 +23,6 @@ import { compact, EVERYTHING, put, range, remove, txn } from '../../machine/requ
 import { CORE } from '../../sharding/map.ts';
 import type { QueryReplies } from '../../sharding/messages.ts';
 import type { Member } from '../api.ts';
-import { saveBackup, streamBackup } from '../maintenance/backup-file.ts';
-import { backupState } from '../maintenance/initial-state.ts';
-import { restore } from '../maintenance/restore.ts';
 import { enableSharding, serveMember } from '../served.fixture.ts';
 
 const PATIENT = { timeoutMs: 60_000 };

@@ -14,6 +14,7 @@ import { ShardUnavailableError, ShardUnknownOutcomeError, UnavailableError } fro
 import { CompactionProgress } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
+import { noHistoryMark } from '../../backup/file/no-history-mark.ts';
 import { leaseRow } from '../../machine/lease/leases.ts';
 import { COMPACTION } from '../../machine/mvcc/compaction.ts';
 import { ROWS, rowKey } from '../../machine/mvcc/row.ts';
@@ -24,7 +25,6 @@ import type { PinnedState } from '../api.ts';
 import type { Environment } from '../environment.ts';
 import type { JobRunner } from './keyspace.ts';
 import { mergeRows, type RunPage } from './merge-rows.ts';
-import { noHistoryMark } from './no-history-mark.ts';
 
 /** Long enough for a job to outlast a split. The router gives up earlier if a group is down. */
 const JOB_OPTIONS = { timeoutMs: 30_000 };

@@ -1,7 +1,6 @@
 import type { Histogram } from '../../../runtimes/host/histogram.ts';
 import { droppedLogLines } from '../../../runtimes/host/log.ts';
 import { refusalCounts } from '../../../runtimes/host/net/refusals.ts';
-import { renderBackupMetrics } from '../../api/backup-metrics.ts';
 import { coreNeedsLowDisk, needsLowDisk, stallOf } from '../../api/calls/member-warnings.ts';
 import { electionService } from '../../api/election_pb.ts';
 import { healthService } from '../../api/health_pb.ts';
@@ -11,6 +10,7 @@ import { maintenanceService } from '../../api/maintenance_pb.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import { status } from '../../api/status-codes.ts';
 import { watchService } from '../../api/watch_pb.ts';
+import { renderBackupMetrics } from '../../backup/metrics.ts';
 import { findFullGroups, isLowOnSpace } from '../../sharding/placement/disk-budget.ts';
 import type { CallCounts } from '../services/call-counts.ts';
 import { ETCD_API_VERSION } from '../services/maintenance.ts';

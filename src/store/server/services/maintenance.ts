@@ -21,11 +21,11 @@ import {
 import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/member-status.ts';
 import { isRefused } from '../../api/refusal.ts';
 import { status as grpcStatus } from '../../api/status-codes.ts';
+import { CHECKSUM_BYTES, streamBackup } from '../../backup/file/backup-file.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
 import { asFullPages } from '../keyspace/full-pages.ts';
-import { CHECKSUM_BYTES, streamBackup } from '../maintenance/backup-file.ts';
 import { changeCorruptAlarms } from '../maintenance/corrupt-alarms.ts';
 import { Failure, refusalFailure, timedOut } from './failure.ts';
 import { memberHeader } from './header.ts';

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encodeStored } from '../../../kernel/data/stored.ts';
+import { usersRecordV1 } from './format.ts';
+
+test('a record of the users keeps its stored bytes', () => {
+  const record = {
+    chainId: 'c1',
+    name: '0000000007-5f3a9c01',
+    authVersion: '4',
+    previousVersion: '3',
+    untilRevision: 12,
+    untilMs: 1.8e12,
+  };
+  assert.equal(
+    Buffer.from(encodeStored(usersRecordV1, record)).toString('base64'),
+    'tgdjaGFpbklkgmMxBG5hbWWTMDAwMDAwMDAwNy01ZjNhOWMwMQthdXRoVmVyc2lvboE0D3ByZXZpb3VzVmVyc2lvboEzDXVudGlsUmV2aXNpb24MB3VudGlsTXPEgKDxwrE0',
+  );
+});

@@ -1,0 +1,259 @@
+/**
+ * The objects of a continuous backup. `layout.ts` says where they are kept, and `docs/internals/server.md` why.
+ * Each is a body in the kernel's codec, in the envelope of `envelope.ts`.
+ *
+ * Times are those of the uploader's wall clock, in milliseconds since the Unix epoch.
+ */
+import { decode } from '../../../kernel/data/decode.ts';
+import {
+  bigint,
+  bytes,
+  count,
+  flag,
+  list,
+  nullable,
+  oneOf,
+  record,
+  type Schema,
+  text,
+  tuple,
+} from '../../../kernel/data/schema.ts';
+import { describeMismatch, encodeStored } from '../../../kernel/data/stored.ts';
+import { DAY_MS } from '../../../kernel/duration.ts';
+import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
+import type { Destination } from '../destinations/destination.ts';
+import { BackupError } from '../file/backup-file.ts';
+import { damagedObject, seal, unseal } from './envelope.ts';
+
+export { damagedObject };
+
+/** The first object of a chain. A chain holds an unbroken sequence of one store's changes. */
+export interface ChainStart {
+  /** Random. Every object of the chain repeats it, so that no object of another chain can be taken for one of these. */
+  readonly chainId: string;
+  /** The store's cluster id, in hexadecimal. */
+  readonly storeId: string;
+  /**
+   * - `first`: the destination was empty.
+   * - `gap`: the store's previous chain could not be continued, for example because the history was compacted.
+   * - `fork`: a copy of the store has continued the previous chain with other changes. Both may be running.
+   * - `takeover`: an operator has given the destination to this store. Earlier chains are never continued.
+   */
+  readonly cause: 'first' | 'gap' | 'fork' | 'takeover';
+  readonly startedAtMs: number;
+}
+
+/** The changes of one revision, or some of them if the revision spans segments. */
+export interface Commit {
+  readonly revision: number;
+  /** A time at which the revision had not been committed yet. */
+  readonly afterMs: number;
+  /** When the uploader received these changes. The revision had been committed by then. */
+  readonly seenAtMs: number;
+  /**
+   * Number of the revision's changes in earlier segments. An uploader that restarts begins an incomplete revision again,
+   * so 0 discards what a reader has collected of it.
+   */
+  readonly offset: number;
+  /** Whether these are the last changes of the revision. Until then, none of its changes count. */
+  readonly isComplete: boolean;
+  /** Each is an encoded `KeyValue`. A deletion has version 0. */
+  readonly changes: readonly Uint8Array[];
+}
+
+/** Identifies the changes of one revision, which a store must have in its history to continue a chain. */
+export interface Fingerprint {
+  readonly revision: number;
+  /** XOR of the start of each change's SHA-256, so that their order does not matter. There may be no change. */
+  readonly digest: string;
+}
+
+export type LeaseTtl = readonly [id: bigint, ttlSeconds: number];
+
+/** How far a chain has come. */
+export interface Position {
+  /** The chain has every change up to this revision. Shards skip revisions, so this one may have no changes. */
+  readonly revision: number;
+  /** The chain has every change that was committed before this time. */
+  readonly completeAtMs: number;
+  /**
+   * Of the last few revisions with changes, in order. In a young chain the first may be of a revision without changes,
+   * and there is none if the revision at which the chain starts was compacted.
+   */
+  readonly fingerprints: readonly Fingerprint[];
+}
+
+export interface Segment {
+  readonly chainId: string;
+  /** From 1, without gaps. */
+  readonly number: number;
+  readonly writtenAtMs: number;
+  /** The revision of the previous segment's position. In the first segment, that at which the chain starts. */
+  readonly previousRevision: number;
+  /** Includes this segment. */
+  readonly position: Position;
+  /** In revision order. Empty in a segment that only records the position. */
+  readonly commits: readonly Commit[];
+  /** The leases that changes name for the first time, unless they had ended before the uploader could ask. */
+  readonly leases: readonly LeaseTtl[];
+}
+
+/** A piece of a full backup. */
+export interface Part {
+  readonly chainId: string;
+  /** The name of the full backup. */
+  readonly backup: string;
+  /** From 1. */
+  readonly number: number;
+  /** The latest version of each key, in no order, as an encoded `KeyValue`. */
+  readonly keys: readonly Uint8Array[];
+  readonly leases: readonly LeaseTtl[];
+  /** In at most one part. */
+  readonly users: Users | null;
+}
+
+/** Completes a full backup. It is written after the parts, and after the chain has reached `revision`. */
+export interface Manifest {
+  readonly chainId: string;
+  readonly backup: string;
+  /** No earlier segment has a change after `revision`. This segment exists. */
+  readonly firstSegment: number;
+  readonly revision: number;
+  /** A time at which `revision` had been committed. */
+  readonly takenAtMs: number;
+  readonly parts: number;
+  readonly keys: number;
+  /** Total size of the parts, as stored. */
+  readonly bytes: number;
+  /** Changes when the users or roles do. It is read before the snapshot, so the parts may have later users. */
+  readonly authVersion: string;
+}
+
+/**
+ * Records which users and roles the store has, because only a full backup holds them. One is written before the next
+ * segment when they change. Each full backup has one too, under its own name, which keeps its version if the manifest is
+ * damaged or was never written. Releases before 0.11 ignore these objects, and write none.
+ */
+export interface UsersRecord {
+  readonly chainId: string;
+  /** Begins with the number of the next segment. */
+  readonly name: string;
+  /** Null if the store did not respond, so that the next segment may follow a change that nobody has seen. */
+  readonly authVersion: string | null;
+  /** The version in the chain's earlier records, or null if those were unreadable or disagreed. */
+  readonly previousVersion: string | null;
+  /** Up to this revision and time, the store had no later version than `previousVersion`. */
+  readonly untilRevision: number;
+  readonly untilMs: number;
+}
+
+/** Whether a record shows other users than those of a full backup. A restore refuses that one, so the uploader takes another. */
+export function showsOtherUsers({ authVersion }: UsersRecord, backup: Manifest): boolean {
+  return authVersion !== null && authVersion !== backup.authVersion;
+}
+
+/** Bounds the number of segments that a restore reads. */
+export const FULL_BACKUP_INTERVAL_MS: number = DAY_MS;
+
+const CHAIN_ID = { chainId: ['chainId', text] } as const;
+const leasesV1 = list(tuple<LeaseTtl>(bigint, count));
+
+export const chainStartV1: Schema<ChainStart> = record<ChainStart>({
+  ...CHAIN_ID,
+  storeId: ['storeId', text],
+  cause: ['cause', oneOf('first', 'gap', 'fork', 'takeover')],
+  startedAtMs: ['startedAtMs', count],
+});
+
+const commitV1 = record<Commit>({
+  revision: ['revision', count],
+  afterMs: ['afterMs', count],
+  seenAtMs: ['seenAtMs', count],
+  offset: ['offset', count],
+  isComplete: ['isComplete', flag],
+  changes: ['changes', list(bytes)],
+});
+
+const fingerprintV1 = record<Fingerprint>({ revision: ['revision', count], digest: ['digest', text] });
+
+const positionV1 = record<Position>({
+  revision: ['revision', count],
+  completeAtMs: ['completeAtMs', count],
+  fingerprints: ['fingerprints', list(fingerprintV1)],
+});
+
+export const segmentV1: Schema<Segment> = record<Segment>({
+  ...CHAIN_ID,
+  number: ['number', count],
+  writtenAtMs: ['writtenAtMs', count],
+  previousRevision: ['previousRevision', count],
+  position: ['position', positionV1],
+  commits: ['commits', list(commitV1)],
+  leases: ['leases', leasesV1],
+});
+
+export const partV1: Schema<Part> = record<Part>({
+  ...CHAIN_ID,
+  backup: ['backup', text],
+  number: ['number', count],
+  keys: ['keys', list(bytes)],
+  leases: ['leases', leasesV1],
+  users: ['users', nullable(usersRowV6)],
+});
+
+export const manifestV1: Schema<Manifest> = record<Manifest>({
+  ...CHAIN_ID,
+  backup: ['backup', text],
+  firstSegment: ['firstSegment', count],
+  revision: ['revision', count],
+  takenAtMs: ['takenAtMs', count],
+  parts: ['parts', count],
+  keys: ['keys', count],
+  bytes: ['bytes', count],
+  authVersion: ['authVersion', text],
+});
+
+export const usersRecordV1: Schema<UsersRecord> = record<UsersRecord>({
+  ...CHAIN_ID,
+  name: ['name', text],
+  authVersion: ['authVersion', nullable(text)],
+  previousVersion: ['previousVersion', nullable(text)],
+  untilRevision: ['untilRevision', count],
+  untilMs: ['untilMs', count],
+});
+
+/** Compresses in the caller's thread, so it is for small objects. */
+export async function encodeObject<T>(schema: Schema<T>, value: T): Promise<Uint8Array> {
+  return seal(encodeStored(schema, value));
+}
+
+/** Compresses in the destination's thread, if it has one. */
+export async function encodeLargeObject<T>(
+  schema: Schema<T>,
+  value: T,
+  destination: Destination,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  const body = encodeStored(schema, value);
+  return destination.seal?.(body, signal) ?? seal(body);
+}
+
+/**
+ * @param what  how messages refer to the object
+ * @throws BackupError  `backupDamaged`, or `backupFormat` for an object of a later version
+ */
+export async function decodeObject<T>(schema: Schema<T>, object: Uint8Array, what: string): Promise<T> {
+  const stored = unseal(object, what, decode);
+  const mismatch = schema.check(stored, 'refuse');
+  if (mismatch !== null) throw damagedObject(what, describeMismatch(mismatch));
+  return schema.load(stored);
+}
+
+export function isDamage(error: unknown): error is BackupError {
+  return error instanceof BackupError && error.code === 'backupDamaged';
+}
+
+/** Resolves with the error, instead of rejecting, if an object that the read needs is missing or damaged. */
+export function orDamage<T>(read: Promise<T>): Promise<T | BackupError> {
+  return read.catch((error) => (isDamage(error) ? error : Promise.reject(error)));
+}

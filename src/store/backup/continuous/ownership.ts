@@ -1,0 +1,78 @@
+/** Which store a destination belongs to: that of its newest chain. */
+import type { Destination } from '../destinations/destination.ts';
+import { encodeObject, isDamage, orDamage, type Position, segmentV1 } from './format.ts';
+import { type Chain, ChainFolder, listChains } from './layout.ts';
+
+/** Returns the id under which chains know the store with this cluster id. */
+export function storeIdOf(clusterId: bigint): string {
+  return clusterId.toString(16);
+}
+
+/** Whether any store has written to the destination. */
+export async function isInUse(destination: Destination, signal: AbortSignal): Promise<boolean> {
+  for (const folder of (await listChains(destination, signal)).reverse()) {
+    if ((await orDamage(folder.open())) !== null) return true;
+  }
+  return false;
+}
+
+/**
+ * Gives the destination to a store, by starting an empty chain for it. Nothing is deleted: the earlier chains can be
+ * restored until the new owner's retention has passed.
+ * @param position  where the chain starts. Without it, the chain goes to the first uploader whose store has the id
+ */
+export async function takeOver(
+  destination: Destination,
+  storeId: string,
+  signal: AbortSignal,
+  position: Position | null = null,
+): Promise<void> {
+  for (;;) {
+    const earlier = await listChains(destination, signal);
+    const folder = new ChainFolder(destination, (earlier.at(-1)?.number ?? 0) + 1, signal);
+    const chain = await folder.create({ storeId, cause: 'takeover', startedAtMs: Date.now() });
+    if (chain === null) continue;
+    if (position !== null && !(await createEmptySegment(chain, 1, chain.start.startedAtMs, position))) continue;
+    await interruptUploaders(earlier);
+    return;
+  }
+}
+
+/** When an uploader last wrote to the chain. */
+export async function lastActiveAtMs(chain: Chain): Promise<number> {
+  const last = await orDamage(chain.readLastSegment());
+  return last === null || isDamage(last) ? chain.start.startedAtMs : last.writtenAtMs;
+}
+
+/** Takes the next segment number of each chain that may still have an uploader, which then looks for the owner again. */
+async function interruptUploaders(folders: readonly ChainFolder[]): Promise<void> {
+  for (const folder of folders.toReversed()) {
+    try {
+      const chain = await folder.open();
+      if (chain === null) continue;
+      await appendEmptySegment(chain);
+      if (chain.start.cause === 'takeover') return;
+    } catch (error) {
+      if (!isDamage(error)) throw error; // an uploader also checks the owner once a minute
+    }
+  }
+}
+
+async function appendEmptySegment(chain: Chain): Promise<void> {
+  for (let last = await chain.readLastSegment(); last !== null; last = await chain.readLastSegment()) {
+    // The times stay, because they say when the chain's own uploader was last active.
+    if (await createEmptySegment(chain, last.number + 1, last.writtenAtMs, last.position)) return;
+  }
+}
+
+/** Returns false if the number is taken. */
+async function createEmptySegment(
+  { folder, start: { chainId } }: Chain,
+  number: number,
+  writtenAtMs: number,
+  position: Position,
+): Promise<boolean> {
+  const previousRevision = position.revision;
+  const segment = { chainId, number, writtenAtMs, previousRevision, position, commits: [], leases: [] };
+  return folder.destination.create(folder.segmentPath(number), await encodeObject(segmentV1, segment), folder.signal);
+}

@@ -1,0 +1,129 @@
+/** Follows a store through one member in another process, which may be Coterie's or etcd's. */
+import { hash } from 'node:crypto';
+import { realNow } from '../../../runtimes/host/time.ts';
+import { authService } from '../../api/auth_pb.ts';
+import { notExecuted } from '../../api/calls/errors.ts';
+import type { Method } from '../../api/codec.ts';
+import { Empty } from '../../api/header_pb.ts';
+import type { WatchResponse } from '../../api/watch_pb.ts';
+import type { RemoteBackend } from '../../client/backends/remote.ts';
+import { RefusedError } from '../../client/kv/errors.ts';
+import { inBatches } from '../uploader/context.ts';
+import {
+  type ChangeStream,
+  type HeadOptions,
+  READ_REVISION,
+  type Snapshot,
+  type SourceStore,
+  type StoreHead,
+} from '../uploader/source-store.ts';
+import { CoterieWatch } from './coterie-watch.ts';
+import { watchEtcd } from './etcd-watch.ts';
+import { readLatestSnapshot } from './latest-snapshot.ts';
+
+/** etcd passes each request about users through its log, so the probes between segments ask less often. */
+const ETCD_AUTH_INTERVAL_MS = 5_000;
+
+export interface MemberConnection {
+  /** It has only this member's address. */
+  readonly backend: RemoteBackend;
+  snapshot(signal: AbortSignal): AsyncIterable<Uint8Array>;
+}
+
+interface Server {
+  readonly isEtcd: boolean;
+  readonly hasAuthStatus: boolean;
+}
+
+export class RemoteMember implements SourceStore {
+  readonly #connection: MemberConnection;
+  readonly #backend: RemoteBackend;
+  /** Read again for each watch, because the server may have been replaced when the previous one broke. */
+  #server: Server | null = null;
+  #etcdAuth = { version: '', readAtMs: Number.NEGATIVE_INFINITY };
+
+  constructor(connection: MemberConnection) {
+    this.#connection = connection;
+    this.#backend = connection.backend;
+  }
+
+  async readHead(signal: AbortSignal, { allowsCachedAuth = false }: HeadOptions = {}): Promise<StoreHead> {
+    const response = await this.#backend.call(READ_REVISION, signal);
+    if (response.type === 'refused') throw new RefusedError(response.code, response.message);
+    const { clusterId, revision } = response;
+    if (!clusterId) throw notExecuted('the cluster has not chosen its id yet');
+    return { clusterId, revision, ...(await this.#readAuthVersion(allowsCachedAuth, signal)) };
+  }
+
+  watch(startRevision: number, signal: AbortSignal): ChangeStream {
+    const backend = this.#backend;
+    const ofCoterie = new CoterieWatch(backend, startRevision, signal);
+    const open = async (): Promise<AsyncIterable<WatchResponse>> => {
+      this.#server = null;
+      return (await this.#identify(signal)).isEtcd ? watchEtcd(backend, startRevision, signal) : ofCoterie;
+    };
+    return {
+      requestProgress: (revision) => ofCoterie.requestProgress(revision),
+      async *[Symbol.asyncIterator]() {
+        yield* await open();
+      },
+    };
+  }
+
+  async readLeaseTtl(id: bigint, signal: AbortSignal): Promise<number | null> {
+    const response = await this.#backend.call({ type: 'leaseTimeToLive', id, keys: false, keysLimit: 0 }, signal);
+    if (response.type === 'refused') throw new RefusedError(response.code, response.message);
+    return response.grantedTtlSeconds > 0 ? response.grantedTtlSeconds : null;
+  }
+
+  async takeSnapshot(signal: AbortSignal): Promise<Snapshot> {
+    await this.readHead(signal); // etcd sends what this member has applied. This also renews an expired auth token
+    return await readLatestSnapshot(this.#connection.snapshot(signal), signal);
+  }
+
+  async #identify(signal: AbortSignal): Promise<Server> {
+    if (this.#server !== null) return this.#server;
+    const { version, etcdVersion = '' } = await this.#backend.status(signal);
+    const isEtcd = version === undefined;
+    this.#server = { isEtcd, hasAuthStatus: !(isEtcd && /^3\.[0-4]\./.test(etcdVersion)) };
+    return this.#server;
+  }
+
+  async #readAuthVersion(
+    allowsCache: boolean,
+    signal: AbortSignal,
+  ): Promise<Pick<StoreHead, 'authVersion' | 'isAuthCached'>> {
+    const { isEtcd, hasAuthStatus } = await this.#identify(signal);
+    const readStatus = () => this.#backend.request(authService.authStatus, Empty.of(), true, signal);
+    if (!isEtcd) return { authVersion: String((await readStatus()).authRevision), isAuthCached: false };
+    const isAuthCached = allowsCache && realNow() - this.#etcdAuth.readAtMs < ETCD_AUTH_INTERVAL_MS;
+    if (!isAuthCached) {
+      const state = hasAuthStatus
+        ? await readStatus().then(({ authRevision, enabled }) => [authRevision, enabled])
+        : await this.#listUsersAndRoles(signal);
+      this.#etcdAuth = { version: hash('sha256', JSON.stringify(state)), readAtMs: realNow() };
+    }
+    return { authVersion: this.#etcdAuth.version, isAuthCached };
+  }
+
+  /** It does not show a changed password, which therefore reaches the backup only with the next full one. */
+  async #listUsersAndRoles(signal: AbortSignal): Promise<unknown[]> {
+    const backend = this.#backend;
+    const read = <Request, Reply>(method: Method<Request, Reply>, request: Request): Promise<Reply> =>
+      backend.request(method, request, true, signal);
+    const [{ users }, { roles }] = await Promise.all([
+      read(authService.userList, Empty.of()),
+      read(authService.roleList, Empty.of()),
+    ]);
+    const found = await Promise.all([
+      inBatches(users, async (name) => ({ user: name, roles: (await read(authService.userGet, { name })).roles })),
+      inBatches(roles, async (name) => ({
+        role: name,
+        permissions: (await read(authService.roleGet, { name })).permissions,
+      })),
+    ]);
+    // These requests need no token while authentication is off, and it cannot be on without the user root.
+    const canBeEnabled = users.includes('root') && !(await backend.login?.token(signal));
+    return [...found.flat(), ...(canBeEnabled ? ['disabled'] : [])];
+  }
+}
