@@ -33,7 +33,7 @@ export type {
 export type { SecurityOptions } from '../store/api/security/options.ts';
 export type { ContinuousBackupOptions } from '../store/backup/target.ts';
 export type { BackupOptions, SavedBackup, StoreStatus } from '../store/client/backends/backend.ts';
-export { type ConnectOptions, connect } from '../store/client/connection.ts';
+export type { ConnectOptions } from '../store/client/connection.ts';
 export type { Bytes } from '../store/client/kv/bytes.ts';
 export type { Change, WatchOptions, WatchProgress, WatchProgressOptions } from '../store/client/kv/change.ts';
 export type { Clock } from '../store/client/kv/clock.ts';
@@ -91,6 +91,7 @@ export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
 export { open } from '../store/embedded/open.ts';
 export type { OpenConsoleOptions } from '../store/embedded/options/console-option.ts';
 export type { OpenOptions } from '../store/embedded/options/open-options.ts';
+export { connect } from '../store/facade/connect.ts';
 export type { Namespace, Store } from '../store/facade/store.ts';
 export type { BulkFilterOptions, BulkOptions, BulkWriter } from '../store/recipes/collection/bulk-types.ts';
 export type {

@@ -3,9 +3,10 @@ import { diskOf, isQuarantinedMember, stallOf } from '../api/calls/member-warnin
 import type { MemberDisk, Reachability, StalledDisk } from '../api/member-status.ts';
 import type { StoreStatus } from '../client/backends/backend.ts';
 import { isUnconfirmed } from '../client/backends/login.ts';
-import { type ConnectOptions, connect } from '../client/connection.ts';
+import type { ConnectOptions } from '../client/connection.ts';
 import { RefusedError, UnavailableError } from '../client/kv/errors.ts';
 import { Members } from '../client/members.ts';
+import { connect } from '../facade/connect.ts';
 
 export const PROBE_TIMEOUT_MS = 3_000;
 

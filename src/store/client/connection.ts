@@ -1,3 +1,4 @@
+/** Turns endpoints and connection options into a backend that reaches a cluster. */
 import { randomBytes } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import { Channel, OtherProtocolError } from '../../runtimes/host/net/channel.ts';
@@ -14,9 +15,6 @@ import type { TlsOptions } from '../../runtimes/host/tls/certificates.ts';
 import { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import { dial, onTlsFailure } from '../../runtimes/host/tls/tls.ts';
 import type { ToClient, ToMember } from '../api/calls/native-messages.ts';
-import { BackedStore } from '../facade/backed-store.ts';
-import { simulatedConnect } from '../facade/simulated-connect.ts';
-import type { Store } from '../facade/store.ts';
 import { GrpcEndpoint } from './backends/grpc-endpoint.ts';
 import type { ChannelListener, NativeChannel, NativeTransport } from './backends/links.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from './backends/native.ts';
@@ -25,7 +23,6 @@ import { describe } from './kv/bytes.ts';
 import { localClock } from './kv/clock.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
 import { positive } from './kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from './kv/options/unknown-options.ts';
 
 export interface ConnectOptions extends TlsOptions {
   /**
@@ -52,58 +49,11 @@ export interface ConnectOptions extends TlsOptions {
   readonly password?: string | undefined;
 }
 
-const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
-  tls: true,
-  ca: true,
-  cert: true,
-  key: true,
-  crl: true,
-  timeoutMs: true,
-  discover: true,
-  user: true,
-  password: true,
-};
-
 /**
  * Maximum size of a frame received from a member. It is very large because a reply that lists all keys of a lease is
  * not paginated.
  */
 const FRAME_BYTES_MAX = 2 ** 30;
-
-/**
- * Returns a client for a Coterie or etcd cluster, given the client addresses of its members. One address of a Coterie
- * cluster is enough, because the other members are discovered. With Coterie, the client uses the native protocol, which
- * retries a write across a failover and applies it only once. With etcd, it uses gRPC.
- *
- * The client connects on first use, so an unreachable cluster makes the first call reject with `unavailable`. It keeps
- * the process alive only while a call is in flight.
- *
- * @throws CertificateError if `ca`, `cert`, `key` or `crl` is invalid
- *
- * @example
- * ```ts
- * import { connect } from 'coterie';
- *
- * await using store = connect(['127.0.0.1:2379', '127.0.0.1:12379', '127.0.0.1:22379']);
- * await store.put('greeting', 'hello');
- * ```
- */
-export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Store {
-  warnOfUnknownOptions('connect', options, CONNECT_OPTIONS);
-  return connectStore(endpoints, options);
-}
-
-/** Like `connect`, for options whose names have been checked. */
-export function connectStore(endpoints: string | readonly string[], options: ConnectOptions): Store {
-  const connectInSimulation = simulatedConnect();
-  if (connectInSimulation === undefined) return new BackedStore(connectNatively(endpoints, options));
-  return connectInSimulation({
-    addresses: toEndpoints(endpoints).map(formatEndpoint),
-    discover: options.discover ?? true,
-    timeoutMs: positive(options.timeoutMs ?? CALL_TIMEOUT_MS, 'timeoutMs'),
-    user: parseUser(options),
-  });
-}
 
 /** Creates a backend that uses the native protocol, and falls back to gRPC if the endpoints do not support it. */
 export function connectNatively(endpoints: string | readonly string[], options: ConnectOptions): NativeBackend {
@@ -161,7 +111,7 @@ export function connectBackend(
   );
 }
 
-function parseUser({ user, password }: ConnectOptions): { name: string; password: string } | null {
+export function parseUser({ user, password }: ConnectOptions): { name: string; password: string } | null {
   if (user === undefined && password === undefined) return null;
   if (typeof user === 'string' && typeof password === 'string') return { name: user, password };
   throw new InvalidArgumentError(`user and password must both be strings: got ${typeof user} and ${typeof password}`);

@@ -8,9 +8,9 @@ import { freePorts } from '../../../test/support/ports.ts';
 import { Subprocess } from '../../../test/support/subprocess.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../test/support/until.ts';
-import { connect } from '../client/connection.ts';
 import { localClock } from '../client/kv/clock.ts';
 import { collectWarnings } from '../client/kv/warnings.fixture.ts';
+import { connect } from '../facade/connect.ts';
 import { listing, seed } from './directory.fixture.ts';
 import {
   assertSeed,

@@ -5,10 +5,11 @@ import { type Endpoint, formatEndpoint, schemesOf } from '../../runtimes/host/ne
 import { WITHOUT_TLS } from '../api/security/options.ts';
 import type { BackupSettings } from '../backup/uploader/hosted-uploader.ts';
 import type { Backend } from '../client/backends/backend.ts';
-import { connectStore, toEndpoint } from '../client/connection.ts';
+import { toEndpoint } from '../client/connection.ts';
 import { DirectoryError, InvalidArgumentError } from '../client/kv/errors.ts';
 import { warnOnce } from '../client/kv/warnings.ts';
 import { BackedStore } from '../facade/backed-store.ts';
+import { connectStore } from '../facade/connect.ts';
 import { type OpenSettings, simulatedConnect } from '../facade/simulated-connect.ts';
 import type { Store } from '../facade/store.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';

@@ -1,5 +1,7 @@
 import type { QueueStatus } from '../api/calls/queue-stats.ts';
-import type { Backend } from '../client/backends/backend.ts';
+import { Backups } from '../backup/on-demand/backups.ts';
+import { toSink } from '../backup/on-demand/sinks.ts';
+import type { Backend, BackupOptions, SavedBackup } from '../client/backends/backend.ts';
 import { PrefixedBackend } from '../client/backends/prefixed.ts';
 import { BackedKeyValueStore } from '../client/kv/backed-key-value-store.ts';
 import type { Bytes } from '../client/kv/bytes.ts';
@@ -53,10 +55,12 @@ interface Shared {
   readonly collections: CollectionCaches;
 }
 
-/** Implements `Store` by adding namespaces and the recipes to the key-value client. */
+/** Implements `Store` by adding namespaces, the recipes and backups to the key-value client. */
 export class BackedStore extends BackedKeyValueStore implements Store {
   readonly #rateLimiters = new RateLimiters(this, (id) => this.secondsLeft(id));
   readonly #shared: Shared;
+  /** Null until the first backup. */
+  #backups: Backups | null = null;
 
   /** @param shared  only for a namespace */
   constructor(backend: Backend, shared?: Shared) {
@@ -234,6 +238,33 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     this.#checkOverlaps(prefix);
     if (options?.indexes !== undefined) this.#checkOverlaps('_coterie/');
     return collection;
+  }
+
+  backup(
+    stream: NodeJS.WritableStream | WritableStream<Uint8Array>,
+    options?: CallOptions,
+  ): Promise<Omit<SavedBackup, 'file'>>;
+  backup(path: string, options?: BackupOptions): Promise<SavedBackup>;
+  async backup(
+    target: string | URL | NodeJS.WritableStream | WritableStream<Uint8Array>,
+    options: BackupOptions = {},
+  ): Promise<Omit<SavedBackup, 'file'>> {
+    this.#backups ??= new Backups(this.#shared.backend);
+    const backups = this.#backups;
+    if (typeof target === 'string' || target instanceof URL)
+      return await this.trackRead(options.signal, () => backups.save(target, options));
+    const sink = toSink(target);
+    try {
+      return await this.trackRead(options.signal, () => backups.stream(sink, options));
+    } catch (error) {
+      sink.fail(error);
+      throw error;
+    }
+  }
+
+  protected override async closeBackend(): Promise<void> {
+    if (this.#backups !== null) await this.#backups.close();
+    await super.closeBackend();
   }
 
   #checkOverlaps(usedPrefix: string): void {

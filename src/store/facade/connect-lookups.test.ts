@@ -8,8 +8,9 @@ import { promisify } from 'node:util';
 import { PATIENCE_MS } from '../../../test/support/until.ts';
 import { lookUp } from '../../runtimes/host/net/lookup.ts';
 import { Credentials } from '../../runtimes/host/tls/credentials.ts';
-import { connect, socketTransport } from '../client/connection.ts';
+import { socketTransport } from '../client/connection.ts';
 import { LONG_TIMEOUT, serveMember } from '../server/served.fixture.ts';
+import { connect } from './connect.ts';
 
 test('the timeout of a TLS handshake does not run during the lookup', async (t) => {
   const lookup = t.mock.method(dns, 'lookup', () => {});
@@ -56,7 +57,7 @@ test('a program exits by itself although the first address of a name refuses con
     dns.lookup = (_name, _options, callback) => callback(null, found);
     await connect('localhost:${served.port}', { discover: false, timeoutMs: ${PATIENCE_MS} }).get('key');`;
   const words = ['--conditions=coterie-source', '--input-type=module', '--eval', program];
-  await promisify(execFile)(process.execPath, [...words, import.meta.resolve('../client/connection.ts')], {
+  await promisify(execFile)(process.execPath, [...words, import.meta.resolve('./connect.ts')], {
     timeout: PATIENCE_MS,
   });
 });

@@ -9,7 +9,8 @@ import {
   type RestoreContents,
   UNKNOWN_LEASE_TTL_SECONDS,
 } from '../../../store/backup/restore/unknown-leases.ts';
-import { type ConnectOptions, connect } from '../../../store/client/connection.ts';
+import type { ConnectOptions } from '../../../store/client/connection.ts';
+import { connect } from '../../../store/facade/connect.ts';
 import type { Arguments } from '../../arguments.ts';
 import { UsageError } from '../../command.ts';
 import type { Plan } from '../../flags/restore-plan.ts';

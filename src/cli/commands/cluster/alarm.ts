@@ -1,4 +1,4 @@
-import { alarms } from '../../../store/admin/maintenance.ts';
+import { alarms } from '../../../store/admin/alarms.ts';
 import type { Command } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
 import { diagnose } from '../../output/diagnosis.ts';

@@ -21,9 +21,9 @@ import { type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts'
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
 import { rename } from '../../../runtimes/host/rename.ts';
 import type { Page } from '../../machine/portable-state.ts';
-import type { Member } from '../../server/api.ts';
 import { pageV6 } from '../../sharding/formats/requests.ts';
 import { BackupError, explainFileError } from '../error.ts';
+import type { PinnedState } from './pinned-state.ts';
 
 export { BackupError, explainFileError };
 
@@ -67,7 +67,7 @@ export const RECEIVED_BACKUP = 'the backup received from the server';
  * Streams a backup of every write acknowledged before the call, with backpressure. The checksum is a chunk of its own,
  * as etcdctl expects.
  */
-export async function* streamBackup(member: Pick<Member, 'pin'>): AsyncGenerator<Uint8Array> {
+export async function* streamBackup(member: { pin(): Promise<PinnedState> }): AsyncGenerator<Uint8Array> {
   using state = await member.pin();
   const checksum = createHash('sha256');
   let bytes = 0;

@@ -5,13 +5,14 @@ import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { listen } from '../../../../test/support/ports.ts';
 import { eventually, PATIENCE_MS } from '../../../../test/support/until.ts';
-import { alarms } from '../../admin/maintenance.ts';
+import { alarms } from '../../admin/alarms.ts';
 import { Shards } from '../../admin/shards.ts';
 import { LeaseRevokeRequest, LeasesRequest } from '../../api/lease_pb.ts';
 import { status } from '../../api/status-codes.ts';
 import { BackedStore } from '../../facade/backed-store.ts';
+import { connect } from '../../facade/connect.ts';
 import { serveMember } from '../../server/served.fixture.ts';
-import { connect, connectBackend } from '../connection.ts';
+import { connectBackend } from '../connection.ts';
 import { localClock } from '../kv/clock.ts';
 import { Members } from '../members.ts';
 

@@ -15,6 +15,7 @@ import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { Blocker, GroupId } from '../../api/shard.ts';
 import type { WatchCreate, WatchRequest } from '../../api/watch_pb.ts';
+import type { PinnedState } from '../../backup/file/pinned-state.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
 import type { StoreResult } from '../../machine/outcome.ts';
 import { advance, type Watch, type WatchPart } from '../../machine/watch/watches.ts';
@@ -22,7 +23,7 @@ import type { SequencerReply } from '../../sharding/messages.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import type { ProgressGoal } from '../../sharding/watch/watches.ts';
-import type { CallOptions, PinnedState } from '../api.ts';
+import type { CallOptions } from '../api.ts';
 import { clusterFormat } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type {

@@ -1,12 +1,11 @@
-import { isError } from '../../kernel/realms.ts';
-import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
-import { type Alarm, AlarmRequest, maintenanceService } from '../api/maintenance_pb.ts';
-import { BackupError } from '../backup/file/backup-file.ts';
-import { isServiceError, toCallFailure } from '../client/backends/call-failure.ts';
-import { GrpcEndpoint } from '../client/backends/grpc-endpoint.ts';
-import { cannotConnect, noMember, type RemoteBackend } from '../client/backends/remote.ts';
-import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../client/connection.ts';
-import { RefusedError } from '../client/kv/errors.ts';
+import { isError } from '../../../kernel/realms.ts';
+import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
+import { isServiceError, toCallFailure } from '../../client/backends/call-failure.ts';
+import { GrpcEndpoint } from '../../client/backends/grpc-endpoint.ts';
+import { cannotConnect, noMember, type RemoteBackend } from '../../client/backends/remote.ts';
+import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../../client/connection.ts';
+import { RefusedError } from '../../client/kv/errors.ts';
+import { BackupError } from '../file/backup-file.ts';
 
 const CONNECT_MS = 5_000;
 const STATUS_MS = 3_000;
@@ -58,23 +57,4 @@ function reasonOf(error: Error): string {
   const failure = toCallFailure(error);
   if (failure.type === 'refused') throw new RefusedError(failure.refusal.code, failure.refusal.message);
   return failure.why;
-}
-
-/** Returns the active alarms. With `disarm`, also clears them. */
-export async function alarms(
-  endpoints: readonly string[],
-  options: ConnectOptions,
-  action: 'list' | 'disarm',
-): Promise<readonly Alarm[]> {
-  const backend = connectBackend(endpoints, options);
-  const { alarm: method } = maintenanceService;
-  try {
-    const found = (await backend.request(method, AlarmRequest.of({ action: 'get' }), true)).alarms;
-    if (action === 'disarm')
-      for (const alarm of found)
-        await backend.requestIdempotent(method, AlarmRequest.of({ ...alarm, action: 'deactivate' }));
-    return found;
-  } finally {
-    await backend.close();
-  }
 }
