@@ -104,18 +104,15 @@ export function referencePages(exports: ReadonlyMap<string, readonly Export[]>):
         return names.flatMap((each) => section(each, named.get(each) ?? [], from));
       });
       const title = entries.map((entry) => `\`${entry}\``).join(', ');
-      const origin =
-        'Generated from the doc comments by `npm run api`. [Deprecated exports](../deprecated.md) are left out.';
+      const origin = 'Generated from the doc comments by `npm run api`.';
       return [`docs/reference/api/${name}.md`, `${[`# ${title}`, intro, origin, ...sections].join('\n\n')}\n`];
     }),
   );
 }
 
 function section(name: string, overloads: readonly Export[], from: string): string[] {
-  const current = overloads.filter(({ item }) => !isDeprecated(item));
-  if (current.length === 0) return [];
-  const code = current.map(({ item, members }) => declaration(item, members)).join('\n');
-  const comment = current.map(({ item }) => commentOf(item)).find(Boolean) ?? '';
+  const code = overloads.map(({ item, members }) => declaration(item, members)).join('\n');
+  const comment = overloads.map(({ item }) => commentOf(item)).find(Boolean) ?? '';
   const prose = comment
     .replaceAll(/^@example\s*/gm, '')
     .replaceAll(/^@(?:param|typeParam) (\w+)\s+(?:- )?/gm, '- `$1`: ')
@@ -128,9 +125,10 @@ function declaration(item: ApiItem, members: readonly ApiItem[]): string {
   const head = textOf(item).replace(/^(?:export |declare )+/, '');
   if (item.kind === 'Variable') return `const ${head}`;
   if (!['Class', 'Interface', 'Namespace'].includes(item.kind)) return head;
-  const lines = members
-    .filter((member) => !isDeprecated(member))
-    .flatMap((member) => [...asComment(commentOf(member)), ...declaration(member, member.members).split('\n')]);
+  const lines = members.flatMap((member) => [
+    ...asComment(commentOf(member)),
+    ...declaration(member, member.members).split('\n'),
+  ]);
   return [`${head || `namespace ${nameOf(item)}`} {`, ...lines.map((line) => `  ${line}`.trimEnd()), '}'].join('\n');
 }
 
@@ -158,4 +156,3 @@ function textOf(item: ApiItem): string {
 }
 
 const nameOf = (item: ApiItem): string => item.displayName.replace(/_\d+$/, '');
-const isDeprecated = (item: ApiItem): boolean => (item as ApiDeclaredItem).tsdocComment?.deprecatedBlock !== undefined;

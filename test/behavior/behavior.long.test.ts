@@ -1,14 +1,15 @@
 // Guard: every round of CI includes this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LAST_RELEASE, OLDER_RELEASE, testPrograms } from './compare.ts';
+import { testPrograms } from './compare.ts';
 import { DIFFERENCES } from './differences.ts';
 import { PROGRAMS } from './programs.ts';
 
-testPrograms(LAST_RELEASE);
+testPrograms('0.10', '822f9756');
 
-test('each intended difference names a program and releases that are compared', () => {
-  const compared = [OLDER_RELEASE.version, LAST_RELEASE.version];
-  for (const { program, versions } of DIFFERENCES)
-    assert(program in PROGRAMS && versions.every((each) => compared.includes(each)), `${program}: ${versions}`);
+test('each intended difference names a program', () => {
+  assert.deepEqual(
+    DIFFERENCES.filter(({ program }) => !(program in PROGRAMS)),
+    [],
+  );
 });

@@ -15,14 +15,6 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { DIFFERENCES } from './differences.ts';
 import { MODES, type Mode, type Outcomes, PROGRAMS } from './programs.ts';
 
-interface Compared {
-  readonly version: string;
-  readonly commit: Commit;
-}
-
-export const LAST_RELEASE: Compared = { version: '0.10', commit: '822f9756' };
-export const OLDER_RELEASE: Compared = { version: '0.9', commit: 'fbe3511c' };
-
 /** An outcome that differs is a failure only if the release gives the same one in this many further runs. */
 const REPEATS = 3;
 
@@ -57,7 +49,7 @@ async function findChanged(given: Outcomes, now: Outcomes, runAgain: () => Promi
   return Object.fromEntries(changed);
 }
 
-export function testPrograms({ version, commit }: Compared): void {
+export function testPrograms(version: string, commit: Commit): void {
   const names = Object.keys(PROGRAMS);
   for (const mode of MODES) {
     test(`programs behave as on ${version}: ${mode}`, async (t) => {
@@ -67,9 +59,7 @@ export function testPrograms({ version, commit }: Compared): void {
       for (const name of names) {
         await t.test(name, async () => {
           const now = current[name];
-          const differences = DIFFERENCES.filter(
-            (each) => each.program === name && each.versions.includes(version) && each.modes.includes(mode),
-          );
+          const differences = DIFFERENCES.filter((each) => each.program === name && each.modes.includes(mode));
           const intended: Outcomes = Object.assign({}, ...differences.map((each) => each.now));
           assert.deepEqual(now, { ...now, ...intended }, 'an intended difference must hold');
           const others = Object.entries(released[name]).filter(([outcome]) => !(outcome in intended));

@@ -15,7 +15,7 @@ const UNPACKED = join(import.meta.dirname, '../../.tmp/releases');
 const RELEASE_MODULES =
   'src/{cli/{main,run,start,processes/readiness,commands/{,run/}serve},store/server/{index,start,etcd},store/client/index,exports/coterie}.ts';
 
-/** The released commits. docs/reference/mixed-releases.md lists their versions and formats. */
+/** The released commits. docs/internals/formats.md lists their versions and formats. */
 export type Commit =
   | 'd0d8ec7'
   | 'd408555'
