@@ -42,7 +42,6 @@ export async function bundleStudio(code, withoutTypes) {
     input: Object.fromEntries([
       ...[...PAGE_ENTRIES, QUESTIONS].map((name) => [name, fileOf(name)]),
       ...catalogueModules().map((name) => [name, fileOf(name) + FACADE]),
-      // These come last, because some replace a module of the catalogue at its address.
       ...Object.entries(PUBLIC_MODULES).map(([id, address]) => [
         nameOf(address),
         fileOf(nameOf(modulePathOf(id))) + FACADE,

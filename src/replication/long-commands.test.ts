@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Group, Journal } from '../../test/simulation/group.ts';
 import { replicaWith } from '../../test/simulation/replica-with.ts';
 import { address, decode, encode } from '../exports/kernel.ts';
-import { Replica } from '../exports/protocols/multi-paxos.ts';
+import { Replica } from '../exports/protocols.ts';
 import { Leader } from './leader/leader.ts';
 import { Learner } from './learner.ts';
 import { commandBytes, type Slot } from './log.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Group } from '../../test/simulation/group.ts';
 import { decode, encode, type Message, nodeOf, Random } from '../exports/kernel.ts';
-import { Replica } from '../exports/protocols/multi-paxos.ts';
+import { Replica } from '../exports/protocols.ts';
 import { isPeerMessage } from './schema.ts';
 
 /** Every message that one node sent to another in a run that has all kinds: by its type, a few of each. */

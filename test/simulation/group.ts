@@ -10,7 +10,7 @@ import {
   type Storage,
   type View,
 } from '../../src/exports/kernel.ts';
-import { Replica, type ReplicaOptions } from '../../src/exports/protocols/multi-paxos.ts';
+import { Replica, type ReplicaOptions } from '../../src/exports/protocols.ts';
 import { Simulation, type SimulationOptions } from '../../src/exports/sim.ts';
 import { type Membership, type MembershipChange, membershipOf } from '../../src/replication/membership/membership.ts';
 import type { PaxosMessage } from '../../src/replication/messages.ts';

@@ -4,9 +4,6 @@
 export const PUBLIC_MODULES: Readonly<Record<string, string>> = {
   'coterie/kernel': 'src/kernel/index.js',
   'coterie/protocols': 'src/protocols/index.js',
-  'coterie/protocols/chain-replication': 'src/protocols/chain-replication/index.js',
-  'coterie/protocols/multi-paxos': 'src/protocols/multi-paxos/index.js',
-  'coterie/protocols/primary-backup': 'src/protocols/primary-backup/index.js',
   'coterie/sim': 'src/runtimes/sim/index.js',
   'coterie/check': 'src/lab/check.js',
 };
