@@ -1,7 +1,7 @@
 /**
  * Encodes a Keyv cache entry together with its wall-clock expiry time. Keyv's default serializer already includes that
- * time in the value, so such values are stored unchanged, and Coterie 0.2 can still read them during a rolling deploy.
- * Any other value with a TTL is prefixed with a header that holds the time.
+ * time in the value, so such values are stored unchanged. Any other value with a TTL is prefixed with a header that
+ * holds the time.
  */
 import type { KeyValue } from '../client/kv/key-value.ts';
 
