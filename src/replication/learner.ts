@@ -9,6 +9,7 @@ import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { isSound, type Membership, membershipOf, quorumSizes } from './membership/membership.ts';
 import type { Command, Execute, Flushed, PaxosMessage, Value } from './messages.ts';
+import { sessionLimitsOf, upgradeRows } from './older-data.ts';
 import type { Limits } from './options.ts';
 import type { Replica, ReplicaOptions } from './replica.ts';
 import { EARLY, Role } from './role.ts';
@@ -90,7 +91,10 @@ export class Learner extends Role {
    * smaller.
    */
   flushBytesMax: number = Number.POSITIVE_INFINITY;
-  /** Whether a received snapshot is loaded but not yet flushed, so that a crash would roll `chosen` back. */
+  /**
+   * Whether a received snapshot is loaded but not yet flushed, so that a crash would roll `chosen` back. Also true until
+   * migrated rows are flushed. In both cases the flushed state is not offered as a snapshot.
+   */
   adopting = false;
   /** Whether the voters or a member's peer address have changed since `recordVoters` last ran. */
   hasNewVoters = false;
@@ -169,6 +173,13 @@ export class Learner extends Role {
 
   // ---------------------------------------------------------------------------------------------- recovery
 
+  /** Converts rows of an older layout, which `recover` then flushes at once. @internal */
+  migrateRows(): void {
+    const bytes = upgradeRows(this.storage);
+    this.bytesSinceFlush += bytes;
+    if (bytes > 0) this.adopting = true;
+  }
+
   /** Loads the last flushed state, and replays the later slots that the write-ahead log records as chosen. */
   recover(replica: Replica): void {
     const { acceptor, limits } = replica;
@@ -195,7 +206,7 @@ export class Learner extends Role {
     log.dropThrough(this.chosen);
     if (isUntouched && this.membership.voters.length > 0) acceptor.writeBase(replica);
     this.executeRecorded(replica);
-    this.setTimer('flush', limits.flushMs);
+    this.setTimer('flush', this.adopting ? 0 : limits.flushMs);
   }
 
   /** Executes all slots up to `recordedChosen` without yielding. */
@@ -213,6 +224,7 @@ export class Learner extends Role {
     if (row !== undefined)
       [this.chosen, this.timeMs, this.membership, this.chosenBallot] = decodeRow(appliedRowV4, APPLIED_ROW, row);
     if (catchUp.receiving !== null) return; // the session rows are not valid until the snapshot is complete
+    this.sessions.limits = sessionLimitsOf(this.membership, this.sessions.limits);
     this.sessions.reload();
   }
 

@@ -36,6 +36,7 @@ import type {
   Room,
   TakeOver,
 } from './messages.ts';
+import { isObsoleteRecord, upgradeRecord } from './older-data.ts';
 import { DEFAULT_LIMITS, LEASE_MS_MAX, type Limits, type ReadMode, type Timing } from './options.ts';
 import { Quiescence } from './quiescence/quiescence.ts';
 import { SoleMember } from './quiescence/sole-member.ts';
@@ -306,7 +307,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   // -------------------------------------------------------------------------------------------------- recovery
 
   override onRecord(stored: ReplicaRecord): void {
-    const record = loadStored(replicaRecordV4, "a replica's record in the write-ahead log", stored);
+    if (isObsoleteRecord(stored)) return;
+    const record = loadStored(replicaRecordV4, "a replica's record in the write-ahead log", upgradeRecord(stored));
     const { acceptor, learner } = this;
     switch (record.type) {
       case 'promised':
@@ -338,6 +340,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   private start(): void {
     this.quiescence?.subscribe({});
     this.acceptor.recoverGrant();
+    this.learner.migrateRows();
     this.catchUp.recover(this);
     this.learner.recover(this);
     this.acceptor.dropOwnGrant(this);

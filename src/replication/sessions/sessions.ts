@@ -70,7 +70,7 @@ export class Sessions {
   bytes = 0;
   unsaved: Set<number> = new Set();
   readonly storage: Storage;
-  readonly limits: Limits;
+  limits: Limits;
 
   constructor(storage: Storage, limits: Limits) {
     this.storage = storage;
