@@ -49,12 +49,12 @@ for (const layout of ['single', 'sharded'])
     assert.ok(Number(dbSizeInUse) <= Number(dbSize) && Number(dbSize) <= DISARM_THRESHOLD * QUOTA_BYTES, dbSize);
 
     using goClient = new TestClient(address, { 'grpc.primary_user_agent': 'grpc-go/1.70.0' });
-    using oldRelease = new TestClient(address);
+    using nodeClient = new TestClient(address);
     const sizeFor = async (client) => (await client.call(maintenanceService.status, {})).storageBytes;
-    assert.ok((await sizeFor(goClient)) <= DISARM_THRESHOLD * QUOTA_BYTES);
+    for (const client of [goClient, nodeClient]) assert.ok((await sizeFor(client)) <= DISARM_THRESHOLD * QUOTA_BYTES);
     const metrics = await (await fetch(`${url}/metrics`)).text();
     const inMetrics = Number(/^etcd_mvcc_db_total_size_in_bytes (\d+)/m.exec(metrics)?.[1]);
-    for (const fileBytes of [(await store.status()).storageBytes, await sizeFor(oldRelease), inMetrics])
+    for (const fileBytes of [(await store.status()).storageBytes, inMetrics])
       assert.ok(fileBytes > DISARM_THRESHOLD * QUOTA_BYTES, `the files have ${fileBytes} bytes`);
 
     const { alarms } = await call(url, 'maintenance/alarm', { action: 'GET' });
