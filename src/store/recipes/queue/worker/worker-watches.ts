@@ -66,7 +66,7 @@ export class WorkerWatches {
 
   /** Follows the first keys that wait for a worker. The watch ends when there are too many, or when it needs the next ones. */
   watchQueue(): void {
-    this.#stopQueueWatch ??= queueWatches.subscribe(this.#store, queueRange(this.#store, this.#keys), {
+    this.#stopQueueWatch ??= queueWatches.subscribe(this.#store, queueRange(this.#keys), {
       onCopy: ({ entries, revision }) => {
         this.#isPaused = false;
         this.#updateTurns(entries, revision);
@@ -178,7 +178,7 @@ function wholeRange(range: WatchedRange<string>['range']): WatchedRange<string> 
   };
 }
 
-function queueRange({ clock }: KeyValueStore, keys: JobKeys): WatchedRange<QueueEntry> {
+function queueRange(keys: JobKeys): WatchedRange<QueueEntry> {
   const limit = FIRST_PAGES * LIMITS.pageKeys;
   return {
     range: keys.watchedRange,
@@ -188,6 +188,6 @@ function queueRange({ clock }: KeyValueStore, keys: JobKeys): WatchedRange<Queue
       ...keys.stateRanges('delayed').map((range) => firstKeys(range, limit, { keysOnly: true })),
     ],
     addedKeysMax: ADDED_PAGES_MAX * LIMITS.pageKeys,
-    parse: (key, kv) => (key === keys.paused ? 'paused' : parseTurnKey(clock, keys, key, kv)),
+    parse: (key, kv) => (key === keys.paused ? 'paused' : parseTurnKey(keys, key, kv)),
   };
 }

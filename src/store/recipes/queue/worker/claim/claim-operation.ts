@@ -41,8 +41,6 @@ export interface Claim {
   readonly jobs: readonly StateKey[];
   /** On the wall clock. */
   readonly startedAtMs: number;
-  /** The monotonic time before which the handlers must not start. It is in the future only for a cron. */
-  readonly dueAtMs: number;
   readonly attemptsMax: number;
   readonly graceMs: number;
   readonly conditions: readonly Compare[];
@@ -65,7 +63,7 @@ export function claimOperation(keys: JobKeys, claim: Claim): Operation {
     const put = keys.put('active', worker, job.id, nextAttempt(job, claim));
     success.push(op.delete(job.key), put);
   }
-  // The reads come last, because a read between writes costs more. A server of 0.2 reads all the earlier writes for it.
+  // The reads come last, because a read between writes costs more.
   const reads = jobs.map(({ id }) => op.get(keys.body(id)));
   return op.txn({
     compares,

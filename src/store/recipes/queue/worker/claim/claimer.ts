@@ -34,11 +34,10 @@ import { NEVER } from '../task-schedule.ts';
 import { isFatal, isOutcomeUnknown } from '../worker-errors.ts';
 import { type Claim, claimedJobs, claimOperation, isNotOvertaken } from './claim-operation.ts';
 import { Contention, type Spreading } from './contention.ts';
-import { requeueDueJobs } from './due-jobs.ts';
+import { dueMs, requeueDueJobs } from './due-jobs.ts';
 import { JobChooser } from './job-chooser.ts';
 import {
   afterClaim,
-  claimableAtMs,
   type HeadOptions,
   headReads,
   isEmpty,
@@ -116,8 +115,6 @@ export class Claimer {
     if (result === null) return true;
 
     if (claim !== null) {
-      const earlyMs = claim.dueAtMs - store.clock.now();
-      if (earlyMs > 0) await store.clock.wait(earlyMs);
       if (result.succeeded && head?.isWatched) turns.onClaimed(claim.jobs);
       if (result.succeeded) this.#start(claim, result, sentAtMs);
       else this.#onClaimLost(claim, result);
@@ -201,7 +198,7 @@ export class Claimer {
 
   #isDueForThisWorker(delayed: KeyValue): boolean {
     const { store, keys } = this.#session;
-    const isDue = claimableAtMs(store.clock, keys, delayed) <= store.clock.date().getTime();
+    const isDue = dueMs(keys, delayed) <= store.clock.date().getTime();
     return isDue && this.#contention.isOwnTurn(delayed.keyText);
   }
 
@@ -248,7 +245,6 @@ export class Claimer {
       jobs,
       permits,
       startedAtMs,
-      dueAtMs: head.startAtMs,
       attemptsMax: completion.attempts,
       graceMs: GRACE_TTLS * 1_000 * lease.ttlSeconds,
       conditions: head === this.#hint ? isNotOvertaken(keys, last, head, startedAtMs) : [],
@@ -320,8 +316,8 @@ export class Claimer {
   }
 
   /** A head that is used again does not show the jobs that are added to groups, so it must be recent. */
-  #servesAgain({ waiting, requests, startAtMs }: QueueHead, jobCount: number): boolean {
-    const isRecent = this.#session.store.clock.now() - startAtMs < HINT_REUSE_MS;
+  #servesAgain({ waiting, requests, readAtMs }: QueueHead, jobCount: number): boolean {
+    const isRecent = this.#session.store.clock.now() - readAtMs < HINT_REUSE_MS;
     return isRecent && requests.length === 0 && waiting.length >= jobCount;
   }
 

@@ -2,7 +2,7 @@ import { preferredWorker } from '../../../../api/queue-keys.ts';
 import type { JobKeys } from '../../records/job-keys.ts';
 import type { Share } from './queue-head.ts';
 
-/** The live workers that take the same jobs, this one included. Workers of earlier releases rank them the same way. */
+/** The live workers that take the same jobs, this one included. Every release must rank them the same way. */
 export class Peers {
   readonly #keys: JobKeys;
   readonly #worker: string;

@@ -10,17 +10,14 @@ import { LIMITS } from '../../limits.ts';
 import type { JobKeys, StateKey } from '../../records/job-keys.ts';
 import { dueMs } from './due-jobs.ts';
 
-/**
- * A cron's worker claims its schedule straight from `delayed/`, this long before it is due. Otherwise an instance of
- * 0.2 with another pattern would claim it first, and delete it.
- */
-const CRON_LEAD_MS = 25;
-
 /** What a worker needs to know for one claim. It is dropped afterwards. */
 export interface QueueHead {
   readonly revision: number;
   readonly isPaused: boolean;
-  /** The first waiting jobs, in order. The store may have left out those of other workers' shares. */
+  /**
+   * The first waiting jobs, in order. The store may have left out those of other workers' shares. A cron's due schedules
+   * come first, and are claimed straight from `delayed/`.
+   */
   readonly waiting: readonly KeyValue[];
   /** Whether `waiting` starts with the jobs of an earlier head, which may be gone at `revision`. */
   readonly isContinued: boolean;
@@ -30,8 +27,8 @@ export interface QueueHead {
   readonly share: Share | null;
   /** After a read for a share, the first waiting jobs of any share. */
   readonly first: readonly KeyValue[];
-  /** The monotonic time at which all of `waiting` is due. It is in the future only for a cron. */
-  readonly startAtMs: number;
+  /** The monotonic time at which the head was read. */
+  readonly readAtMs: number;
   /** Whether more jobs may be waiting. */
   readonly hasMore: boolean;
   /** Includes the first delayed job of a queue. */
@@ -78,7 +75,7 @@ export function toHead(
     found;
   const both = newer.length === 0 ? waiting : inOrder(keys, [...waiting, ...newer]);
   const nowMs = clock.date().getTime();
-  const due = isQueue ? [] : delayed.filter((kv) => claimableAtMs(clock, keys, kv) <= nowMs);
+  const due = isQueue ? [] : delayed.filter((kv) => dueMs(keys, kv) <= nowMs);
   return {
     revision,
     isPaused: paused.length > 0,
@@ -87,7 +84,7 @@ export function toHead(
     isWatched: false,
     share,
     first: first.flat(),
-    startAtMs: clock.now() + Math.max(0, ...due.map((kv) => dueMs(keys, kv) - nowMs)),
+    readAtMs: clock.now(),
     hasMore: both.length >= limit,
     delayed: isQueue ? [...delayed, ...newerDelayed] : [],
     requests: isQueue ? requestsOrWorkers : [],
@@ -118,12 +115,6 @@ export function afterClaim(head: QueueHead, jobs: readonly StateKey[], result: T
     return { ...head, waiting: head.waiting.slice(jobs.length) };
   const claimed = new Set(jobs.map(({ key }) => toText(toKey(key))));
   return { ...head, waiting: head.waiting.filter(({ keyText }) => !claimed.has(keyText)) };
-}
-
-/** Returns the wall-clock time from which a worker acts on a delayed key. */
-export function claimableAtMs(clock: Clock, keys: JobKeys, kv: KeyValue): number {
-  // A test's fake timers may stop during the lead, and `close()` would then wait forever.
-  return dueMs(keys, kv) - (keys.isQueue || clock.isFaked?.() ? 0 : CRON_LEAD_MS);
 }
 
 export function isEmpty({ waiting, first }: QueueHead): boolean {

@@ -11,8 +11,8 @@ import { toKey, toText } from '../../../../client/kv/bytes.ts';
 import type { Clock } from '../../../../client/kv/clock.ts';
 import type { KeyValue } from '../../../../client/kv/key-value.ts';
 import { type JobKeys, priorityAt, type StateKey } from '../../records/job-keys.ts';
+import { dueMs } from './due-jobs.ts';
 import type { Peers } from './peers.ts';
-import { claimableAtMs } from './queue-head.ts';
 
 const STEP_ROUND_TRIPS = 4;
 const STEP_MS_MIN = 25;
@@ -48,7 +48,7 @@ interface Turn extends Pick<TurnKey, 'dueMs' | 'job'> {
 }
 
 /** Returns null for a key of another kind. */
-export function parseTurnKey(clock: Clock, keys: JobKeys, key: string, kv: KeyValue): TurnKey | null {
+export function parseTurnKey(keys: JobKeys, key: string, kv: KeyValue): TurnKey | null {
   switch (keys.identify(key).kind) {
     case 'waiting': {
       // Each client with an idle worker parses every job, so the value is read only if the job may be in a group.
@@ -58,7 +58,7 @@ export function parseTurnKey(clock: Clock, keys: JobKeys, key: string, kv: KeyVa
       return { key, firstWorker, dueMs: Number.NEGATIVE_INFINITY, job };
     }
     case 'delayed':
-      return { key, firstWorker: undefined, dueMs: claimableAtMs(clock, keys, kv), job: null };
+      return { key, firstWorker: undefined, dueMs: dueMs(keys, kv), job: null };
     case 'groups':
       return { key, firstWorker: kv.valueText, dueMs: Number.NEGATIVE_INFINITY, job: null };
     default:

@@ -20,7 +20,7 @@ const UNCHARGED_STALLS_MAX = 10;
 const DRAIN_MS = 30_000;
 /** How long a suspect keeps other jobs out. It doubles with each further stall, so that a slow crash is isolated too. */
 const ALONE_MS = 30_000;
-/** How long a junior leaves a suspect to the seniors. They may be full, closing or of an earlier release. */
+/** How long a junior leaves a suspect to the seniors. They may be full or closing. */
 const OVERDUE_MS = DRAIN_MS + ALONE_MS;
 
 export type RunningJob = Pick<HeldJob<unknown>, 'id' | 'stalls' | 'claimedAtMs'>;
