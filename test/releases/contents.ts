@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { mock } from 'node:test';
 import type { Store } from '../../src/exports/coterie.ts';
 import type { Backend } from '../../src/store/client/backends/backend.ts';
+import { stableFieldsOf } from '../../src/store/recipes/queue/admin/job-status.fixture.ts';
 import { until } from '../support/until.ts';
 
 export const ROOT = { user: 'root', password: 'root-password' } as const;
@@ -112,7 +113,7 @@ export async function firstOf<T>(all: AsyncIterable<T>, count: number): Promise<
 export async function verifyJobs(store: Store): Promise<void> {
   const mail = store.queue<{ readonly to: string }>('mail');
   assert.deepEqual(await mail.counts(), { waiting: 2, delayed: 1, active: 0, failed: 1 });
-  assert.deepEqual(await Array.fromAsync(mail.list('failed')), [
+  assert.deepEqual(await Array.fromAsync(mail.list('failed'), stableFieldsOf), [
     { id: 'bounced', state: 'failed', value: { to: 'nobody' }, attempts: 1, error: 'no such mailbox' },
   ]);
   await mail.add({ to: 'a duplicate' }, { id: 'first' });

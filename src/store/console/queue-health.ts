@@ -13,7 +13,7 @@ const WORKERS_READ_MAX = 100;
 /** A queue is `unknown` if it has worker keys, but none that a lease keeps alive, as after a copy. */
 export type QueueState = 'paused' | 'no worker' | 'unknown' | 'running' | 'waiting' | 'idle';
 
-export interface QueueHealth extends Required<QueueStatus> {
+export interface QueueHealth extends QueueStatus {
   readonly state: QueueState;
   /** The names of the first live workers. */
   readonly workerNames: readonly string[];
@@ -47,7 +47,7 @@ export async function readQueueHealth(store: Namespace, name: string): Promise<Q
 
   let state: QueueState = waiting > 0 ? 'waiting' : 'idle';
   if (active > 0) state = 'running';
-  if (workers <= 0 || unserved > 0) state = 'no worker';
+  if (workers <= 0) state = 'no worker';
   if (workerNames.length === 0 && registered.length > 0) state = 'unknown';
   if (status.isPaused) state = 'paused';
   return { ...status, workers: Math.max(0, workers), state, workerNames, unserved };

@@ -87,7 +87,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     assert.match(await shown(), /state unknown /);
     await using lease = await store.lease(600);
     await store.put(keys.worker('1f'), '', { lease });
-    assert.match(await shown(), /no worker of release 0\.4 or later.* its jobs are not counted/);
+    assert.match(await shown(), /^ state waiting workers 1 /);
     await store.delete(keys.worker('1f'));
 
     const [started, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];

@@ -201,7 +201,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
         ['b1', 'b2'],
       );
       const { revision: after, ...none } = await store.delete('b1');
-      assert.deepEqual(none, { deleted: 0, previous: [] });
+      assert.deepEqual(none, { deleted: 0, previous: [], succeeded: true });
       assertRevision(after, gone.revision);
       assert.deepEqual(await keys(store.range({ prefix: '' })), ['a']);
     });

@@ -22,10 +22,10 @@ export function listingTests(stores: () => readonly [Store, Store]): void {
       found.map(({ name }) => name),
       names,
     );
-    const [{ oldestWaitingMs, ...first } = assert.fail()] = found;
+    const [{ oldestWaitingMs, oldestDueMs, ...first } = assert.fail()] = found;
     const counts = { waiting: 26, delayed: 25, active: 0, failed: 0 };
     assert.deepEqual(first, { name: 'listed', counts, isPaused: true, lastFailedAt: null, workers: 0 });
-    assert.equal(typeof oldestWaitingMs, 'number');
+    assert.deepEqual([typeof oldestWaitingMs, typeof oldestDueMs], ['number', 'number']);
     assert.equal((await other.queues({ prefix: 'listed', limit: 2 })).length, 2);
     await store.delete({ prefix: 'queue/listed' });
   });

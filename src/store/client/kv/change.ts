@@ -69,7 +69,7 @@ export type Change = {
   readonly revision: number;
   /**
    * Pass this as `after` to resume after this change. It is opaque, and safe in a URL or an HTTP header. Every change
-   * from a watch has it, but it is not enumerable, so a copy of the change and its JSON lack it.
+   * from a watch has it.
    */
   readonly cursor?: string;
   /** The key before the change. Null if it did not exist, was compacted, or the `previous` option was not set. */

@@ -1,6 +1,6 @@
 /**
- * Implements `Store.increment`. A Coterie cluster executes it as one command. With etcd, or while some member is older
- * than 0.3, it is a transaction, which is repeated only after a conflict.
+ * Implements `Store.increment`. A Coterie cluster executes it as one command. With etcd it is a transaction, which is
+ * repeated only after a conflict.
  */
 
 import { IncrementRequest, type IncrementResponse } from '../../api/command_pb.ts';

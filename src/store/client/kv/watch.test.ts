@@ -29,14 +29,14 @@ async function openRelayed(relay) {
   return new BackedStore({ ...outliving(backend), isEmbedded: true, watch, close: () => backend.close() });
 }
 
-test('a cursor shows in no copy, comparison or JSON of a change, unless a program assigns its own', async () => {
+test('a copy of a change and its JSON have its cursor', async () => {
   await using store = await open(':memory:');
   await store.put('a', '');
   const [change] = await take(store.watch(ALL, { initial: true }), 1);
   const { key, kv } = change;
-  assert.deepEqual(change, { key, keyText: 'a', type: 'put', revision: 2, kv, previous: null });
-  assert.doesNotMatch(JSON.stringify(change), /cursor/);
-  assert.equal({ ...Object.assign(change, { cursor: 7 }) }.cursor, 7);
+  const fields = { type: 'put', revision: 2, previous: null, cursor: '1.i.3.1.YQ.FoTk9iDuxn8' };
+  assert.deepEqual({ ...change }, { key, keyText: 'a', kv, ...fields });
+  assert.deepEqual(JSON.parse(JSON.stringify(change)), { key: 'a', keyBase64: 'YQ==', kv: kv.toJSON(), ...fields });
 });
 
 test('stored cursors stay valid', async () => {
@@ -44,6 +44,11 @@ test('stored cursors stay valid', async () => {
   await putAll(store, ['b', 'a', 'c']);
   assert.deepEqual(keysOf(await take(store.watch(ALL, { after: '1.i.3.1.YQ.FoTk9iDuxn8' }), 2)), ['b', 'c']);
   assert.deepEqual(keysOf(await take(store.watch(ALL, { after: '1.e.2.1.Yg.1cKPvCSxqZe' }), 2)), ['a', 'c']);
+});
+
+test('a stored cursor stays valid if its namespace and range have quotes and other bytes than ASCII', () => {
+  const codec = new CursorCodec(Uint8Array.of(0x22, 0x5c, 0xff), toKeyRange({ prefix: 'é\n' }));
+  assert.deepEqual(codec.decode('1.e.7.2.6SI.oJI7W_gOEmN'), { phase: 'events', revision: 7, count: 2, key: '\xe9"' });
 });
 
 test('a cursor is refused if it is malformed, or of another range or namespace', async () => {

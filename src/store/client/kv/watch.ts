@@ -286,7 +286,11 @@ function existing(kv: KeyValue): ChangeFields {
 
 /** Creates a change whose JSON form encodes the key as `KeyValue.toJSON` does. */
 function createChange(key: Uint8Array, fields: ChangeFields): Change {
-  const toJSON = (): object => ({ ...bytesToJson('key', key), ...fields });
   const change = { key, keyText: toText(key), ...fields };
-  return Object.defineProperty(change, 'toJSON', { value: toJSON, writable: true, configurable: true });
+  return Object.defineProperty(change, 'toJSON', { value: changeToJson, writable: true, configurable: true });
+}
+
+function changeToJson(this: Change): object {
+  const { key, keyText: _, ...fields } = this;
+  return { ...bytesToJson('key', key), ...fields };
 }

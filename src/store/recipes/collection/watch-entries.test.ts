@@ -21,8 +21,8 @@ test("a collection's watch resumes after any entry, past those that it skips", a
   await tenant.delete({ from: 'counts/e' });
   while (seen.length < 6) seen.push(await next(seen.at(-1).cursor));
   assert.equal(seen.map(({ key, revision }) => key + revision).join(), 'a2,c2,e3,f3,e4,f4');
-  assert.deepEqual(seen[0], { key: 'a', value: { count: 0 }, revision: 2 });
-  assert.deepEqual(seen[5], { key: 'f', value: null, revision: 4 });
+  assert.deepEqual(seen[0], { key: 'a', value: { count: 0 }, revision: 2, cursor: seen[0].cursor });
+  assert.deepEqual(seen[5], { key: 'f', value: null, revision: 4, cursor: seen[5].cursor });
   await assert.rejects(take(counts.watch({ prefix: 'a', after: seen[0].cursor }), 1), { code: 'invalidArgument' });
 });
 

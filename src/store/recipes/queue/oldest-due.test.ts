@@ -1,7 +1,6 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inspect } from 'node:util';
 import { op, open } from '../../../exports/coterie.ts';
 import { calm } from '../../client/calm.fixture.ts';
 
@@ -127,13 +126,11 @@ scenario('damaged and foreign keys hide no due job', async ({ store, mail, minut
   assert.equal(await minutesDueAfter(2), 2);
 });
 
-test('oldestDueMs is printed, but changes no comparison of a whole status', async () => {
+test('oldestDueMs is null in a queue without jobs', async () => {
   await using store = await open(':memory:');
   await store.queue('mail').pause();
   const [status] = await store.queues();
   const counts = { waiting: 0, delayed: 0, active: 0, failed: 0 };
-  const older = { name: 'mail', counts, isPaused: true, oldestWaitingMs: null, lastFailedAt: null, workers: 0 };
-  assert.deepEqual(status, older);
-  assert.deepEqual(JSON.parse(JSON.stringify(status)), { ...older, oldestDueMs: null });
-  assert.match(inspect(status), /oldestDueMs: null/);
+  const times = { oldestWaitingMs: null, oldestDueMs: null, lastFailedAt: null };
+  assert.deepEqual(status, { name: 'mail', counts, isPaused: true, workers: 0, ...times });
 });

@@ -8,6 +8,7 @@ import type { LockFixture } from '../lock/lock.suite.ts';
 import { changeDelayCases } from './admin/change-delay.suite.ts';
 import { changesInTransactionCases } from './admin/in-transaction.suite.ts';
 import { jobControlCases } from './admin/job-control.suite.ts';
+import { stableFieldsOf } from './admin/job-status.fixture.ts';
 import { groupAndRetryCases } from './groups-and-retries.suite.ts';
 import { debounceCases } from './producer/debounce.suite.ts';
 import { transactionCases } from './producer/transactions.suite.ts';
@@ -112,8 +113,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       await using _worker = queue.work(handler, { onError: () => {} });
       const id = await queue.add('x');
       await holds(queue, { failed: 1 });
-      const failed: unknown[] = [];
-      for await (const job of queue.list('failed')) failed.push(job);
+      const failed = await Array.fromAsync(queue.list('failed'), stableFieldsOf);
       assert.deepEqual(failed, [{ id, state: 'failed', value: 'x', attempts: 3, error: 'no luck at attempt 3' }]);
       assert.equal(await queue.retry('another'), 0);
       isFixed = true;

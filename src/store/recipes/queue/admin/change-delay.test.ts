@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { calm } from '../../../client/calm.fixture.ts';
 import { steppedWorker } from '../producer/debounce.fixture.ts';
+import { stableFieldsOf } from './job-status.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -41,7 +42,7 @@ test('in a race with a worker, a job is either moved or run, as changeDelay repo
     assert.equal(answers.size, 2);
   }));
 
-test('dueAt shows when a delay, a retry or a blocked job is due, and is not enumerable', () =>
+test('dueAt shows when a delay, a retry or a blocked job is due', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { backoffMs: HOUR_MS, backoffJitter: 0 });
     const dueHours = ({ dueAt }) => dueAt && Math.round((dueAt - store.clock.date()) / HOUR_MS);
@@ -64,8 +65,15 @@ test('dueAt shows when a delay, a retry or a blocked job is due, and is not enum
 
     await queue.changeDelay(delayed, 4 * HOUR_MS);
     const job = await queue.get(delayed);
-    assert.deepEqual(job, { id: delayed, state: 'delayed', value: 'delayed', attempts: 0, error: null, priority: 1 });
-    assert.deepEqual([dueHours(job), JSON.parse(JSON.stringify(job)).dueAt], [4, job.dueAt.toISOString()]);
+    assert.deepEqual(stableFieldsOf(job), {
+      id: delayed,
+      state: 'delayed',
+      value: 'delayed',
+      attempts: 0,
+      error: null,
+      priority: 1,
+    });
+    assert.deepEqual([dueHours({ ...job }), JSON.parse(JSON.stringify(job)).dueAt], [4, job.dueAt.toISOString()]);
     await queue.cancel(retried);
     assert.equal((await queue.get(retried)).dueAt, undefined);
   }));

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { it } from 'node:test';
 import { type Job, NonRetryableError, op, type Store } from '../../../../exports/coterie.ts';
+import { stableFieldsOf } from './job-status.fixture.ts';
 
 const QUIET = { onError: () => {} };
 
@@ -12,7 +13,13 @@ export function jobControlCases(current: () => Store): void {
     const plain = await queue.add('plain');
     await queue.add('later', { id: 'a/b', delayMs: 3_600_000, priority: -2 });
     await queue.add('urgent', { id: 'b', priority: 7 });
-    assert.deepEqual(await queue.get(plain), { id: plain, state: 'waiting', value: 'plain', attempts: 0, error: null });
+    assert.deepEqual(stableFieldsOf(await queue.get(plain)), {
+      id: plain,
+      state: 'waiting',
+      value: 'plain',
+      attempts: 0,
+      error: null,
+    });
     assert.partialDeepStrictEqual(await queue.get('a/b'), { state: 'delayed', value: 'later', priority: -2 });
     assert.equal(await queue.get('a'), null);
     assert.equal(await queue.cancel('a'), false);
@@ -146,7 +153,7 @@ export function jobControlCases(current: () => Store): void {
     await using _worker = queue.work(async ({ value }) => returned[value]);
     for (const id of odd) await assert.rejects(queue.result(id), { code: 'resultNotStored' });
     assert.equal(await queue.result(nothing), undefined);
-    assert.deepEqual(await queue.get(nothing), { id: nothing, state: 'completed', attempts: 1 });
+    assert.deepEqual(stableFieldsOf(await queue.get(nothing)), { id: nothing, state: 'completed', attempts: 1 });
   });
 
   it('a timeout fails the attempt of a handler that hangs, and a NonRetryableError ends the retries', async () => {

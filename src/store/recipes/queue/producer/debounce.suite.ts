@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { eventually } from '../../../../../test/support/until.ts';
 import type { Store } from '../../../../exports/coterie.ts';
+import { stableFieldsOf } from '../admin/job-status.fixture.ts';
 import { leftovers, steppedWorker } from './debounce.fixture.ts';
 
 const HOUR_MS = 3_600_000;
@@ -15,7 +16,13 @@ export function debounceCases(current: () => Store): void {
     const queue = store.queue<number>('debounced', { groupConcurrency: 3 });
     const first = await queue.add(1, KEY);
     assert.deepEqual(await Promise.all([2, 3].map((value) => queue.add(value, KEY))), [first, first]);
-    assert.deepEqual(await queue.get(first), { id: first, state: 'waiting', value: 3, attempts: 0, error: null });
+    assert.deepEqual(stableFieldsOf(await queue.get(first)), {
+      id: first,
+      state: 'waiting',
+      value: 3,
+      attempts: 0,
+      error: null,
+    });
     await using worker = steppedWorker(queue);
     const running = await worker.next();
     assert.equal(running.job.group, undefined);
