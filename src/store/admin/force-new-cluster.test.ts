@@ -7,7 +7,7 @@ import { forceNewCluster } from './force-new-cluster.ts';
 
 test('a forced member keeps no log or snapshot of its old cluster, which a joiner would refuse', async (t) => {
   const { root, start } = await stoppedCluster(t);
-  const old = await start('c', { cluster: null, isOffline: true });
+  const old = await start('c', { cluster: null, kind: { type: 'offline' } });
   const lastOldSlot = old.core.acceptor.log.last;
   await old.close();
 

@@ -31,7 +31,7 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
     throw new AdminError(`"${directory}" is not the data directory of a cluster member`);
   // Imported lazily, so that other membership operations do not load the storage engine.
   const { startMember } = await import('../server/index.ts');
-  const options = { name: owner.node, directory, cluster: null, isOffline: true };
+  const options = { name: owner.node, directory, cluster: null, kind: { type: 'offline' } } as const;
   const before = await startMember(options);
   const old = before.status();
   await before.close();

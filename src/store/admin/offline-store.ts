@@ -18,10 +18,12 @@ export async function withOfflineMember<T>(directory: string, use: (member: Memb
   }
   // Imported lazily, so that callers that never open a directory do not load the storage engine.
   const { startMember } = await import('../server/index.ts');
-  const member = await startMember({ name: owner.node, directory, cluster: null, isOffline: true }).catch((error) => {
-    if (error?.code === 'directoryHeld') error.message += `. If that process is a server, ${USE_ADDRESS}`;
-    throw error;
-  });
+  const member = await startMember({ name: owner.node, directory, cluster: null, kind: { type: 'offline' } }).catch(
+    (error) => {
+      if (error?.code === 'directoryHeld') error.message += `. If that process is a server, ${USE_ADDRESS}`;
+      throw error;
+    },
+  );
   try {
     return await use(member);
   } finally {

@@ -15,7 +15,7 @@ import type { Store } from '../facade/store.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { checkDescriptors } from './descriptors.ts';
 import { MEMORY, type OpenOptions, type OpenRequest, parseOpenOptions } from './options/open-options.ts';
-import type { StoreKind } from './permissions.ts';
+import type { OpenedKind } from './permissions.ts';
 
 /** The option `cluster`, parsed. */
 interface Cluster {
@@ -80,7 +80,7 @@ async function openAlone(request: OpenRequest): Promise<Store> {
   if (simulated) return simulated.open(simulatedSettings(request, null));
   if (request.directory === MEMORY) return new BackedStore(await startEmbedded(request, null, null));
   const directory = findDirectory(request);
-  await checkProcess(directory, request.isShared ? 'shared' : 'plain');
+  await checkProcess(directory, request.isShared ? 'shared' : 'embedded');
   // Of the processes that share a directory, only the one that becomes its owner needs the disk thread.
   if (request.isShared) return await openDirectory(request, directory);
   const { withEarlyDiskThread } = await import('../../runtimes/host/disk-thread/connections.ts');
@@ -186,7 +186,7 @@ async function openInstance(request: OpenRequest, { members, tls }: Cluster, add
     return simulated.open(simulatedSettings(request, members));
   }
   const directory = findDirectory(request);
-  await checkProcess(directory, 'cluster');
+  await checkProcess(directory, 'instance');
   await checkDirectory(directory);
   // The stricter rules for new names do not apply to an existing directory, which keeps its name.
   if (!(await hasData(directory))) refuseName(checkNewName(name));
@@ -258,7 +258,7 @@ async function hasData(directory: DataPath): Promise<boolean> {
 }
 
 /** Checks that this process has the descriptors and permissions that a store needs. */
-async function checkProcess(directory: DataPath, kind: StoreKind): Promise<void> {
+async function checkProcess(directory: DataPath, kind: OpenedKind): Promise<void> {
   checkDescriptors(directory);
   if (process.permission !== undefined) {
     const { checkPermissions } = await import('./permissions.ts');

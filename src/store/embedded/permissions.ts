@@ -6,22 +6,24 @@ import { findPrivateSocket } from '../../runtimes/host/directory/private-socket.
 import { isError, syncDirectory } from '../../runtimes/host/disk.ts';
 import { shellLine } from '../../runtimes/host/shell/words.ts';
 import { DirectoryError } from '../client/kv/errors.ts';
+import type { MemberKind } from '../server/index.ts';
 
-export type StoreKind = 'plain' | 'shared' | 'cluster';
+/** The kinds of member that `open()` starts. */
+export type OpenedKind = Exclude<MemberKind['type'], 'server' | 'offline'>;
 type Scope = 'fs.read' | 'fs.write' | 'addon' | 'worker' | 'net';
 
 const NO_DESCRIPTOR = 2 ** 31 - 1;
 const NO_FSYNC = 'This version of Node disables fsync under --permission, and has no flag for it';
 
 /** @throws DirectoryError */
-export async function checkPermissions(directory: DataPath, kind: StoreKind): Promise<void> {
+export async function checkPermissions(directory: DataPath, kind: OpenedKind): Promise<void> {
   const missing = scopesOf(directory, kind).filter((scope) => !isGranted(scope, directory));
   const remedies: string[] = [];
   if (missing.length > 0) remedies.push(`Add ${missing.map((scope) => flagOf(scope, directory)).join(' ')}`);
   if (missing.includes('fs.read')) remedies.push('If the directory is new, create it first');
-  if (kind === 'plain' && isDenied(() => fsyncSync(NO_DESCRIPTOR)))
+  if (kind === 'embedded' && isDenied(() => fsyncSync(NO_DESCRIPTOR)))
     remedies.push(`${NO_FSYNC}: pass { shared: true }, which runs the store in a worker thread, or omit --permission`);
-  if (remedies.length === 0 && kind !== 'cluster' && !(await canCreate(directory.path)))
+  if (remedies.length === 0 && kind !== 'instance' && !(await canCreate(directory.path)))
     remedies.push('It may not create the directory durably: create it first');
   if (remedies.length === 0) return;
   const problem = `cannot open "${directory.name}", because Node's permission model (--permission) restricts this process`;
@@ -29,12 +31,20 @@ export async function checkPermissions(directory: DataPath, kind: StoreKind): Pr
 }
 
 /** Returns what the calling thread needs. Node does not restrict the file system for the worker threads that it allows. */
-function scopesOf({ path }: DataPath, kind: StoreKind): Scope[] {
-  if (kind === 'cluster') return ['fs.read', 'addon', 'worker'];
-  if (kind === 'plain') return ['fs.read', 'fs.write', 'addon', 'worker'];
-  const sockets: Scope[] = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['net'] : [];
-  const hasOwner = findPrivateSocket(path) !== null;
-  return hasOwner ? ['fs.read', 'fs.write', ...sockets] : ['fs.read', 'fs.write', 'addon', 'worker', ...sockets];
+function scopesOf({ path }: DataPath, kind: OpenedKind): Scope[] {
+  switch (kind) {
+    case 'instance':
+      return ['fs.read', 'addon', 'worker'];
+    case 'embedded':
+      return ['fs.read', 'fs.write', 'addon', 'worker'];
+    case 'shared': {
+      const sockets: Scope[] = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['net'] : [];
+      const hasOwner = findPrivateSocket(path) !== null;
+      return hasOwner ? ['fs.read', 'fs.write', ...sockets] : ['fs.read', 'fs.write', 'addon', 'worker', ...sockets];
+    }
+    default:
+      return kind satisfies never;
+  }
 }
 
 function isGranted(scope: Scope, { path }: DataPath): boolean {

@@ -9,6 +9,7 @@ export { verifyStream } from '../backup/file/backup-stream.ts';
 export * from './api.ts';
 export type { Occasion } from './closed-time/closed-time.ts';
 export { goalOnRequest, watchParts } from './keyspace/watch-parts.ts';
+export type { InstanceKind, MemberKind, SharedKind } from './member/kind.ts';
 export type { RunningMember } from './member/member.ts';
 export type { MemberOptions } from './member/options.ts';
 export { startMember } from './member/start-member.ts';

@@ -31,7 +31,7 @@ test('a sharded member is refused at every start past the limit, and offline too
   for (let attempt = 0; attempt < 3; attempt += 1)
     await assert.rejects(serveMember({ directory }), { code: 'tooManyStarts' });
 
-  const member = await startMember({ name: 'a', directory, cluster: null, isOffline: true });
+  const member = await startMember({ name: 'a', directory, cluster: null, kind: { type: 'offline' } });
   try {
     const write = async () => member.call(put(Buffer.from('other'), KEY), LONG_TIMEOUT);
     await assert.rejects(write, { code: 'unavailable', message: /has started more than 131,071 times/ });

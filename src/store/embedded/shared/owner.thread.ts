@@ -32,9 +32,8 @@ async function run(): Promise<void> {
     dataPath: directory,
     claim,
     name,
-    occasion,
+    kind: { type: 'shared', occasion },
     signal: closing.signal,
-    isCommand: occasion === 'command',
     listeners: [startUploader, serveConsole, serveMetrics],
     onFailed: failed.resolve,
     onLog: (message, fields) => {

@@ -67,7 +67,6 @@ const startAs = (directory: string, options = {}) =>
     name: JSON.parse(readFileSync(join(directory, 'identity.json'), 'utf8')).node,
     directory,
     cluster: null,
-    keepProcess: false,
     ...options,
   });
 
@@ -135,7 +134,7 @@ describe('the time for which a store is closed', () => {
 
   it('counts only for leases with a checkpoint after a power failure, which may have lost renewals', async () => {
     const directory = newStore();
-    const member = await startAs(directory, { occasion: 'open' });
+    const member = await startAs(directory, { kind: { type: 'embedded' } });
     const { id } = await member.call({ type: 'leaseGrant', id: 0n, ttlSeconds: 3_600 });
     await member.call({ ...put(Buffer.from('renewed'), Buffer.from('')), lease: id });
     await member.call({ type: 'leaseKeepAlive', id }); // the next checkpoint is due in five seconds
@@ -177,7 +176,7 @@ describe('the time for which a store is closed', () => {
   it('is nothing for a takeover, and counts again after it', async () => {
     const directory = newStore();
     passHours(directory, 2);
-    const member = await startAs(directory, { occasion: 'takeover' });
+    const member = await startAs(directory, { kind: { type: 'shared', occasion: 'takeover' } });
     await member.call(put(Buffer.from('x'), Buffer.from('')));
     await member.close();
     assert.equal(await keysIn(directory), 'long,short,x');
@@ -191,7 +190,7 @@ describe('the time for which a store is closed', () => {
     const reload = t.mock.method(Leases.prototype, 'reload', () => {
       throw new Error('cut short');
     });
-    await assert.rejects(startAs(directory, { occasion: 'takeover' }), /cut short/);
+    await assert.rejects(startAs(directory, { kind: { type: 'shared', occasion: 'takeover' } }), /cut short/);
     reload.mock.restore();
     const closes = close.mock.callCount();
     passHours(directory, 2);
@@ -200,7 +199,7 @@ describe('the time for which a store is closed', () => {
 
   it('is nothing once the store has had a second member', async () => {
     const directory = newStore();
-    const member = await startAs(directory, { occasion: 'open' });
+    const member = await startAs(directory, { kind: { type: 'embedded' } });
     assert.equal(await member.changeMembers({ type: 'addLearner', node: 'other' }), null);
     assert.equal(readClockFile(directory), '');
     assert.equal(await member.changeMembers({ type: 'remove', node: 'other' }), null);
@@ -222,7 +221,7 @@ describe('the time for which a store is closed', () => {
 
   it('counts in a store with authentication', async () => {
     const directory = newStore();
-    const member = await startAs(directory, { occasion: 'open' });
+    const member = await startAs(directory, { kind: { type: 'embedded' } });
     for (const action of ['addUser', 'grantRole', 'enable'])
       await member.call(AuthRequest.of({ action, user: 'root', role: 'root' }));
     assert.equal(member.auth.state.isEnabled, true);
@@ -422,7 +421,7 @@ describe('the record of a running store', () => {
   const renew = (member, id: bigint) => member.call({ type: 'leaseKeepAlive', id });
 
   async function startWithLease(directory: string) {
-    const member = await startAs(directory, { occasion: 'open' });
+    const member = await startAs(directory, { kind: { type: 'embedded' } });
     const { id } = await member.call({ type: 'leaseGrant', id: 0n, ttlSeconds: 3_600 });
     return { member, id };
   }

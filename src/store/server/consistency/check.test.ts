@@ -152,7 +152,7 @@ describe('the consistency check', { concurrency: true }, () => {
     for (const served of cluster.running) await served[Symbol.asyncDispose]();
 
     const directory = cluster.directoryOf('c');
-    await using forced = await serveMember({ name: 'c', directory, isOffline: true, forceNewCluster: true });
+    await using forced = await serveMember({ name: 'c', directory, kind: { type: 'offline' }, forceNewCluster: true });
     assert.equal((await forced.member.call(range(Buffer.from('key')), LONG_TIMEOUT)).count, 1);
     assert.equal(forced.member.status().corruptReplicas, undefined);
   });

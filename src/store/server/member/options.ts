@@ -8,12 +8,14 @@ import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../../runtimes/host/tls/tls.ts';
 import type { DomainSettings } from '../../api/domains.ts';
 import type { RequestLimits } from '../../machine/validate.ts';
-import type { Occasion } from '../closed-time/closed-time.ts';
 import type { MaintenanceOptions } from '../maintenance/maintenance.ts';
 import type { Security } from '../security.ts';
+import type { MemberKind } from './kind.ts';
 import type { SideChannel } from './observer.ts';
 
 export interface MemberOptions extends Security, MaintenanceOptions, DomainSettings {
+  /** Default: a server. */
+  readonly kind?: MemberKind;
   readonly name: NodeId;
   /** The data directory, created if it is missing. Null keeps everything in memory. */
   readonly directory: string | null;
@@ -26,11 +28,6 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
    * the cluster exists, its replicated membership decides who is a member, and these are only extra addresses to try.
    */
   readonly cluster: ReadonlyMap<NodeId, Endpoint> | null;
-  /**
-   * For a member inside a service: the address of each instance. They are further addresses to dial, and take the place
-   * of `cluster` in the checks for copies (admit.ts).
-   */
-  readonly instances?: ReadonlyMap<string, Endpoint>;
   /** Set when joining: the id of the existing cluster, which must already have added this member. */
   readonly joins?: string;
   /** Starts a new cluster from this member's data, after the other members are permanently lost. Default: false. */
@@ -48,15 +45,6 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly announces?: boolean;
   /** Initial members found a cluster together only if they have the same token. Default: none. */
   readonly clusterToken?: string | undefined;
-  /**
-   * For offline tools and shared directories: the member contacts no peer, and keeps the data's format, so that the release that wrote the data
-   * can still open it. Default: false.
-   */
-  readonly isOffline?: boolean;
-  /** Whether the only clients are the processes that share its directory. They all count as its own. Default: false. */
-  readonly isShared?: boolean;
-  /** Set for an embedded store without a cluster, whose TTLs run while it is closed. Default: they stand still. */
-  readonly occasion?: Occasion | undefined;
   /**
    * Ends the start's check of a large data file, and its wait for the leases that expired while the store was closed.
    * The start then rejects.
@@ -83,10 +71,6 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly hasDefaultMemory?: boolean | undefined;
   /** Records this member's inputs for replay, keeping the newest `bytesMax` bytes. Default: no recording. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
-  /** Whether the member keeps the process alive until it stops. An open peer port always does. Default: true. */
-  readonly keepProcess?: boolean;
-  /** Whether readiness probes fail until the caller clears the member's `isOpening`. Default: false. */
-  readonly isOpening?: boolean;
   readonly sideChannel?: SideChannel;
   /** Receives the client connections that arrive at the peer port. */
   readonly onClient?: (socket: Socket) => void;

@@ -98,10 +98,9 @@ async function startAs<Server extends InstanceServer>(
   failed.promise.catch(() => {}); // a failure after start-up is reported through `onFailed` alone
   const server = await runtime.startServer({
     ...identity.options,
-    instances: instance.cluster,
+    kind: { type: 'instance', instances: instance.cluster },
     peerAddress: instance.advertised,
     clientAddress: formatEndpoint(instance.advertised),
-    isOpening: true,
     onFailed: (error) => {
       failed.reject(error);
       instance.onFailed(error);

@@ -65,7 +65,13 @@ export async function salvage(directory: string, target: string): Promise<Salvag
   const copy = join(target, TEMPORARY_COPY);
   const start = async (forceNewCluster: boolean): Promise<HostedMember> => {
     await copyStopped(directory, copy);
-    return startMember({ name: owner.node, directory: copy, cluster: null, isOffline: true, forceNewCluster });
+    return startMember({
+      name: owner.node,
+      directory: copy,
+      cluster: null,
+      kind: { type: 'offline' },
+      forceNewCluster,
+    });
   };
   try {
     const member = await start(true).catch((error: unknown) => {

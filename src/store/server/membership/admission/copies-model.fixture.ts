@@ -52,7 +52,11 @@ export type Event =
 /** The options with which each command restarts a member, given its address and those of its site. */
 export const WAYS_TO_START = {
   'serve --cluster': (_name, _at, cluster) => ({ cluster }),
-  'open()': (name, at, instances) => ({ cluster: new Map([[name, at]]), joins: CLUSTER.clusterId, instances }),
+  'open()': (name, at, instances) => ({
+    cluster: new Map([[name, at]]),
+    joins: CLUSTER.clusterId,
+    kind: { type: 'instance', instances },
+  }),
   'serve --peer': (_name, at) => ({ listen: at, peerAddress: at }),
   'serve --join': (name, at) => ({ cluster: new Map([[name, at]]), joins: CLUSTER.clusterId, peerAddress: at }),
   'coterie etcd': (_name, at) => ({ announces: false, peerListeners: [{ at, tls: null }] }),

@@ -103,8 +103,8 @@ for (const way of WAYS) {
 
 /** The fault of 0.6: only a member with a list of the cluster's addresses probed for its original. */
 function probeOnlyWithAList(own, peer, remembered) {
-  const { instances, cluster, joins } = own.options;
-  const hasList = instances !== undefined || (cluster !== null && joins === undefined);
+  const { kind, cluster, joins } = own.options;
+  const hasList = kind?.type === 'instance' || (cluster !== null && joins === undefined);
   return peer.type === 'probes' && !hasList ? { type: 'proceed' } : admit(own, peer, remembered);
 }
 

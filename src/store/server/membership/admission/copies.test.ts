@@ -115,7 +115,7 @@ describe('copied directories', { concurrency: true }, () => {
     await original.close();
     const directory = copyOf(root, 'voter');
     await start('voter', options);
-    const copy = await start('voter', { directory, cluster: null, isOffline: true });
+    const copy = await start('voter', { directory, cluster: null, kind: { type: 'offline' } });
     await listenAs('c', (socket) => {
       const { learner } = copy.core;
       const addresses = new Map(learner.membership.addresses).set('voter', { peer: elsewhere, client: '' });

@@ -6,6 +6,7 @@ import { possibleAddresses } from '../../../api/instance-names.ts';
 import { checkPeerAddress } from '../../../machine/member-checks.ts';
 import { clusterFormat } from '../../keyspace/cluster-format.ts';
 import type { MemberContext } from '../../keyspace/keyspace.ts';
+import { instancesOf } from '../../member/kind.ts';
 import type { MemberOptions } from '../../member/options.ts';
 import { RemovedError } from './errors.ts';
 
@@ -19,7 +20,7 @@ export class Peers {
   readonly #context: MemberContext;
   /** Addresses from the member's options. */
   readonly #configured: ReadonlyMap<NodeId, Endpoint>;
-  readonly #instances: MemberOptions['instances'];
+  readonly #instances: ReadonlyMap<string, Endpoint> | undefined;
   readonly #storedAtStart: Membership['addresses'];
   /** While true, the node gets no peers. A member must first check that it is not a copy. */
   #isHeld: boolean;
@@ -30,10 +31,10 @@ export class Peers {
   readonly #lost = new Set<NodeId>();
   #graceMs = REJOIN_GRACE_MS;
 
-  constructor(context: MemberContext, { cluster, instances }: MemberOptions, isHeld: boolean) {
+  constructor(context: MemberContext, { cluster, kind }: MemberOptions, isHeld: boolean) {
     this.#context = context;
     this.#configured = cluster ?? new Map();
-    this.#instances = instances;
+    this.#instances = instancesOf(kind);
     this.#storedAtStart = context.core.learner.membership.addresses;
     this.#isHeld = isHeld;
   }

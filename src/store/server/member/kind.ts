@@ -1,0 +1,71 @@
+/** The kinds of member, and what follows from each. */
+import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
+import type { Occasion } from '../closed-time/closed-time.ts';
+
+export type MemberKind =
+  /** The member of `coterie serve` or `coterie etcd`. */
+  | { readonly type: 'server' }
+  /** The member of a tool that reads or repairs a stopped member's directory. */
+  | { readonly type: 'offline' }
+  /** The member of a plain `open()`. It runs in the application's own thread. */
+  | { readonly type: 'embedded' }
+  | SharedKind
+  | InstanceKind;
+
+/** The member of a shared directory. Its only clients are the processes that share it, which all count as its own. */
+export interface SharedKind {
+  readonly type: 'shared';
+  readonly occasion: Occasion;
+}
+
+/** The member of `open()` with `cluster`. Its readiness probes fail until the caller clears the member's `isOpening`. */
+export interface InstanceKind {
+  readonly type: 'instance';
+  /**
+   * The address of each instance of the service. They are further addresses to dial, and take the place of `cluster` in
+   * the checks for copies (admit.ts).
+   */
+  readonly instances: ReadonlyMap<string, Endpoint>;
+}
+
+const SERVER: MemberKind = { type: 'server' };
+
+/** Returns whether the member dials and accepts peers. A plain `open()` does if its directory has some. */
+export function contactsPeers(kind: MemberKind = SERVER): boolean {
+  switch (kind.type) {
+    case 'server':
+    case 'embedded':
+    case 'instance':
+      return true;
+    case 'offline':
+    case 'shared':
+      return false;
+    default:
+      return kind satisfies never;
+  }
+}
+
+/** Returns why a store starts whose TTLs run while it is closed, or null for one whose TTLs stand still. */
+export function occasionOf(kind: MemberKind = SERVER): Occasion | null {
+  switch (kind.type) {
+    case 'embedded':
+      return 'open';
+    case 'shared':
+      return kind.occasion;
+    case 'server':
+    case 'offline':
+    case 'instance':
+      return null;
+    default:
+      return kind satisfies never;
+  }
+}
+
+/** Returns whether the member keeps its process or thread alive until it stops. An open peer port always does. */
+export function keepsProcess(kind: MemberKind = SERVER): boolean {
+  return kind.type !== 'embedded';
+}
+
+export function instancesOf(kind: MemberKind = SERVER): InstanceKind['instances'] | undefined {
+  return kind.type === 'instance' ? kind.instances : undefined;
+}
