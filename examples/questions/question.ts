@@ -47,8 +47,8 @@ export interface GeneralsQuestion {
 /** An answer, as text and as JSON data. */
 export interface Answer {
   readonly text: string;
-  /** What the question assumes. It does not give away the result. Absent from deprecated answers. */
-  readonly assumptions?: string;
+  /** What the question assumes. It does not give away the result. */
+  readonly assumptions: string;
   readonly data: object;
   /** True if the search was exhaustive. Otherwise more results may be possible. */
   readonly complete: boolean;

@@ -115,7 +115,7 @@ function unknownSetting(name: string, source: string, command: Command): UsageEr
 
 /**
  * Returns whether any command has this setting, since all commands may share one config file. Checks the commands that
- * introduce settings first, because loading every command is slow and includes the deprecated ones.
+ * introduce settings first, because loading every command is slow.
  */
 async function isSetting(name: string, command: Command): Promise<boolean> {
   if (settingsOf([command]).includes(name)) return true;

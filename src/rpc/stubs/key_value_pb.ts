@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file key_value.proto.
  */
 export const file_key_value: GenFile = /*@__PURE__*/
-  fileDesc("Cg9rZXlfdmFsdWUucHJvdG8SB2NvdGVyaWUiEgoDS2V5EgsKA2tleRgBIAEoDCI6CghHZXRSZXBseRISCgV2YWx1ZRgBIAEoDEgAiAEBEhAKCHJldmlzaW9uGAIgASgEQggKBl92YWx1ZSIoCgpQdXRSZXF1ZXN0EgsKA2tleRgBIAEoDBINCgV2YWx1ZRgCIAEoDCIcCghQdXRSZXBseRIQCghyZXZpc2lvbhgBIAEoBCIwCgtSZW1vdmVSZXBseRIPCgdyZW1vdmVkGAEgASgIEhAKCHJldmlzaW9uGAIgASgEIlYKFENvbXBhcmVBbmRTZXRSZXF1ZXN0EgsKA2tleRgBIAEoDBIVCghleHBlY3RlZBgCIAEoDEgAiAEBEg0KBXZhbHVlGAMgASgMQgsKCV9leHBlY3RlZCJKChJDb21wYXJlQW5kU2V0UmVwbHkSEQoJc3VjY2VlZGVkGAEgASgIEg8KB2V4aXN0ZWQYAiABKAgSEAoIcmV2aXNpb24YAyABKAQiKwoQSW5jcmVtZW50UmVxdWVzdBILCgNrZXkYASABKAwSCgoCYnkYAiABKBIiMQoOSW5jcmVtZW50UmVwbHkSDQoFdmFsdWUYASABKBISEAoIcmV2aXNpb24YAiABKAQiLgoJV2lwZVJlcGx5Eg8KB3JlbW92ZWQYASABKAQSEAoIcmV2aXNpb24YAiABKAQiGgoHUGF5bG9hZBIPCgdwYXlsb2FkGAEgASgMIoAECgtTdGF0dXNSZXBseRIOCgZtZW1iZXIYASABKAkSDgoGbGVhZGVyGAIgASgJEhAKCHJldmlzaW9uGAMgASgEEg8KB21lbWJlcnMYBCADKAkSMgoHbmV0d29yaxgFIAMoCzIhLmNvdGVyaWUuU3RhdHVzUmVwbHkuTmV0d29ya0VudHJ5Ei4KBWNhY2hlGAYgAygLMh8uY290ZXJpZS5TdGF0dXNSZXBseS5DYWNoZUVudHJ5Ei4KBWNhbGxzGAcgAygLMh8uY290ZXJpZS5TdGF0dXNSZXBseS5DYWxsc0VudHJ5EhEKCWVuZHBvaW50cxgIIAMoCRIwCgp0cmFuc3BvcnRzGAkgAygLMhguY290ZXJpZS5UcmFuc3BvcnRTdGF0dXNCAhgBEjIKC3JlcGx5X2NhY2hlGAogASgLMhkuY290ZXJpZS5SZXBseUNhY2hlU3RhdHVzQgIYARIVCglleGVjdXRpbmcYCyABKARCAhgBGi4KDE5ldHdvcmtFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAQ6AjgBGiwKCkNhY2hlRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ARosCgpDYWxsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEieQoPVHJhbnNwb3J0U3RhdHVzEgwKBGtpbmQYASABKAkSDAoEc2VudBgCIAEoBBIQCghyZWNlaXZlZBgDIAEoBBIRCgljb3JydXB0ZWQYBCABKAQSEQoJbWFsZm9ybWVkGAUgASgEEhIKCmluY29tcGxldGUYBiABKAQiVgoQUmVwbHlDYWNoZVN0YXR1cxINCgVieXRlcxgBIAEoBBIRCglieXRlc19tYXgYAiABKAQSDwoHZW50cmllcxgDIAEoBBIPCgdjbGllbnRzGAQgASgEMsQDCghLZXlWYWx1ZRIrCgNHZXQSDC5jb3RlcmllLktleRoRLmNvdGVyaWUuR2V0UmVwbHkiA5ACARItCgNQdXQSEy5jb3RlcmllLlB1dFJlcXVlc3QaES5jb3RlcmllLlB1dFJlcGx5EiwKBlJlbW92ZRIMLmNvdGVyaWUuS2V5GhQuY290ZXJpZS5SZW1vdmVSZXBseRJLCg1Db21wYXJlQW5kU2V0Eh0uY290ZXJpZS5Db21wYXJlQW5kU2V0UmVxdWVzdBobLmNvdGVyaWUuQ29tcGFyZUFuZFNldFJlcGx5Ej8KCUluY3JlbWVudBIZLmNvdGVyaWUuSW5jcmVtZW50UmVxdWVzdBoXLmNvdGVyaWUuSW5jcmVtZW50UmVwbHkSMgoEV2lwZRIWLmdvb2dsZS5wcm90b2J1Zi5FbXB0eRoSLmNvdGVyaWUuV2lwZVJlcGx5Ei8KBFBpbmcSEC5jb3RlcmllLlBheWxvYWQaEC5jb3RlcmllLlBheWxvYWQiA5ACARI7CgZTdGF0dXMSFi5nb29nbGUucHJvdG9idWYuRW1wdHkaFC5jb3RlcmllLlN0YXR1c1JlcGx5IgOQAgFiBnByb3RvMw", [file_google_protobuf_empty]);
+  fileDesc("Cg9rZXlfdmFsdWUucHJvdG8SB2NvdGVyaWUiEgoDS2V5EgsKA2tleRgBIAEoDCI6CghHZXRSZXBseRISCgV2YWx1ZRgBIAEoDEgAiAEBEhAKCHJldmlzaW9uGAIgASgEQggKBl92YWx1ZSIoCgpQdXRSZXF1ZXN0EgsKA2tleRgBIAEoDBINCgV2YWx1ZRgCIAEoDCIcCghQdXRSZXBseRIQCghyZXZpc2lvbhgBIAEoBCIwCgtSZW1vdmVSZXBseRIPCgdyZW1vdmVkGAEgASgIEhAKCHJldmlzaW9uGAIgASgEIlYKFENvbXBhcmVBbmRTZXRSZXF1ZXN0EgsKA2tleRgBIAEoDBIVCghleHBlY3RlZBgCIAEoDEgAiAEBEg0KBXZhbHVlGAMgASgMQgsKCV9leHBlY3RlZCJKChJDb21wYXJlQW5kU2V0UmVwbHkSEQoJc3VjY2VlZGVkGAEgASgIEg8KB2V4aXN0ZWQYAiABKAgSEAoIcmV2aXNpb24YAyABKAQiKwoQSW5jcmVtZW50UmVxdWVzdBILCgNrZXkYASABKAwSCgoCYnkYAiABKBIiMQoOSW5jcmVtZW50UmVwbHkSDQoFdmFsdWUYASABKBISEAoIcmV2aXNpb24YAiABKAQiLgoJV2lwZVJlcGx5Eg8KB3JlbW92ZWQYASABKAQSEAoIcmV2aXNpb24YAiABKAQiGgoHUGF5bG9hZBIPCgdwYXlsb2FkGAEgASgMIq0DCgtTdGF0dXNSZXBseRIOCgZtZW1iZXIYASABKAkSDgoGbGVhZGVyGAIgASgJEhAKCHJldmlzaW9uGAMgASgEEg8KB21lbWJlcnMYBCADKAkSMgoHbmV0d29yaxgFIAMoCzIhLmNvdGVyaWUuU3RhdHVzUmVwbHkuTmV0d29ya0VudHJ5Ei4KBWNhY2hlGAYgAygLMh8uY290ZXJpZS5TdGF0dXNSZXBseS5DYWNoZUVudHJ5Ei4KBWNhbGxzGAcgAygLMh8uY290ZXJpZS5TdGF0dXNSZXBseS5DYWxsc0VudHJ5EhEKCWVuZHBvaW50cxgIIAMoCRouCgxOZXR3b3JrRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ARosCgpDYWNoZUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEaLAoKQ2FsbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAQ6AjgBSgQICRAMUgp0cmFuc3BvcnRzUgtyZXBseV9jYWNoZVIJZXhlY3V0aW5nMsQDCghLZXlWYWx1ZRIrCgNHZXQSDC5jb3RlcmllLktleRoRLmNvdGVyaWUuR2V0UmVwbHkiA5ACARItCgNQdXQSEy5jb3RlcmllLlB1dFJlcXVlc3QaES5jb3RlcmllLlB1dFJlcGx5EiwKBlJlbW92ZRIMLmNvdGVyaWUuS2V5GhQuY290ZXJpZS5SZW1vdmVSZXBseRJLCg1Db21wYXJlQW5kU2V0Eh0uY290ZXJpZS5Db21wYXJlQW5kU2V0UmVxdWVzdBobLmNvdGVyaWUuQ29tcGFyZUFuZFNldFJlcGx5Ej8KCUluY3JlbWVudBIZLmNvdGVyaWUuSW5jcmVtZW50UmVxdWVzdBoXLmNvdGVyaWUuSW5jcmVtZW50UmVwbHkSMgoEV2lwZRIWLmdvb2dsZS5wcm90b2J1Zi5FbXB0eRoSLmNvdGVyaWUuV2lwZVJlcGx5Ei8KBFBpbmcSEC5jb3RlcmllLlBheWxvYWQaEC5jb3RlcmllLlBheWxvYWQiA5ACARI7CgZTdGF0dXMSFi5nb29nbGUucHJvdG9idWYuRW1wdHkaFC5jb3RlcmllLlN0YXR1c1JlcGx5IgOQAgFiBnByb3RvMw", [file_google_protobuf_empty]);
 
 /**
  * @generated from message coterie.Key
@@ -314,30 +314,6 @@ export type StatusReply = Message<"coterie.StatusReply"> & {
    * @generated from field: repeated string endpoints = 8;
    */
   endpoints: string[];
-
-  /**
-   * Use `network`.
-   *
-   * @generated from field: repeated coterie.TransportStatus transports = 9 [deprecated = true];
-   * @deprecated
-   */
-  transports: TransportStatus[];
-
-  /**
-   * Use `cache`.
-   *
-   * @generated from field: coterie.ReplyCacheStatus reply_cache = 10 [deprecated = true];
-   * @deprecated
-   */
-  replyCache?: ReplyCacheStatus | undefined;
-
-  /**
-   * Use `executing` of `cache`.
-   *
-   * @generated from field: uint64 executing = 11 [deprecated = true];
-   * @deprecated
-   */
-  executing: bigint;
 };
 
 /**
@@ -346,82 +322,6 @@ export type StatusReply = Message<"coterie.StatusReply"> & {
  */
 export const StatusReplySchema: GenMessage<StatusReply> = /*@__PURE__*/
   messageDesc(file_key_value, 11);
-
-/**
- * @generated from message coterie.TransportStatus
- */
-export type TransportStatus = Message<"coterie.TransportStatus"> & {
-  /**
-   * `udp` or `tcp`.
-   *
-   * @generated from field: string kind = 1;
-   */
-  kind: string;
-
-  /**
-   * @generated from field: uint64 sent = 2;
-   */
-  sent: bigint;
-
-  /**
-   * @generated from field: uint64 received = 3;
-   */
-  received: bigint;
-
-  /**
-   * @generated from field: uint64 corrupted = 4;
-   */
-  corrupted: bigint;
-
-  /**
-   * @generated from field: uint64 malformed = 5;
-   */
-  malformed: bigint;
-
-  /**
-   * @generated from field: uint64 incomplete = 6;
-   */
-  incomplete: bigint;
-};
-
-/**
- * Describes the message coterie.TransportStatus.
- * Use `create(TransportStatusSchema)` to create a new message.
- */
-export const TransportStatusSchema: GenMessage<TransportStatus> = /*@__PURE__*/
-  messageDesc(file_key_value, 12);
-
-/**
- * @generated from message coterie.ReplyCacheStatus
- */
-export type ReplyCacheStatus = Message<"coterie.ReplyCacheStatus"> & {
-  /**
-   * @generated from field: uint64 bytes = 1;
-   */
-  bytes: bigint;
-
-  /**
-   * @generated from field: uint64 bytes_max = 2;
-   */
-  bytesMax: bigint;
-
-  /**
-   * @generated from field: uint64 entries = 3;
-   */
-  entries: bigint;
-
-  /**
-   * @generated from field: uint64 clients = 4;
-   */
-  clients: bigint;
-};
-
-/**
- * Describes the message coterie.ReplyCacheStatus.
- * Use `create(ReplyCacheStatusSchema)` to create a new message.
- */
-export const ReplyCacheStatusSchema: GenMessage<ReplyCacheStatus> = /*@__PURE__*/
-  messageDesc(file_key_value, 13);
 
 /**
  * The replicated store as a request-reply service. A method with an idempotency level bypasses the reply cache. Only

@@ -16,8 +16,6 @@ import { lastStepNumber } from '../../../src/lab/scenarios/step-numbers.ts';
 import { COURSE } from '../../../src/protocols/course.ts';
 import type { Lesson } from '../../../src/protocols/entry.ts';
 import { findCounterexample, withoutLastSteps } from '../../../src/studio/lessons/lesson.ts';
-import { startRun } from '../../../src/studio/open.ts';
-import { formatLink, NO_LINK } from '../../../src/studio/run-link.ts';
 import type { ProtocolModule } from '../../../src/studio/runs/system.ts';
 import { MAIN } from '../../support/paths.ts';
 import { everyNth } from '../../support/seeds.ts';
@@ -92,7 +90,7 @@ const WORKER_STAND_IN = `window.Worker = class {
   terminate() {}
 }`;
 
-test('no lesson shows its answer before the student has chosen, and links of 0.3 open the lesson', {
+test('no lesson shows its answer before the student has chosen', {
   skip,
 }, async (t) => {
   const address = await startStudio(t, []);
@@ -107,8 +105,7 @@ test('no lesson shows its answer before the student has chosen, and links of 0.3
     const whole = await counterexampleOf(name);
     traces.set(name, whole);
     const before = withoutLastSteps(whole, lesson.stepsLeft);
-    // In 0.3, the address bar had this link while the question was shown.
-    await page.goto(address + (await formatLink({ ...NO_LINK, trace: formatTrace(before) })));
+    await page.goto(`${address}#lesson=${name}&part=bug`);
     await page
       .locator('main', { has: page.getByRole('heading', { name: lesson.title ?? name, exact: true }) })
       .locator('.options')
@@ -133,11 +130,6 @@ test('no lesson shows its answer before the student has chosen, and links of 0.3
   }
   await answers.first().click();
   await page.locator('.options .right').waitFor();
-
-  const { header, steps } = startRun('paxos', await importModule<ProtocolModule>('paxos')).branch.trace;
-  const trace = formatTrace({ header: { ...header, options: { lesson: true } }, steps });
-  await page.goto(address + (await formatLink({ ...NO_LINK, trace, step: 0 })));
-  await page.getByText('Several nodes must agree on one value').waitFor();
 });
 
 test("the source of the user's module is shown as text, and no other file is served", { skip }, async (t) => {

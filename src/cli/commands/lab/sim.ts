@@ -11,7 +11,7 @@ import { grouped } from '../../../runtimes/check/counted.ts';
 import { shellLine } from '../../../runtimes/host/shell/words.ts';
 import { ALL_FAULT_KINDS } from '../../../runtimes/sim/swarm.ts';
 import type { Arguments } from '../../arguments.ts';
-import { type Command, CommandFailure, EXIT, type ExitCode } from '../../command.ts';
+import { type Command, CommandFailure, EXIT, type ExitCode, UsageError } from '../../command.ts';
 import { EXEC_FLAGS, execWords } from '../../flags/exec.ts';
 import { saveText } from '../../input/files.ts';
 import { CATALOGUE_FLAGS, subjectOf } from '../../modules/catalogue.ts';
@@ -20,7 +20,7 @@ import { type ExternalNodes, withExternalNodes } from '../../modules/external-no
 import { MODULE_FLAG, traceArguments } from '../../modules/project.ts';
 import { loadTrial } from '../../modules/trials.ts';
 import { requireProtocolOrScenario } from '../../modules/unknown-subject.ts';
-import { printWarning, toJsonLine } from '../../output/json.ts';
+import { toJsonLine } from '../../output/json.ts';
 import { ProgressTicker } from '../../output/progress.ts';
 import { describeChosenSize } from '../../output/size-line.ts';
 import { describeStudio } from '../../output/studio-line.ts';
@@ -30,8 +30,6 @@ import type { Terminal } from '../../terminal.ts';
 import { simulateYear } from './sim-year.ts';
 
 export const SEEDS_DEFAULT = 100;
-/** Other scenarios accepted these flags in earlier releases, so they warn instead of refusing them. */
-const YEAR_FLAGS = ['machines', 'days', 'report'];
 
 export const sim: Command = {
   name: 'sim',
@@ -76,8 +74,8 @@ Example:
         external,
       );
       if ('system' in trial) return simulateYear(trial, given, terminal);
-      for (const flag of YEAR_FLAGS.filter((name) => given.has(name)))
-        printWarning(given, terminal, `--${flag} is ignored: it applies only to a year-of-a-cluster scenario`);
+      for (const flag of ['machines', 'days', 'report'])
+        if (given.has(flag)) throw new UsageError(`--${flag} applies only to a year-of-a-cluster scenario`);
       const bounds = { min: 0, max: Number.MAX_SAFE_INTEGER };
       const seed = given.number('seed', bounds);
       const count = given.number('seeds', { ...bounds, min: 1 }) ?? (seed === undefined ? SEEDS_DEFAULT : 1);

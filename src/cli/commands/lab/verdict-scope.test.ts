@@ -97,8 +97,10 @@ test('a seed whose faults all had no effect says so, and does not ask for faults
   assert.doesNotMatch(stdout, /to add faults/);
 });
 
-test('a simulation warns of the flags that only a year-of-a-cluster scenario takes', async () => {
-  const { code, stderr } = await runRecorded(['sim', 'bully', '--seed', '1', '--days', '3', '--report', 'x.html']);
-  assert.equal(code, 0);
-  assert.match(stderr, /--days is ignored: .*\n.*--report is ignored: /);
+test('a simulation refuses the flags that only a year-of-a-cluster scenario takes', async () => {
+  for (const flag of ['--machines', '--days', '--report']) {
+    const { code, stderr } = await runRecorded(['sim', 'bully', '--seed', '1', flag, '3']);
+    assert.equal(code, 2);
+    assert.match(stderr, new RegExp(`${flag} applies only to a year-of-a-cluster scenario`));
+  }
 });
