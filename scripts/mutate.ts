@@ -7,7 +7,7 @@ import { LISTING_FILE } from './mutate/listing.ts';
 import { Runner } from './mutate/runner.ts';
 
 /** The tests of these protocols contain their own mutants. */
-const EXCLUDED = ['request-reply', 'sharded-store'];
+const EXCLUDED = ['sharded-store'];
 
 const USAGE = `npm run mutate -- [NAME…] [--only TEXT]… [--verbose]
 

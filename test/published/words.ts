@@ -1,4 +1,5 @@
-import { Hasher, type Model, type PrintedModel } from '../../src/exports/check.ts';
+import { Hasher, type Model } from '../../src/exports/check.ts';
+import type { PrintedModel } from '../../src/runtimes/check/model.ts';
 
 /** Whole numbers in a fixed order are a state. */
 export type Words = readonly number[];

@@ -7,7 +7,7 @@ import {
   requestReplySpec,
   type Semantics,
   type ServerOutput,
-} from '../../src/protocols/request-reply/index.ts';
+} from '../../src/protocols/request-reply/protocol.ts';
 import {
   callMessage,
   nameOf,

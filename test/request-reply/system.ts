@@ -16,7 +16,7 @@ import {
   type Semantics,
   type ServerOptions,
   type ServerOutput,
-} from '../../src/protocols/request-reply/index.ts';
+} from '../../src/protocols/request-reply/protocol.ts';
 
 export const SERVER: Address = address('server');
 

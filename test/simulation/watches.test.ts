@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, type Boot, Process, processesOf } from '../../src/exports/kernel.ts';
+import { address, type Boot, Process } from '../../src/exports/kernel.ts';
 import { type Call, Replica } from '../../src/exports/protocols.ts';
+import { processesOf } from '../../src/kernel/process.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
 import { StoreMachine } from '../../src/store/machine/machine.ts';

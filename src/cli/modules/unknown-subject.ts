@@ -5,7 +5,7 @@ import { shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { CommandFailure, UsageError } from '../command.ts';
 import { didYouMean, similarNames } from '../output/similar-names.ts';
-import { entryFile, folders, scenarioNames, subjectOf } from './catalogue.ts';
+import { entryFile, folders, scenarioNames } from './catalogue.ts';
 import { locate, modulesNamed } from './import-module.ts';
 import { PROTOCOL_SYNONYMS, SCENARIO_SYNONYMS } from './synonyms.ts';
 
@@ -17,8 +17,7 @@ export function requireProtocol(given: Arguments): void {
   if (scenarioNames().includes(name)) throw notAProtocol(name);
   const scenarios = similarNames(name, scenarioNames()).map((scenario) => `the scenario ${scenario}`);
   const hint =
-    didYouMean([...modulesNamed(name), ...similarNames(name, protocolNames(), PROTOCOL_SYNONYMS)]) ??
-    didYouMean(scenarios);
+    didYouMean([...modulesNamed(name), ...similarNames(name, folders(), PROTOCOL_SYNONYMS)]) ?? didYouMean(scenarios);
   throw new UsageError(
     `unknown protocol '${name}': ${hint ?? "give a name that 'coterie protocols' lists, or a module (.ts, .js)"}`,
   );
@@ -45,7 +44,7 @@ export function requireProtocolOrScenario(given: Arguments): void {
 
 export function unknownScenario(name: string): UsageError {
   const synonyms = { ...SCENARIO_SYNONYMS, ...PROTOCOL_SYNONYMS };
-  const similar = [...modulesNamed(name), ...similarNames(name, [...scenarioNames(), ...protocolNames()], synonyms)];
+  const similar = [...modulesNamed(name), ...similarNames(name, [...scenarioNames(), ...folders()], synonyms)];
   const hint =
     didYouMean(similar) ?? `expected one of ${scenarioNames().join(', ')}, or a name that 'coterie protocols' lists.`;
   return new UsageError(`unknown scenario ${name}: ${hint} For your own file, write ./${name}`);
@@ -65,7 +64,7 @@ export function requireTrace(name: string): void {
 function unknownName(given: Arguments): string | null {
   const typed = given.at(0);
   const name = typed.replace(/@[^@/\\.]*$/, '');
-  if (entryFile(name) !== null) return isLibrary(subjectOf(given)) ? name : null;
+  if (entryFile(name) !== null) return null;
   if (!isFile(typed) && extname(name) === '') {
     requireVariant(name);
     if (/^[^/\\]*(?:\/mistake)?$/.test(name)) return name.replace(/\/mistake$/, '');
@@ -88,15 +87,6 @@ function requireVariant(name: string): void {
 function refuseMistakeFlag(given: Arguments): void {
   if (!given.has('mistake')) return;
   throw new UsageError(`--mistake applies only to the protocols that 'coterie protocols' lists (got '${given.at(0)}')`);
-}
-
-function protocolNames(): string[] {
-  return folders().filter((name) => !isLibrary(name));
-}
-
-/** Returns whether this is a folder of the catalogue that cannot be run, because only other protocols build on it. */
-function isLibrary(name: string): boolean {
-  return folders().includes(name) && entryFile(`${name}/size`) === null;
 }
 
 function isFile(path: string): boolean {

@@ -15,11 +15,11 @@ import {
   type NodeDefinition,
   type NodeId,
   nodeOf,
-  processesOf,
   processOf,
   type Spec,
   World,
 } from '../../../src/exports/kernel.ts';
+import { processesOf } from '../../../src/kernel/process.ts';
 import { type Protocol, protocolTrial } from '../../../src/lab/scenarios/index.ts';
 import { Host } from '../../../src/runtimes/host/host.ts';
 import { sleep } from '../../../src/runtimes/host/time.ts';

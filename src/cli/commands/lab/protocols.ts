@@ -87,8 +87,7 @@ export interface Entry {
 }
 
 interface EntryModule {
-  /** The protocol's description. Absent in helper modules that other protocols build on, which are not listed. */
-  readonly about?: About;
+  readonly about: About;
   readonly faults?: readonly string[];
   readonly mistake?: string;
   readonly lesson?: Lesson;
@@ -99,7 +98,6 @@ export async function entries(): Promise<readonly Entry[]> {
   const found: Entry[] = [];
   for (const name of folders()) {
     const { about, faults = FAULT_KINDS } = await importModule<EntryModule>(name);
-    if (about === undefined) continue;
     const broken = `${name}/mistake`;
     const { mistake = null, lesson = null } = entryFile(broken) === null ? {} : await importModule<EntryModule>(broken);
     found.push({ name, about, mistake, lesson, faults, size: await sizeOf(name, importModule) });

@@ -3,7 +3,6 @@ import {
   clone,
   type Event,
   encode,
-  keyOf,
   Node,
   type NodeDefinition,
   type NodeId,
@@ -12,6 +11,7 @@ import {
   step,
   type Timer,
 } from '../../../exports/kernel.ts';
+import { keyOf } from '../../../kernel/node.ts';
 
 interface NaiveNode {
   process: AnyProcess | null;

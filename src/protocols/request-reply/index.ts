@@ -1,2 +1,0 @@
-/** The entry point `coterie/protocols/request-reply`. */
-export * from './protocol.ts';
