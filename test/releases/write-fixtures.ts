@@ -32,6 +32,7 @@ import { writeContents07 } from './contents-0.7.ts';
 import { writeContents08 } from './contents-0.8.ts';
 import { writeContents09 } from './contents-0.9.ts';
 import { writeContents010 } from './contents-0.10.ts';
+import { writeEarlyJobs } from './early-jobs.ts';
 import { writeLaterContents } from './later-contents.ts';
 import { type StoredGroup, storedGroups } from './stored-groups.ts';
 import { writeEmbeddedBackup, writeShardedBackup } from './write-continuous-backups.ts';
@@ -50,6 +51,8 @@ const FIXTURES = {
   lab,
   chunks,
 };
+/** These are written only if they are named. */
+const OPTIONAL_FIXTURES = { 'early-jobs': earlyJobs };
 /** A trace may be cut between any two lines. */
 const TRACE_LINES = 400;
 
@@ -65,7 +68,7 @@ Error.stackTraceLimit = 0;
 
 for (const name of chosen.length > 0 ? chosen : Object.keys(FIXTURES)) {
   const out = await mkdtemp(join(tmpdir(), 'coterie-fixture-'));
-  await FIXTURES[name](out);
+  await { ...FIXTURES, ...OPTIONAL_FIXTURES }[name](out);
   const archive = archiveOf(commit, name);
   await mkdir(dirname(archive), { recursive: true });
   execFileSync('tar', ['-czf', archive, '--owner=0', '--group=0', '--exclude=lock.mdb', '-C', out, '.']);
@@ -120,6 +123,13 @@ async function saveMembers(cluster: Members, out: string): Promise<void> {
     // The lock's claim describes its holder with this machine's paths.
     for (const claim of globSync(join(out, name, 'claim-*'))) await writeFile(claim, '"coterie serve"');
   }
+}
+
+function earlyJobs(out: string): Promise<void> {
+  return withCluster(1, [], async (cluster) => {
+    await writeEarlyJobs(release, cluster.endpoints);
+    await saveMembers(cluster, out);
+  });
 }
 
 function oneMember(out: string): Promise<void> {
