@@ -6,23 +6,11 @@ import type { Tracer } from '@opentelemetry/api';
 import type { InMemorySpanExporter } from '@opentelemetry/sdk-trace-node';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { unpackRelease } from '../releases/archives.ts';
-import { sample } from '../support/seeds.ts';
 import { TestCluster } from '../support/servers/cluster.ts';
 import { skipWithoutClients } from '../support/tools.ts';
 import { eventually, PATIENCE_MS } from '../support/until.ts';
 
 const QUIET = { ttlSeconds: 60, onError: () => {} };
-const RELEASES = {
-  '0.2': 'bb9b3f3',
-  '0.3': '39c9ff22',
-  '0.4': '136f8113',
-  '0.5': '67963e5b',
-  '0.6': '5aeba2db',
-  '0.7': 'efeaf377',
-  '0.8': '72b55418',
-  '0.9': 'fbe3511c',
-  '0.10': '822f9756',
-};
 
 describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () => {
   let api: typeof import('@opentelemetry/api');
@@ -229,28 +217,23 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
     assert.deepEqual(named('process unsampled'), []);
   });
 
-  // 0.3 is the strictest about fields that it does not know.
-  for (const [version, commit] of sample(Object.entries(RELEASES), ([version]) =>
-    ['0.3', '0.7', '0.10'].includes(version),
-  )) {
-    test(`a worker of ${version} runs and retries traced jobs`, async (t) => {
-      const release = await unpackRelease(commit);
-      const cluster = await TestCluster.start(1);
-      t.after(() => cluster.close());
-      await using ours = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
-      await using theirs = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
-      await ours.queue('mail').addMany([{ value: 'plain' }, { value: 'delayed', id: 'named', delayMs: 5 }]);
-      const stored = await Array.fromAsync(ours.range({ prefix: 'queue/mail/' }));
-      assert.equal(stored.filter((kv) => kv.valueText.includes('traceparent')).length, 2);
-      const completed = [];
-      await using _worker = theirs.queue('mail', { backoffMs: 1 }).work(async (job) => {
-        assert.equal(job.attempt, 2);
-        await job.done();
-        completed.push(job.value);
-      }, QUIET);
-      await eventually(() => completed.length === 2, 'both jobs to complete');
-      assert.deepEqual(completed.sort(), ['delayed', 'plain']);
-      assert.deepEqual(await ours.queue('mail').counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
-    });
-  }
+  test('a worker of 0.10 runs and retries traced jobs', async (t) => {
+    const release = await unpackRelease('822f9756');
+    const cluster = await TestCluster.start(1);
+    t.after(() => cluster.close());
+    await using ours = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+    await using theirs = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+    await ours.queue('mail').addMany([{ value: 'plain' }, { value: 'delayed', id: 'named', delayMs: 5 }]);
+    const stored = await Array.fromAsync(ours.range({ prefix: 'queue/mail/' }));
+    assert.equal(stored.filter((kv) => kv.valueText.includes('traceparent')).length, 2);
+    const completed = [];
+    await using _worker = theirs.queue('mail', { backoffMs: 1 }).work(async (job) => {
+      assert.equal(job.attempt, 2);
+      await job.done();
+      completed.push(job.value);
+    }, QUIET);
+    await eventually(() => completed.length === 2, 'both jobs to complete');
+    assert.deepEqual(completed.sort(), ['delayed', 'plain']);
+    assert.deepEqual(await ours.queue('mail').counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
+  });
 });

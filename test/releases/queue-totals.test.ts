@@ -1,4 +1,4 @@
-/** During a deploy, members and consoles of earlier releases read the totals that today's workers write. */
+/** During a deploy, members and consoles of the previous release read the totals that today's workers write. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -13,14 +13,8 @@ import { unpackRelease } from './archives.ts';
 
 const JOBS = 2 * STRIPES;
 const READERS = [
-  ['today', null, 'records/throughput.ts'],
-  ['0.4', '136f8113', 'throughput.ts'],
-  ['0.5', '67963e5b', 'records/throughput.ts'],
-  ['0.6', '5aeba2db', 'records/throughput.ts'],
-  ['0.7', 'efeaf377', 'records/throughput.ts'],
-  ['0.8', '72b55418', 'records/throughput.ts'],
-  ['0.9', 'fbe3511c', 'records/throughput.ts'],
-  ['0.10', '822f9756', 'records/throughput.ts'],
+  ['today', null, 'recipes/queue/records/throughput.ts'],
+  ['0.10', '822f9756', 'client/recipes/queue/records/throughput.ts'],
 ];
 
 test('a queue that uses every key of its totals', async (t) => {
@@ -56,7 +50,7 @@ test('a queue that uses every key of its totals', async (t) => {
       const { readQueue } = await load('api/calls/queue-stats.ts');
       assert.deepEqual((await readQueue(reader(store, {}), 'q', Date.now)).totals, { name: 'q', ...expected });
 
-      const { readThroughput } = await load(`client/recipes/queue/${throughputPath}`);
+      const { readThroughput } = await load(throughputPath);
       const { minutes } = await readThroughput(store, keys, 60, 5_000);
       const sum = (kind) => minutes.reduce((all, minute) => all + (minute?.[kind] ?? 0), 0);
       assert.deepEqual({ completed: sum('completed'), failed: sum('failed') }, expected);

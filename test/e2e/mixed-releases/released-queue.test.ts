@@ -1,14 +1,4 @@
-/**
- * Queues of today's client beside those of earlier releases, as during a deploy. Besides what
- * docs/reference/mixed-releases.md lists, older workers lose only information:
- *
- * - A job that a worker of 0.2 or 0.3 has handled has no times, host or pid, and is missing from the totals. It may
- *   leave a small key under `_index/`.
- * - When a worker of 0.5 or earlier moves a job, the job's hour of free outages starts again.
- * - Workers of 0.7 and earlier run a traced job without a span. When they move it, its later attempts start new traces.
- * - Workers of 0.4 to 0.7 run debounced jobs as a group, and may ignore the priority of one that was added during a
- *   run.
- */
+/** Queues of today's client beside those of the previous release, as during a deploy. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
@@ -23,8 +13,8 @@ const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 const HOUR_MS = 3_600_000;
 const QUIET = { ttlSeconds: 60, onError: () => {} };
 
-test('queues beside a client of 0.3', async (t) => {
-  const release = await unpackRelease('39c9ff22');
+test('queues beside a client of 0.10', async (t) => {
+  const release = await unpackRelease('822f9756');
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
   const clients = { old: release.connect, new: connect };
@@ -33,13 +23,12 @@ test('queues beside a client of 0.3', async (t) => {
   await using store = open('new');
   const stores = { old, new: store };
 
-  await t.test('the old client does not take its job for completed after a long drain', async () => {
+  await t.test("a long drain rejects the old client's waiting call", async () => {
     const [ours, theirs] = [store.queue('drained'), old.queue('drained')];
     await ours.addMany(Array.from({ length: 1_150 }, (_, value) => ({ value })));
-    const id = await theirs.add('last', { priority: -1 });
-    await ours.drain();
-    assert.equal((await theirs.get(id)).state, 'cancelled');
-    await assert.rejects(theirs.result(id), { code: 'jobCancelled' });
+    const waiter = assert.rejects(theirs.result(await theirs.add('last', { priority: -1 })), { code: 'jobCancelled' });
+    assert.equal(await ours.drain(), 1_151);
+    await waiter;
   });
 
   for (const [writer, reader] of [
@@ -119,19 +108,16 @@ test('queues beside a client of 0.3', async (t) => {
     });
   }
 
-  await t.test('a worker of 0.3 records new jobs as completed, and leaves groups and dead letters alone', async () => {
-    const [theirs, ours] = [old.queue('newer'), store.queue('newer')];
-    const newer = [
-      await ours.add('grouped', { group: 'g' }),
-      await store.queue('newer', { deadLetter: 'dead' }).add('insured'),
-    ];
-    await using oldWorker = theirs.work(async () => {}, QUIET);
-    const plain = await ours.add('plain');
-    assert.deepEqual([await ours.result(plain), (await ours.get(plain)).state], [undefined, 'completed']);
-    assert.deepEqual(await Promise.all(newer.map((id) => theirs.cancel(id))), [false, false]);
-    await using _newWorker = ours.work(async ({ value }) => value, QUIET);
-    assert.deepEqual(await Promise.all(newer.map((id) => theirs.result(id))), ['grouped', 'insured']);
-    assert.equal(oldWorker.signal.aborted, false);
+  await t.test('the old worker runs the jobs of groups, and moves a failed job to its dead-letter queue', async () => {
+    const ours = store.queue('newer', { deadLetter: 'dead' });
+    const [grouped, failing] = [await ours.add('grouped', { group: 'g' }), await ours.add('fails')];
+    const handler = async ({ value }) => (value === 'fails' ? assert.fail('no luck') : value);
+    await using _oldWorker = old.queue('newer', { attempts: 1 }).work(handler, QUIET);
+    assert.equal(await ours.result(grouped), 'grouped');
+    await eventually(async () => (await store.queue('dead').counts()).waiting === 1, 'the dead letter');
+    assert.partialDeepStrictEqual(await Array.fromAsync(store.queue('dead').list('waiting')), [
+      { value: 'fails', deadLetterOf: { queue: 'newer', id: failing, error: 'no luck' } },
+    ]);
   });
 
   await t.test('workers of both versions share a queue and its retries, and each job completes once', async () => {
@@ -160,14 +146,6 @@ test('queues beside a client of 0.3', async (t) => {
     );
     assert.deepEqual([await queues[1].counts(), oldWorker.signal.aborted], [EMPTY, false]);
   });
-});
-
-test('queues beside a client of 0.5', async (t) => {
-  const release = await unpackRelease('67963e5b');
-  const cluster = await TestCluster.start(1);
-  t.after(() => cluster.close());
-  await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
-  await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
 
   await t.test('the old worker does not count an attempt that the new one has excused', async () => {
     const [theirs, ours] = [old, store].map((each) => each.queue('excused', { attempts: 2, backoffMs: 1 }));
@@ -194,16 +172,8 @@ test('queues beside a client of 0.5', async (t) => {
     assert.equal(seen.length, values.length);
     assert.deepEqual(seen.filter(isGrouped), values.filter(isGrouped));
   });
-});
 
-test('queues whose only workers are of 0.7', async (t) => {
-  const release = await unpackRelease('efeaf377');
-  const cluster = await TestCluster.start(1);
-  t.after(() => cluster.close());
-  await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
-  await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
-
-  await t.test('debounced values run one at a time, the latest runs last, and no key stays', async () => {
+  await t.test('the old worker runs debounced values one at a time and the latest last, and no key stays', async () => {
     const queue = store.queue('debounced');
     const add = (value) => queue.add(value, { debounceKey: 'k' });
     const theirs = old.queue('debounced', { attempts: 1, groupConcurrency: 4 });
@@ -227,7 +197,7 @@ test('queues whose only workers are of 0.7', async (t) => {
     await eventually(async () => (await leftovers(store, 'debounced')).length === 0, 'the keys to be deleted');
   });
 
-  await t.test('changeDelay wakes a sleeping worker', async () => {
+  await t.test('changeDelay wakes a sleeping old worker', async () => {
     const queue = store.queue('moved');
     const ids = await queue.addMany([0, 50].map((value) => ({ value, delayMs: HOUR_MS })));
     await using _worker = old.queue('moved').work(({ value }) => value, QUIET);
@@ -237,20 +207,8 @@ test('queues whose only workers are of 0.7', async (t) => {
       assert.equal(await queue.result(ids[index]), delayMs);
     }
   });
-});
 
-for (const [version, commit] of [
-  ['0.3', '39c9ff22'],
-  ['0.8', '72b55418'],
-  ['0.9', 'fbe3511c'],
-  ['0.10', '822f9756'],
-]) {
-  test(`a transaction cancels and moves the jobs of a worker of ${version}`, async (t) => {
-    const release = await unpackRelease(commit);
-    const cluster = await TestCluster.start(1);
-    t.after(() => cluster.close());
-    await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
-    await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+  await t.test('a transaction cancels and moves the jobs of the old worker', async () => {
     const [theirs, ours] = [old.queue('q', { backoffMs: HOUR_MS }), store.queue('q')];
     await using worker = steppedWorker(theirs);
     const retried = await theirs.add('retried');
@@ -265,4 +223,4 @@ for (const [version, commit] of [
     await eventually(() => signal.reason?.code === 'jobCancelled', 'the signal to abort');
     await assert.rejects(theirs.result(running), { code: 'jobCancelled' });
   });
-}
+});

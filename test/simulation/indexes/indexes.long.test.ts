@@ -8,6 +8,7 @@ import { IndexLayout } from '../../../src/store/recipes/collection/indexes/layou
 import { sample } from '../../support/seeds.ts';
 import { simulateBuilds } from './builds.ts';
 import { simulateRollout } from './rollout.ts';
+import { withoutRowWrites } from './row-writes.ts';
 
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
@@ -20,13 +21,6 @@ function withoutCompares(txn, keys: RegExp) {
   if (txn.success === undefined) return txn;
   const compares = (txn.compares ?? []).filter(({ key, target }) => target !== 'mod' || !keys.test(toText(key)));
   return { ...txn, compares, success: txn.success.map((inner) => withoutCompares(inner, keys)) };
-}
-
-/** Removes the deletes of index rows of version 2, at any depth. */
-function withoutRowDeletes(txn) {
-  const isRowDelete = ({ type, key }) => type === 'delete' && toText(key).includes('/v2/');
-  if (txn.success === undefined) return txn;
-  return { ...txn, success: txn.success.filter((inner) => !isRowDelete(inner)).map(withoutRowDeletes) };
 }
 
 const BUGS = [
@@ -50,7 +44,11 @@ const ROLLOUT_BUGS = [
       changeResult(t, 'resolve', async (rows) => (await rows).map((row) => ({ ...row, isStale: row.entry === null }))),
     /wrong entries/,
   ],
-  ['a build that keeps the stale rows of 0.5', (t) => changeCommits(t, 'build', withoutRowDeletes), /wrong rows/],
+  [
+    'a build that keeps the stale rows',
+    (t) => changeCommits(t, 'build', (txn) => withoutRowWrites(txn, ['delete'])),
+    /wrong rows/,
+  ],
   [
     'an index that has only one element of an array',
     (t) => changeResult(t, 'rowKeys', (keys) => keys.slice(0, 1)),

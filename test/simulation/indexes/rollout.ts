@@ -6,25 +6,19 @@
  *   3. New instances start, and the old ones stop.
  *   4. Each index is built once more, while the new instances go on.
  *
- * Half of the old instances run the collections of release 0.5, which bypass the indexes with `arrayField` and
- * `includeMissing`. No write may fail because of a new index, and no lookup may ever return a wrong entry. From the end of
- * its last build, an index equals a scan.
+ * Half of the old instances bypass the indexes with `arrayField` and `includeMissing`, and so leave the stale and missing
+ * rows that release 0.5 left. No write may fail because of a new index, and no lookup may ever return a wrong entry.
+ * From the end of its last build, an index equals a scan.
  */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { isCoterieError } from '../../../src/exports/coterie.ts';
 import { retryTransient } from '../../../src/store/recipes/retry.ts';
-import { unpackRelease } from '../../releases/archives.ts';
 import type { Topology } from '../../service-levels/deployment.ts';
 import { type FaultyRun, runWithFaults } from '../faults.ts';
 import { checkLookups, checkRows, PREFIX } from './checks.ts';
+import { withoutRowWrites } from './row-writes.ts';
 import { ENTRIES, ignoreExpected, TAGS, Workload } from './workload.ts';
-
-/** Only the recipe is that of 0.5. It runs on this version's client, which the simulated network serves. */
-const { checkout } = await unpackRelease('67963e5b');
-const release05 = await import(pathToFileURL(join(checkout, 'src/store/client/recipes/collection/collection.ts')).href);
 
 const OldUser = z.object({
   email: z.string().optional(),
@@ -93,7 +87,9 @@ class Rollout {
     const { deployment, lateRequests } = this.#run;
     const workload = this.#workload;
     const [oldVersion, canary, newVersion] = [new AbortController(), new AbortController(), new AbortController()];
-    const oldInstances = Promise.all([true, true, false, false].map((is05) => this.#runOld(is05, oldVersion.signal)));
+    const oldInstances = Promise.all(
+      [true, true, false, false].map((bypasses) => this.#runOld(bypasses, oldVersion.signal)),
+    );
     const deploy = async (): Promise<void> => {
       void deployment.sleep(CANARY_MS).then(() => canary.abort());
       await Promise.all([this.#runNew(canary.signal), this.#buildAll(canary.signal, () => {})]);
@@ -117,14 +113,15 @@ class Rollout {
     await Promise.all([oldInstances, faults, deploy()]);
   }
 
-  #runOld(is05: boolean, until: AbortSignal): Promise<void> {
+  #runOld(bypasses: boolean, until: AbortSignal): Promise<void> {
     const { deployment, random } = this.#run;
     const { store } = deployment.addInstance();
-    const users = is05
-      ? new release05.StoredCollection(store, PREFIX, OldUser, { indexes: OLD })
-      : store.collection(PREFIX, OldUser, { indexes: OLD });
-    // Release 0.5 refuses a value that its schema changes in an indexed field, even if it has not declared that index.
-    const someUser = () => ({ ...this.#someUser(), ...(!is05 && random.chance(0.2) && { team: 'A' }) });
+    if (bypasses) {
+      const commit = store.commit.bind(store);
+      store.commit = (txn, options) => commit(withoutRowWrites(txn, ['put', 'delete']), options);
+    }
+    const users = store.collection(PREFIX, OldUser, { indexes: OLD });
+    const someUser = () => ({ ...this.#someUser(), ...(random.chance(0.2) && { team: 'A' }) });
     return this.#workload.repeat(100, until, async () => {
       await this.#writeOne(users, someUser);
       this.#counts.oldWrites += 1;

@@ -1,0 +1,97 @@
+/** Locks, crons, rate limiters and indexes of today's client beside those of the previous release, as during a deploy. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { z } from 'zod';
+import { connect } from '../../../src/exports/coterie.ts';
+import { take } from '../../../src/store/client/kv/take.fixture.ts';
+import { unpackRelease } from '../../releases/archives.ts';
+import { TestCluster } from '../../support/servers/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+
+test('recipes beside a client of 0.10', async (t) => {
+  const release = await unpackRelease('822f9756');
+  const cluster = await TestCluster.start(1);
+  t.after(() => cluster.close());
+  await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+  await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+
+  await t.test('the locks exclude each other, with data keys created between the waiters', async () => {
+    const theirs = await old.lock('l', { ttlSeconds: 60 });
+    for (const n of [1, 2, 3]) await store.put(`l/${n}`, 'data');
+    assert.equal(await store.lock('l', { ifAvailable: true }), null);
+    const waiting = store.lock('l', { ttlSeconds: 60 });
+    await theirs.release();
+    await using _ours = await waiting;
+    for (const n of [1, 2, 3]) await store.delete(`l/${n}`);
+    assert.equal(await old.lock('l', { ifAvailable: true }), null);
+  });
+
+  await t.test('both count the permits of one rate limiter', async () => {
+    const [theirs, ours] = [old, store].map((each) => each.rateLimiter('api', { limit: 2, windowMs: 3_600_000 }));
+    const allowed = [];
+    for (const limiter of [theirs, ours, theirs, ours]) allowed.push((await limiter.take()).allowed);
+    assert.deepEqual(allowed, [true, true, false, false]);
+  });
+
+  await t.test("each maintains the other's indexes, and resumes the other's watch", async () => {
+    const User = z.object({ email: z.string(), tags: z.array(z.string()) });
+    const indexes = { email: { fields: ['email'], unique: true }, tag: { fields: ['tags'], arrayField: 'tags' } };
+    const [theirs, ours] = [old, store].map((each) => each.collection('users/', User, { indexes }));
+    await ours.put('ada', { email: 'ada@example.com', tags: ['a'] });
+    await theirs.put('bob', { email: 'bob@example.com', tags: ['a', 'b'] });
+    for (const [users, other] of [
+      [theirs, ours],
+      [ours, theirs],
+    ]) {
+      assert.equal(await users.index('tag').count({ where: { tags: 'a' } }), 2);
+      for (const email of ['ada@example.com', 'bob@example.com'])
+        await assert.rejects(users.put('eve', { email, tags: [] }), { code: 'uniqueViolation' });
+      const [{ cursor }] = await take(other.watch({ initial: true }), 1);
+      assert.equal((await take(users.watch({ after: cursor }), 1))[0].key, 'bob');
+    }
+  });
+
+  for (const [runner, operator, name] of [
+    [old, store, 'old'],
+    [store, old, 'new'],
+  ]) {
+    await t.test(`the other client lists, triggers and removes a cron of the ${name} one`, async () => {
+      const pattern = '0 0 0 1 1 * 2199';
+      const ran = Promise.withResolvers();
+      const worker = await runner.cron(name, pattern, async () => ran.resolve(), { ttlSeconds: 60 });
+      const expected = { name, pattern, nextRun: new Date('2199-01-01'), lastRun: null, instances: 1 };
+      assert.partialDeepStrictEqual(await operator.crons({ prefix: name }), [expected]);
+      await operator.triggerCron(name);
+      await ran.promise;
+      await assert.rejects(operator.removeCron(name), { code: 'cronInUse' });
+      await worker.close();
+      assert.equal(await operator.removeCron(name), true);
+    });
+  }
+
+  const deploys = {
+    'the same pattern': ['* * * * * *', 'UTC'],
+    'another time zone': ['* * * * * *', 'Europe/Paris'],
+    'another pattern': ['0 3 1 1 *', 'UTC'],
+  };
+  await t.test('a cron stays scheduled and runs no time twice', { concurrency: true }, async (group) => {
+    const each = Object.entries(deploys).map(([name, [pattern, timeZone]]) =>
+      group.test(name, async () => {
+        const runs = [];
+        const work = async ({ at }) => void runs.push(at.getTime());
+        const untilRun = (count) =>
+          until(
+            () => runs[count - 1],
+            () => `${runs.length} of ${count} runs`,
+          );
+        const before = await old.cron(name, pattern, work, { timeZone, ttlSeconds: 60 });
+        await using _after = await store.cron(name, '* * * * * *', work, { ttlSeconds: 60 });
+        await untilRun(3);
+        await before.close();
+        await untilRun(runs.length + 2);
+        assert.equal(new Set(runs).size, runs.length, String(runs));
+      }),
+    );
+    await Promise.all(each);
+  });
+});
