@@ -1,8 +1,8 @@
 /**
  * The stored forms of a job's state and of its outcome.
  *
- * Version 0.3 refuses a JSON object with a field that it does not know. So newer fields are stored as the value of a
- * first `attempts` member, on a line of its own, which `JSON.parse` replaces with the second:
+ * The fields that were added after 0.3 are stored as the value of a first `attempts` member, on a line of its own, which
+ * `JSON.parse` replaces with the second. That hid them from 0.3, and stored jobs and workers of 0.10 have this form:
  *
  *     {"attempts":{"group":"a"},
  *     "attempts":2,"named":true}
@@ -34,7 +34,7 @@ export interface FailedJob {
   readonly error: string;
 }
 
-/** What both a state key and an outcome record. An older worker drops these fields when it moves the job. */
+/** What both a state key and an outcome record. A job that release 0.2 or 0.3 has moved lacks them. */
 export interface JobHistory {
   readonly group?: string | undefined;
   readonly addedMicros?: number | undefined;

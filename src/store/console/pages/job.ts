@@ -118,7 +118,7 @@ async function searchStates(context: PageContext, name: string, id: string): Pro
     from = toCursor(toByteString(last.key));
     break;
   }
-  return html`<p class="empty">This job exists, but its state was not found among the keys searched for this page. Workers of release 0.3 or earlier do not record where they move a job. ${link(jobUrl(name, id, { from }), from === '' ? 'Search from the beginning' : 'Continue the search →')}</p>`;
+  return html`<p class="empty">This job exists, but its state was not found among the keys searched for this page. Workers of release 0.3 or earlier did not record where they moved a job. ${link(jobUrl(name, id, { from }), from === '' ? 'Search from the beginning' : 'Continue the search →')}</p>`;
 }
 
 async function queuedJob(context: PageContext, name: string, job: StateKey, body: KeyValue): Promise<Content> {

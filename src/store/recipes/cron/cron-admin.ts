@@ -29,7 +29,7 @@ export interface CronStatus {
    * overdue, for example because no instance is alive.
    */
   readonly nextRun: Date | null;
-  /** Null until a run has ended. Instances of Coterie 0.2 do not record their runs. */
+  /** Null until a run has ended. Release 0.2 did not record its runs. */
   readonly lastRun: LastRun | null;
   /** The latest ten ranges of due times that did not run, newest first. Absent if none is recorded. */
   readonly skipped?: readonly SkippedRuns[];
@@ -89,7 +89,7 @@ export async function readCronStatus(
   };
 }
 
-/** A run starts once it is claimed and due, and the previous one has ended. Versions 0.2 and 0.3 store no claim time. */
+/** A run starts once it is claimed and due, and the previous one has ended. Releases 0.2 and 0.3 stored no claim time. */
 function startOf(run: StateKey, jobs: JobKeys, bodies: readonly KeyValue[], lastRun: LastRun | null): number {
   const [due] = bodies.filter(({ keyText }) => keyText === jobs.body(run.id)).map(parseBody);
   return Math.max(run.progress.startedAtMs ?? 0, due?.getTime() ?? 0, lastRun?.finishedAt.getTime() ?? 0);

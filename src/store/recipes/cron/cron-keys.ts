@@ -16,9 +16,6 @@ const TRIGGER = 'trigger-';
  *     claims/skipped       the latest due times that did not run
  *     _last-run            how the latest attempt ended
  *
- * They sort before `delayed/`, because workers of version 0.2 parse every key from there to `workers/` as a state key.
- * Version 0.3 never reads `claims/skipped`, and deletes it only when it removes the cron.
- *
  * A job is a schedule, whose id is `PATTERN ZONE`, or a triggered run, whose id is `trigger-RANDOM`. Its body is the
  * time of its run.
  */

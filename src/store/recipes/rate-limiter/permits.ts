@@ -11,8 +11,7 @@
  * that created it.
  *
  * Limits with different windows must not delete or count each other's buckets, so each window can have its own folder
- * below the prefix. Buckets directly below the prefix, which is where 0.3 writes them, count for every window. A
- * folder must sort before those buckets, or 0.3's range delete of an expired bucket would cover the bucket that it puts.
+ * below the prefix. Buckets directly below the prefix, which is where 0.3 stored them, count for every window.
  */
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import type { Compare, Operation, RangeRequest } from '../../api/kv_pb.ts';

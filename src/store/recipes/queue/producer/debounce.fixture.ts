@@ -1,6 +1,6 @@
 import type { Job, Namespace, Queue } from '../../../../exports/coterie.ts';
 
-/** A worker whose handlers wait until the test ends them. It may be of an earlier release. */
+/** A worker whose handlers wait until the test ends them. It may be of the previous release. */
 export function steppedWorker<T>(queue: Queue<T>, options = {}) {
   const seen: T[] = [];
   const starts: PromiseWithResolvers<{ job: Job<T>; finish(): void; fail(error: unknown): void }>[] = [];

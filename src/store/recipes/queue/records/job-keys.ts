@@ -50,7 +50,7 @@ export class JobKeys extends QueueKeys {
     return `${this.prefix}config/permits/`;
   }
 
-  /** Jobs with a group or a dead-letter queue have keys that workers of 0.2 and 0.3 do not read. */
+  /** Jobs with a group or a dead-letter queue have a second range of keys, which release 0.4 added. */
   stateKey(state: JobState, ownerOrTime: string, id: string, progress?: JobProgress): string {
     const isNewer = progress?.group !== undefined || progress?.deadLetter !== undefined;
     return `${isNewer ? this.newer : this.prefix}${state}/${ownerOrTime}/${id}`;

@@ -71,7 +71,7 @@ export class JobOutcomes {
     return trustingClocks(op.put(this.#keys.outcome(''), outcome, { ttlMs: DEFAULT_KEEP_MS }));
   }
 
-  /** Producers of 0.3 rely on the default for a job that has no time of its own. */
+  /** A job that has no time of its own, as from release 0.3, is kept for the default time. */
   #keepMs({ progress: { keepResultsMs = DEFAULT_KEEP_MS } }: StateKey): number {
     return keepResultsMs === DEFAULT_KEEP_MS ? Math.max(keepResultsMs, this.#keepResultsMs) : keepResultsMs;
   }
