@@ -12,7 +12,6 @@ import { brandErrors } from '../../kernel/error-brand.ts';
 /** The script of each worker thread, as a path under `src/` or `dist/` without the extension. */
 const THREADS = {
   member: 'store/embedded/member/member.thread',
-  owner: 'store/embedded/shared/owner.thread',
   disk: 'runtimes/host/disk-thread/disk.thread',
   lmdbWriter: 'runtimes/host/lmdb/writer.thread',
   lmdbCheck: 'runtimes/host/lmdb/check.thread',

@@ -9,6 +9,7 @@ import { changeCorruptAlarms } from '../server/maintenance/corrupt-alarms.ts';
 import { LONG_TIMEOUT } from '../server/served.fixture.ts';
 import { CORE } from '../sharding/map.ts';
 import { startInstance } from './member/instance.ts';
+import { plainOptions } from './member/thread-options.fixture.ts';
 
 test('a quarantined instance warns, does not start again, and is never told to just delete its data', async () => {
   await using cleanup = new AsyncDisposableStack();
@@ -18,13 +19,15 @@ test('a quarantined instance warns, does not start again, and is never told to j
   const cluster = new Map(['a', 'b', 'c'].map((name) => [name, { host: '127.0.0.1', port: ports.pop() }]));
   const warnings = [];
   const start = async (name) => {
-    const server = await startInstance({
-      ...{ name, cluster, directory: join(directory, name), listen: cluster.get(name), access: {} },
-      onConsole: () => {},
-      onWaiting: () => {},
-      onWarning: (_message, code) => warnings.push(`${name} ${code}`),
-      onFailed: () => {},
-    });
+    const server = await startInstance(
+      { type: 'instance', instances: cluster },
+      plainOptions(join(directory, name), name),
+      {
+        onConsole: () => {},
+        onWarning: (code) => warnings.push(`${name} ${code}`),
+        onStopped: () => {},
+      },
+    );
     return cleanup.adopt(server, () => server.close());
   };
   const [a, , c] = await Promise.all([...cluster.keys()].map(start));

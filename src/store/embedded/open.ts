@@ -14,6 +14,7 @@ import { type OpenSettings, simulatedConnect } from '../facade/simulated-connect
 import type { Store } from '../facade/store.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { checkDescriptors } from './descriptors.ts';
+import type { MemberSettings } from './member/embedded.ts';
 import { MEMORY, type OpenOptions, type OpenRequest, parseOpenOptions } from './options/open-options.ts';
 import type { OpenedKind } from './permissions.ts';
 
@@ -80,21 +81,23 @@ async function openAlone(request: OpenRequest): Promise<Store> {
   if (simulated) return simulated.open(simulatedSettings(request, null));
   if (request.directory === MEMORY) return new BackedStore(await startEmbedded(request, null, null));
   const directory = findDirectory(request);
-  await checkProcess(directory, request.isShared ? 'shared' : 'embedded');
+  const kind = request.isShared ? 'shared' : 'embedded';
+  await checkProcess(directory, kind);
   // Of the processes that share a directory, only the one that becomes its owner needs the disk thread.
-  if (request.isShared) return await openDirectory(request, directory);
+  if (kind === 'shared') return await openDirectory(request, directory, kind);
   const { withEarlyDiskThread } = await import('../../runtimes/host/disk-thread/connections.ts');
-  return await withEarlyDiskThread(() => openDirectory(request, directory));
+  return await withEarlyDiskThread(() => openDirectory(request, directory, kind));
 }
 
-async function openDirectory(request: OpenRequest, directory: DataPath): Promise<Store> {
+async function openDirectory(request: OpenRequest, directory: DataPath, kind: 'embedded' | 'shared'): Promise<Store> {
   await checkDirectory(directory);
   const backup = await parseBackup(request, directory);
   if (backup !== null) {
     const { checkNewStore } = await import('./options/backup-option.ts');
-    await checkNewStore(backup, { directory, name: request.name, isInstance: false }, request.signal);
+    await checkNewStore(backup, { directory, name: request.name, kind }, request.signal);
   }
-  return await createStore(await (request.isShared ? startShared : startEmbedded)(request, directory, backup), backup);
+  const start = kind === 'shared' ? startShared : startEmbedded;
+  return await createStore(await start(request, directory, backup), backup);
 }
 
 async function createStore(backend: Backend, backup: BackupSettings | null): Promise<Store> {
@@ -114,44 +117,35 @@ async function startEmbedded(
   directory: DataPath | null,
   backup: BackupSettings | null,
 ): Promise<Backend> {
-  const { name, keepHistory, memoryBytes, requestLimits, monitoredNamespaces, consensus, timeoutMs, signal } = request;
+  const { name, console, metrics, access, onConsole, timeoutMs, signal } = request;
   // A program that only connects never loads the code that runs a member.
   const { EmbeddedBackend, openFailure } = await import('./member/embedded.ts');
   const listeners = [];
-  if (request.console.at !== null) {
+  if (console.at !== null) {
     const { consoleListener } = await import('../console/listener.ts');
-    const listener = consoleListener(request.console.at, request.console.mode, request.access, request.onConsole);
+    const listener = consoleListener('embedded', console.at, console.mode, access, onConsole);
     listeners.push(await listener.catch((error) => Promise.reject(openFailure(error))));
   }
-  if (request.metrics !== null) {
+  if (metrics !== null) {
     const { metricsListener } = await import('./member/metrics-listener.ts');
-    listeners.push(metricsListener(request.metrics));
+    listeners.push(metricsListener(metrics));
   }
-  const settings = {
-    keepHistory,
-    memoryBytes,
-    requestLimits,
-    monitoredNamespaces,
-    timeoutMs,
-    signal,
-    backup,
-    ...consensus,
-  };
+  const settings = { ...memberSettings(request), timeoutMs, signal, backup };
   return await EmbeddedBackend.start(directory, name, settings, listeners);
 }
 
 async function startShared(request: OpenRequest, directory: DataPath, backup: BackupSettings | null): Promise<Backend> {
-  const { keepHistory, memoryBytes, hasDefaultMemory, requestLimits, monitoredNamespaces, consensus } = request;
-  const settings = { keepHistory, memoryBytes, hasDefaultMemory, requestLimits, monitoredNamespaces, ...consensus };
   const { name, console, metrics, onConsole, signal, timeoutMs } = request;
   const { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory } = request.access;
   const access = { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory }; // an unknown option may not be cloneable
+  const options = { directory, name, settings: memberSettings(request), console, metrics, backup, access, onConsole };
   const { openShared } = await import('./shared/open-shared.ts');
-  return await openShared(
-    { directory, name, settings, console, metrics, backup, access, onConsole },
-    signal,
-    timeoutMs,
-  );
+  return await openShared(options, signal, timeoutMs);
+}
+
+function memberSettings(request: OpenRequest): MemberSettings {
+  const { keepHistory, memoryBytes, hasDefaultMemory, requestLimits, monitoredNamespaces, consensus } = request;
+  return { keepHistory, memoryBytes, hasDefaultMemory, requestLimits, monitoredNamespaces, ...consensus };
 }
 
 /** For an instance whose name is not in `cluster`. */
@@ -177,8 +171,7 @@ async function openClient(request: OpenRequest, { members, tls }: Cluster, name:
 
 /** Starts this instance's member in a thread, and waits until it has joined the cluster. */
 async function openInstance(request: OpenRequest, { members, tls }: Cluster, address: Endpoint): Promise<Store> {
-  const { signal, onConsole, listen, ...instance } = request;
-  const { name, access } = instance;
+  const { name, listen, timeoutMs, console, metrics, access, signal, onConsole } = request;
   checkInstanceOptions(request, tls);
   const simulated = simulatedConnect();
   if (simulated) {
@@ -192,15 +185,10 @@ async function openInstance(request: OpenRequest, { members, tls }: Cluster, add
   if (!(await hasData(directory))) refuseName(checkNewName(name));
   const backup = await parseBackup(request, directory);
   signal?.throwIfAborted();
-  const options = {
-    ...instance,
-    directory,
-    backup,
-    cluster: members,
-    listen: listen === undefined ? address : toEndpoint(listen),
-  };
+  const settings = { ...memberSettings(request), listen: listen === undefined ? address : toEndpoint(listen) };
+  const options = { directory, name, settings, timeoutMs, console, metrics, backup, access };
   const { ThreadedBackend } = await import('./member/threaded.ts');
-  const backend = await ThreadedBackend.start(options, signal, onConsole);
+  const backend = await ThreadedBackend.start({ type: 'instance', instances: members }, options, signal, onConsole);
   if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
   return await createStore(backend, backup);
 }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Store } from '../../../src/exports/coterie.ts';
 import type { Backend } from '../../../src/store/client/backends/backend.ts';
+import { plainOptions } from '../../../src/store/embedded/member/thread-options.fixture.ts';
 import { ThreadedBackend } from '../../../src/store/embedded/member/threaded.ts';
 import { BackedStore } from '../../../src/store/facade/backed-store.ts';
 import { outliving } from '../../../src/store/recipes/embedded.fixture.ts';
@@ -26,8 +27,8 @@ export class Instances {
       (port, index) => ['abc'[index] ?? '', { host: '127.0.0.1', port }] as const,
     );
     const cluster = new Map(places);
-    const start = ([name, listen]: (typeof places)[number]): Promise<Backend> =>
-      ThreadedBackend.start({ access: {}, directory: join(directory, name), name, cluster, listen }, undefined);
+    const start = ([name]: (typeof places)[number]): Promise<Backend> =>
+      ThreadedBackend.start({ type: 'instance', instances: cluster }, plainOptions(join(directory, name), name));
     const backends = await Promise.all(places.map(start));
     return new Instances(
       places.map(([, { host, port }]) => `${host}:${port}`),

@@ -1,4 +1,5 @@
 /** The `backup` option of `open()`, and the checks that run before a store starts with it. Imported only if it is set. */
+
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
@@ -23,6 +24,7 @@ import { DirectoryError, InvalidArgumentError } from '../../client/kv/errors.ts'
 import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
 import { warn, warnOnce } from '../../client/kv/warnings.ts';
 import { needsMigration } from '../../migrations/index.ts';
+import type { MemberKind } from '../../server/index.ts';
 
 /** The option, with the environment as it was when `open()` was called. */
 export interface GivenBackup extends Pick<OptionSource, 'env' | 'workingDirectory'> {
@@ -100,7 +102,7 @@ function toKeepMs(given: string | undefined): number | undefined {
 interface NewStore {
   readonly directory: DataPath;
   readonly name: string;
-  readonly isInstance: boolean;
+  readonly kind: MemberKind['type'];
 }
 
 /**
@@ -141,7 +143,7 @@ async function holdsStore(directory: DataPath): Promise<boolean> {
   }
 }
 
-function remedies(destination: DestinationSettings, { directory, name, isInstance }: NewStore): string {
+function remedies(destination: DestinationSettings, { directory, name, kind }: NewStore): string {
   const hasEndpoint = destination.kind === 'bucket' && !isAtAws(destination);
   const endpoint = hasEndpoint ? '. These commands need --s3-endpoint, unless AWS_ENDPOINT_URL is set' : '';
   const isRenewed = destination.kind === 'bucket' && !('accessKeyId' in destination.credentials);
@@ -150,7 +152,7 @@ function remedies(destination: DestinationSettings, { directory, name, isInstanc
     quotedCommand(shellLine(['coterie', verb, ...argumentWords([destination.name], [...flags, ...common])]));
   const data = flagWords('data', directory.name);
   const restore = command('restore', name === 'a' ? data : [...data, ...flagWords('name', name)]);
-  const takeOver = command('backup', isInstance ? flagWords('endpoints', 'HOST:PORT') : data);
+  const takeOver = command('backup', kind === 'instance' ? flagWords('endpoints', 'HOST:PORT') : data);
   return (
     `If its volume is not mounted, mount it. To restore the store, run ${restore}. ` +
     `To start empty, use another destination, or start once without "backup" and run ${takeOver}${endpoint}`

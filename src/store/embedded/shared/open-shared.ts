@@ -23,10 +23,10 @@ import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { rejectForCaller } from '../../client/kv/caller-stack.ts';
 import { localClock } from '../../client/kv/clock.ts';
 import { warn, warnOnce } from '../../client/kv/warnings.ts';
+import type { Occasion } from '../../server/index.ts';
 import { openFailure } from '../member/embedded.ts';
 import { toMemoryBytes } from '../options/memory-option.ts';
 import { describeMissingBackup, findOtherUser, requireStore } from './directory-checks.ts';
-import type { Occasion } from './owner.ts';
 import { backoffMsSince, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
 import { SharedBackend } from './shared-backend.ts';
@@ -46,7 +46,7 @@ export function openShared(
 }
 
 /**
- * For a command of the CLI, which never creates a store, raises its format, starts a member of a cluster or takes over.
+ * For a command of the CLI, which never creates a store, starts a member of a cluster or takes over.
  * With `needsOwner`, it does not take the lock at all.
  */
 export async function openForCommand(
@@ -131,7 +131,7 @@ async function waitForOwner(
     }
     obstacleMs = outage.isTakeover ? 0 : obstacleMs + REDIAL_MS;
     if (obstacleMs >= OBSTACLE_MS_MIN || localClock.now() > deadlineMs) throw outage.error;
-    // The clients of the owner that is leaving may be of an older version.
+    // The store is in use, so it keeps its name, was never closed, and has clients that a busy port must not keep waiting.
     if (occasion === 'open' && outage.isTakeover && (await readOwner(directory).catch(() => null)))
       occasion = 'takeover';
     if (outage.isTakeover) await untilAborted(pause(backoffMsSince(startMs)), signal);

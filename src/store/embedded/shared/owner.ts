@@ -1,89 +1,116 @@
-import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
-import type { HeldFile } from '../../../runtimes/host/directory/guard.ts';
-import type { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
-import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
-import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
-import type { Thread } from '../../../runtimes/host/thread.ts';
-import type { SecurityOptions } from '../../api/security/options.ts';
-import { backupForThread } from '../../backup/destinations/transfer.ts';
-import type { BackupSettings } from '../../backup/uploader/hosted-uploader.ts';
-import { type WarningCode, warn } from '../../client/kv/warnings.ts';
-import type { MemberSettings, Occasion } from '../member/embedded.ts';
-import { deserializeError, type SerializedError } from '../member/thread-errors.ts';
-import type { ConsoleSettings } from '../options/console-option.ts';
+/** Starts the member of a shared directory, in the member's thread of the process that holds the directory's lock. */
+import { errorMessage } from '../../../kernel/realms.ts';
+import type { HostedUploader } from '../../backup/uploader/hosted-uploader.ts';
+import { localRecordIn, NO_BACKUP } from '../../backup/uploader/local-record.ts';
+import { isWarningEvent } from '../../client/kv/warnings.ts';
+import type { Listener, Occasion, ServerParts, SharedKind } from '../../server/index.ts';
+import { startSharedServer } from '../../server/shared-server.ts';
+import type { MemberEvents, ThreadMember, ThreadOptions } from '../member/thread-protocol.ts';
+import { describeMissingBackup } from './directory-checks.ts';
 
-export type { Occasion };
-
-export interface OwnerOptions {
-  readonly directory: DataPath;
-  readonly name: string;
-  /** Only an `open` that has found no owner raises the format, or fails over a busy port. */
+interface Owner extends ThreadOptions, MemberEvents {
   readonly occasion: Occasion;
-  readonly settings: MemberSettings;
-  readonly console: ConsoleSettings;
-  readonly metrics: Endpoint | null;
-  readonly backup: BackupSettings | null;
-  readonly access: SecurityOptions;
 }
 
-export interface OwnerThreadData extends OwnerOptions {
-  readonly claim: HeldFile;
-}
+const NO_LISTENER: Listener = { close: async () => {} };
 
-export type OwnerMessage =
-  | { readonly type: 'started'; readonly consoleUrl: string | null }
-  | { readonly type: 'warning'; readonly code: WarningCode; readonly message: string }
-  | { readonly type: 'failed'; readonly failure: SerializedError };
-
-/** Runs the member of a shared directory in a thread, and releases the directory's lock when that thread has ended. */
-export class Owner {
-  /** Resolves with the console's URL once the socket is open. Rejects, after the lock is released, if it never opens. */
-  readonly started: Promise<string | null>;
-  /** Resolves with the cause once the member has stopped and the lock is released. */
-  readonly ended: Promise<Error>;
-  readonly #thread: Thread;
-  readonly #listening = Promise.withResolvers<string | null>();
-  readonly #isCommand: boolean;
-  #failure: Error | null = null;
-
-  constructor(lock: DirectoryLock, options: OwnerOptions) {
-    this.#isCommand = options.occasion === 'command';
-    const { backup, transferList } = backupForThread(options.backup);
-    this.#thread = startNodeThread('owner', {
-      name: `member ${options.name}`,
-      data: { ...options, backup, claim: lock.claim } satisfies OwnerThreadData,
-      transferList,
-      onMessage: (message: OwnerMessage) => this.#onMessage(message),
-    });
-    this.#thread.worker.unref();
-    this.ended = this.#thread.ended.then(async (cause) => {
-      await lock.release().catch(() => {}); // the lock's socket is closed even if its files remain
-      return this.#failure ?? cause;
-    });
-    this.started = this.#listening.promise;
-    void this.ended.then(this.#listening.reject);
-  }
-
-  async close(): Promise<void> {
-    this.#thread.worker.ref();
-    this.#thread.port.postMessage('close');
-    await this.ended;
-  }
-
-  #onMessage(message: OwnerMessage): void {
-    switch (message.type) {
-      case 'started':
-        this.#listening.resolve(message.consoleUrl);
-        break;
-      case 'warning':
-        // A command cannot know whether the service compacts its history.
-        if (!this.#isCommand || message.code !== 'mostlyHistory') warn(message.code, message.message);
-        break;
-      case 'failed':
-        this.#failure = deserializeError(message.failure);
-        break;
-      default:
-        message satisfies never;
+/**
+ * Resolves once the socket is open.
+ * @param closing  its abort cuts the start short, and makes the thread close the member
+ */
+export async function startOwner(
+  kind: SharedKind,
+  options: ThreadOptions,
+  events: MemberEvents,
+  closing: AbortController,
+): Promise<ThreadMember> {
+  const { directory, name, settings } = options;
+  const { occasion } = kind;
+  const owner = { ...options, ...events, occasion };
+  let uploader: HostedUploader | null = null;
+  // As the first listener, it is closed last, when no process can write any more.
+  const upload = async (parts: ServerParts): Promise<Listener> => {
+    const hosted = await startUploader(owner, parts);
+    uploader = hosted;
+    return hosted === null ? NO_LISTENER : { close: () => hosted.close().then(() => hosted.closeAgain()) };
+  };
+  const server = await startSharedServer({
+    ...settings,
+    kind,
+    name,
+    directory: directory.name,
+    dataPath: directory,
+    signal: closing.signal,
+    listeners: [upload, (parts) => serveConsole(owner, parts), (parts) => serveMetrics(owner, parts)],
+    onFailed: (error) => {
+      events.onStopped(error);
+      closing.abort(); // so that another process can take over
+    },
+    onLog: (message, fields) => {
+      // A command cannot know whether the service compacts its history.
+      if (occasion === 'command' && fields?.event === 'mostlyHistory') return;
+      if (isWarningEvent(fields?.event)) events.onWarning(fields.event, message);
+    },
+  });
+  const close = async (): Promise<void> => {
+    await uploader?.close();
+    await server.close();
+  };
+  try {
+    if (occasion === 'open') {
+      await server.member.applyRetention(); // the process may exit before the first periodic check
+      await server.monitor.checkWarnings();
     }
+  } catch (error) {
+    await close();
+    throw error;
   }
+  return { close };
+}
+
+async function startUploader(owner: Owner, parts: ServerParts): Promise<HostedUploader | null> {
+  const { backup, onWarning } = owner;
+  if (backup === null) {
+    noteMissingBackup(owner, parts);
+    return null;
+  }
+  const { HostedUploader } = await import('../../backup/uploader/hosted-uploader.ts');
+  const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
+  const destination = new BackgroundDestination(backup.destination); // its thread ends with this one
+  const uploader = new HostedUploader(parts.member, { ...backup, destination, onWarning });
+  uploader.start();
+  return uploader;
+}
+
+/** The previous owner may have been the last process with the option, so that no other can warn. */
+function noteMissingBackup({ directory, occasion, onWarning }: Owner, { member }: ServerParts): void {
+  const { guard } = member.node;
+  if (guard === null || occasion === 'command') return;
+  const record = localRecordIn(guard);
+  if ((record.read() ?? NO_BACKUP).destinationId === null) return;
+  record.write(NO_BACKUP);
+  if (occasion === 'takeover') onWarning('backupFailing', describeMissingBackup(directory));
+}
+
+async function serveConsole(owner: Owner, parts: ServerParts): Promise<Listener> {
+  const { at, mode } = owner.console;
+  if (at === null) return NO_LISTENER;
+  const { consoleListener } = await import('../../console/listener.ts');
+  return consoleListener('shared', at, mode, owner.access, owner.onConsole)
+    .then((listen) => listen(parts))
+    .catch((error) => goOnWithout(owner, 'console', error));
+}
+
+async function serveMetrics(owner: Owner, parts: ServerParts): Promise<Listener> {
+  if (owner.metrics === null) return NO_LISTENER;
+  const { metricsListener } = await import('../member/metrics-listener.ts');
+  return metricsListener(owner.metrics)(parts).catch((error) => goOnWithout(owner, 'metrics', error));
+}
+
+/** A port that cannot be opened fails an `open()`, but not a takeover, for which other processes are waiting. */
+function goOnWithout({ directory, occasion, onWarning }: Owner, port: 'console' | 'metrics', error: unknown): Listener {
+  if (occasion === 'open') throw error;
+  const message = `this process has taken over "${directory.name}", but serves no ${port}: ${errorMessage(error)}`;
+  onWarning(`${port}NotServed`, message);
+  return NO_LISTENER;
 }

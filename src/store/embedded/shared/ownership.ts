@@ -12,8 +12,10 @@ import { localClock } from '../../client/kv/clock.ts';
 import { DirectoryError, InUseError } from '../../client/kv/errors.ts';
 import { warn } from '../../client/kv/warnings.ts';
 import { needsMigration, ownerAfterMigration } from '../../migrations/index.ts';
+import type { Occasion } from '../../server/index.ts';
+import { ThreadHost } from '../member/thread-host.ts';
+import type { ThreadOptions } from '../member/thread-protocol.ts';
 import { findOtherUser, refuseClusterMember, requireStore } from './directory-checks.ts';
-import { type Occasion, Owner, type OwnerOptions } from './owner.ts';
 import { Replacement } from './replacement.ts';
 
 /** After its member has failed, a process leaves the lock to the others for this long. Each further failure doubles it. */
@@ -22,7 +24,7 @@ const BACKOFF_MS_MAX = 30_000;
 /** The backoff starts over after this long without a failure. A start proves nothing, because a write may fail again. */
 const BACKOFF_RESET_MS = 120_000;
 
-export interface OwnershipOptions extends Omit<OwnerOptions, 'occasion'> {
+export interface OwnershipOptions extends ThreadOptions {
   readonly onConsole: (url: string) => void;
 }
 
@@ -33,6 +35,13 @@ export interface Outage {
   /** Set while the owner is checking a large data file, which takes as long as it takes to read. */
   readonly isChecking?: true;
   readonly error: Error;
+}
+
+/** This process as the directory's owner. */
+interface Owner {
+  readonly host: ThreadHost;
+  /** Resolves with the cause once the member's thread has ended and the lock is released. */
+  readonly released: Promise<Error>;
 }
 
 export class Ownership {
@@ -90,7 +99,12 @@ export class Ownership {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([this.#claiming, this.#owner?.close()]); // closing an owner cuts its start short
+    await Promise.all([this.#claiming, this.#closeOwner()]);
+  }
+
+  /** Also cuts a start short. A failure to close loses nothing, because the next owner recovers from the log. */
+  async #closeOwner(): Promise<void> {
+    await Promise.allSettled([this.#owner?.host.close(), this.#owner?.released]);
   }
 
   async #claim(occasion: Occasion | null): Promise<Outage | null> {
@@ -133,28 +147,30 @@ export class Ownership {
       return name;
     }
     const { node } = await requireStore(directory);
-    if (occasion === 'command') {
-      refuseClusterMember(directory);
-    }
+    if (occasion === 'command') refuseClusterMember(directory);
     return node;
   }
 
   async #start(occasion: Occasion, name: string): Promise<void> {
     const { onConsole, ...options } = this.#options;
     const lock = await lockDirectory(options.directory, true);
+    let owner: Owner;
     let consoleUrl: string | null;
     try {
-      this.#owner = new Owner(lock, { ...options, name, occasion });
-      if (this.#isClosed) await this.#owner.close();
-      consoleUrl = await this.#owner.started;
+      const settings = { ...options.settings, claim: lock.claim };
+      const host = new ThreadHost({ kind: { type: 'shared', occasion }, options: { ...options, name, settings } });
+      // The lock's socket is closed even if its files remain.
+      owner = { host, released: host.ended.finally(() => lock.release().catch(() => {})) };
+      this.#owner = owner;
+      if (this.#isClosed) void this.#closeOwner();
+      consoleUrl = await host.started;
     } catch (error) {
+      await (this.#owner?.released ?? lock.release());
       this.#owner = null;
-      await lock.release();
       throw error;
     }
-    const owner = this.#owner;
     this.#replacement.rememberStore();
-    void owner.ended.then((cause) => {
+    void owner.released.then((cause) => {
       if (this.#owner === owner) this.#owner = null;
       if (this.#isClosed) return;
       if (isError(cause, 'directoryLost')) this.#failure = null; // earlier failures concern another store
