@@ -1,5 +1,6 @@
 /** During a deploy, processes of the previous release and of this version share one directory. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -10,16 +11,21 @@ import { Subprocess } from '../../support/subprocess.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 
-/** Increments a counter for each line on its input, and prints the line with the result. */
+/**
+ * Increments a counter for each line on its input, and prints the line with the result. The increment uses the native
+ * protocol, and the status uses gRPC. It closes the store at the end of its input.
+ */
 const COUNTER = `
   import { createInterface } from 'node:readline';
   const [library, directory] = process.argv.slice(1);
   const { open } = await import(library);
   const store = await open(directory, { shared: true });
-  for await (const line of createInterface({ input: process.stdin })) console.log(line, await store.increment('count'));
+  for await (const line of createInterface({ input: process.stdin }))
+    console.log(line, await store.increment('count'), (await store.status()).name);
+  await store.close();
 `;
 
-test(`${RELEASE_0_10.version} and this version serve each other, and take over from each other after a kill`, async (t) => {
+test(`${RELEASE_0_10.version} and this version serve each other, and take over from each other after a kill or a close`, async (t) => {
   const { checkout: released } = await unpackRelease(RELEASE_0_10.commit);
   const directory = temporaryDirectory(t);
   const start = (name: string, checkout: string): Subprocess => {
@@ -31,7 +37,7 @@ test(`${RELEASE_0_10.version} and this version serve each other, and take over f
   const increment = async (caller: Subprocess, { owner }: { owner: Subprocess }): Promise<void> => {
     count += 1;
     caller.child.stdin.write(`${count}:\n`);
-    assert.equal(await caller.line(new RegExp(`^${count}:`)), `${count}: ${count}`);
+    assert.equal(await caller.line(new RegExp(`^${count}:`)), `${count}: ${count} a`);
     assert.equal(findPrivateSocket(directory)?.pid, owner.pid);
   };
 
@@ -46,4 +52,10 @@ test(`${RELEASE_0_10.version} and this version serve each other, and take over f
   await increment(second, { owner: old });
   await old.kill();
   await increment(second, { owner: second });
+
+  await using secondOld = start('the second process of the release', released);
+  await increment(secondOld, { owner: second });
+  second.child.stdin.end();
+  await once(second.child, 'exit');
+  await increment(secondOld, { owner: secondOld });
 });

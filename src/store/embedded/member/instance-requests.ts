@@ -1,4 +1,5 @@
 /** Executes the requests of `ThreadedBackend` in the thread of an instance's member. Each request gets one response. */
+import { nextTurn } from '../../../runtimes/host/time.ts';
 import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
@@ -31,7 +32,11 @@ export async function serveInstance(
   events: MemberEvents,
 ): Promise<ThreadMember> {
   const server = await startInstance(kind, options, events);
-  return { handle: (request) => handle(request, server, options), close: server.close };
+  return {
+    handle: (request) => handle(request, server, options),
+    // The requests that the close has ended get their responses before the thread exits.
+    close: () => server.close().finally(nextTurn),
+  };
 }
 
 async function handle(

@@ -19,8 +19,7 @@ let member: ThreadMember | null = null;
 
 port.on('message', (message: ToThread) => (message.type === 'close' ? closing.abort() : respond(message)));
 await run().catch((error) => post({ type: 'failed', error: serializeError(error) }));
-// The requests that the close has rejected get their responses first. The exit ends only this thread.
-setImmediate(() => process.exit());
+process.exit(); // ends only this thread
 
 async function run(): Promise<void> {
   let consoleUrl: string | null = null;

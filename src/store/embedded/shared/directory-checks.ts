@@ -51,8 +51,3 @@ export function refuseClusterMember(directory: DataPath): void {
     "give the cluster's addresses in --endpoints. To read a copy of a member, see 'coterie member salvage --help'";
   throw new DirectoryError('directoryForeign', `${problem}: ${remedy}`);
 }
-
-export function describeMissingBackup(directory: DataPath): string {
-  const problem = `"${directory.name}" is not backed up, because the process that runs its store has no "backup" option`;
-  return `${problem}: pass that option to every open()`;
-}

@@ -22,11 +22,11 @@ import { requireInstallation } from '../../../runtimes/host/installation.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { rejectForCaller } from '../../client/kv/caller-stack.ts';
 import { localClock } from '../../client/kv/clock.ts';
-import { warn, warnOnce } from '../../client/kv/warnings.ts';
+import { describeMissingBackup, warn, warnOnce } from '../../client/kv/warnings.ts';
 import type { Occasion } from '../../server/index.ts';
 import { openFailure } from '../member/embedded.ts';
 import { toMemoryBytes } from '../options/memory-option.ts';
-import { describeMissingBackup, findOtherUser, requireStore } from './directory-checks.ts';
+import { findOtherUser, requireStore } from './directory-checks.ts';
 import { backoffMsSince, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
 import { SharedBackend } from './shared-backend.ts';
@@ -106,7 +106,7 @@ async function warnUnlessOwnerUploads(
   if (backend.isOwner || findPrivateSocket(directory.path)?.isCommand) return;
   const status = await backend.status(signal).catch(() => null); // the owner is changing
   signal?.throwIfAborted();
-  if (status !== null && status.backup === undefined) warn('backupFailing', describeMissingBackup(directory));
+  if (status !== null && status.backup === undefined) warn('backupFailing', describeMissingBackup(directory.name));
 }
 
 /** Resolves once a process listens in the directory, which may be this one. */

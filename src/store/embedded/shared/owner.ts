@@ -2,11 +2,10 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { HostedUploader } from '../../backup/uploader/hosted-uploader.ts';
 import { localRecordIn, NO_BACKUP } from '../../backup/uploader/local-record.ts';
-import { isWarningEvent } from '../../client/kv/warnings.ts';
+import { describeMissingBackup, isWarningEvent } from '../../client/kv/warnings.ts';
 import type { Listener, Occasion, ServerParts, SharedKind } from '../../server/index.ts';
 import { startSharedServer } from '../../server/shared-server.ts';
 import type { MemberEvents, ThreadMember, ThreadOptions } from '../member/thread-protocol.ts';
-import { describeMissingBackup } from './directory-checks.ts';
 
 interface Owner extends ThreadOptions, MemberEvents {
   readonly occasion: Occasion;
@@ -89,7 +88,7 @@ function noteMissingBackup({ directory, occasion, onWarning }: Owner, { member }
   const record = localRecordIn(guard);
   if ((record.read() ?? NO_BACKUP).destinationId === null) return;
   record.write(NO_BACKUP);
-  if (occasion === 'takeover') onWarning('backupFailing', describeMissingBackup(directory));
+  if (occasion === 'takeover') onWarning('backupFailing', describeMissingBackup(directory.name));
 }
 
 async function serveConsole(owner: Owner, parts: ServerParts): Promise<Listener> {
