@@ -24,6 +24,7 @@ import {
   type Rejection,
   redactRefusal,
 } from './handshake.ts';
+import { OutdatedPeerError } from './release-check.ts';
 import { writeParts } from './write.ts';
 
 export interface ConnectionOptions {
@@ -328,7 +329,7 @@ export class Connection {
    * Ends a failed handshake. Finding that a peer belongs to another cluster can make this node shut down, so that is
    * reported only for connections that this node dialed.
    */
-  #refuse(greeting: Greeting, { reason, verdict, ownRefusal }: Rejection): void {
+  #refuse(greeting: Greeting, { reason, verdict, ownRefusal, isOutdated }: Rejection): void {
     const { own, dialled, checksCertificates, clientAddress } = this.#options;
     const { node, names } = own;
     const isForeign = isOtherCluster(greeting, names);
@@ -347,7 +348,7 @@ export class Connection {
     } else if (isForeign) {
       this.#options.onForeign(dialled, greeting);
     }
-    this.#end(new Error(reason), () => this.#socket.destroySoon());
+    this.#end(isOutdated ? new OutdatedPeerError(reason) : new Error(reason), () => this.#socket.destroySoon());
   }
 
   #greet(to: NodeId): void {

@@ -22,6 +22,7 @@ import type { Log } from '../log.ts';
 import { defer } from '../time.ts';
 import { type Connection, SilenceError } from './connection.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
+import { OutdatedPeerError } from './release-check.ts';
 
 /** The interval at which the transport calls `check`. */
 export const CHECK_INTERVAL_MS = 1_000;
@@ -33,11 +34,16 @@ const RETRY_MS_MAX = 2_000;
  */
 const REVERSE_DIAL_AFTER_MS = 3_000;
 /**
+ * Only the node that dials is told why it is refused. So after refusing an outdated peer, this node pauses long enough
+ * for that peer's reverse dial, which every release has. An upgraded peer does not wait for the pause to end either.
+ */
+const OUTDATED_RETRY_MS = 2 * REVERSE_DIAL_AFTER_MS;
+/**
  * Above the three seconds that may pass between the pings of an idle connection. And low enough for a lease of ten
  * seconds, which may have only 6.4 s left, to outlast the silence and the election after it.
  */
 const SECOND_DIAL_AFTER_MS = 4_000;
-/** The node that sorts last waits this much longer. It dials at all because a peer of 0.9 or older would not. */
+/** The node that sorts last waits this much longer, so that it dials only if the other has not noticed the silence. */
 const REVERSE_SECOND_DIAL_DELAY_MS = 500;
 /** A peer replies to a second dial before it closes the old connection, so the reply cannot be far behind that close. */
 const REPLY_AFTER_CLOSE_MS_MAX = 2_000;
@@ -270,6 +276,7 @@ export class PeerLink {
     this.#failures += 1;
     if (this.#onAnswer !== null && this.#failures < this.endpoints.length) return this.dial();
     this.endContact(false);
-    if (this.#dialsFirst) this.#scheduleDial(backOffMs * (0.5 + Math.random() / 2), () => this.dial());
+    const delayMs = error instanceof OutdatedPeerError ? OUTDATED_RETRY_MS : backOffMs * (0.5 + Math.random() / 2);
+    if (this.#dialsFirst) this.#scheduleDial(delayMs, () => this.dial());
   }
 }

@@ -15,6 +15,7 @@ import { RefusedError } from '../kv/errors.ts';
 import { inBackground } from '../kv/traces.ts';
 import type { Login } from './login.ts';
 import { MemberChoice } from './member-choice.ts';
+import { checkClusterRelease } from './outdated-cluster.ts';
 import { mayLeadToOthers, redialDelayMs, withJitter } from './redial.ts';
 import type { RemoteBackend } from './remote.ts';
 
@@ -95,6 +96,8 @@ interface Link {
   cancelTimer: () => void;
   /** Whether the last view on the current connection named no leader. */
   isLeaderless: boolean;
+  /** Why the member on the current connection is too old for this client, or null. Such a member gets no requests. */
+  outdated: string | null;
   /** Whether a connection that was in service has failed since the last message. */
   isLost: boolean;
   /** Null unless the link's member has no leader, and the address may lead to other members. */
@@ -134,6 +137,8 @@ export interface LinksListener {
   onReplaced(): void;
   /** Called when a member rejects the login and no other member is reachable. */
   onRefused(code: StoreErrorCode): void;
+  /** Called when `isOutdated` has become true, and again with each heartbeat of such a member. */
+  onOutdated(): void;
 }
 
 /**
@@ -201,6 +206,19 @@ export class Links {
     return [...this.#links.values()]
       .filter(({ at, isVerified }) => isVerified || this.#given.includes(at))
       .map(({ at }) => at);
+  }
+
+  /**
+   * Whether the only members that respond belong to a working cluster that is too old for this client. An old member
+   * without a leader does not count, because it may be the only one that an upgrade has left behind.
+   */
+  get isOutdated(): boolean {
+    if (this.#reachable.size > 0) return false;
+    return this.#links.values().some(({ outdated, isLeaderless }) => outdated !== null && !isLeaderless);
+  }
+
+  outdatedAt(at: string): string | null {
+    return this.#links.get(at)?.outdated ?? null;
   }
 
   tlsFailureAt(at: string): string | null {
@@ -343,11 +361,22 @@ export class Links {
 
   #onView(link: Link, view: View): void {
     link.isLeaderless = view.leader === null;
+    link.outdated = checkClusterRelease(view);
     if (!this.#isInUse(link) && !this.#promote(link, view)) return;
+    if (link.outdated !== null) return this.#onOutdated();
     if (view.clusterId === this.#clusterId || this.#adopt(link, view.clusterId)) this.#onViewOfCluster(link, view);
     const isReached = (name: string): boolean => this.#reachable.has(address(name));
     if (!link.isLeaderless || !mayLeadToOthers(link.at, view.name, view.members, isReached)) endSearch(link);
     else if (link.search === null) this.#startSearch(link);
+  }
+
+  /** The link stays open, because a later view shows when the cluster has been upgraded. */
+  #onOutdated(): void {
+    if (this.protocol !== 'native') {
+      this.protocol = 'native'; // gRPC would reach the same member
+      this.#changed();
+    }
+    if (this.isOutdated) this.#listener.onOutdated();
   }
 
   #onViewOfCluster(link: Link, view: View): void {
@@ -423,7 +452,7 @@ export class Links {
       link.isLost = true;
       this.#listener.onLost(link.at);
     }
-    Object.assign(link, { channel: null, member: null, isLeaderless: false });
+    Object.assign(link, { channel: null, member: null, isLeaderless: false, outdated: null });
     link.failures += 1;
     if (!this.#isInUse(link)) return;
     if (link.state === 'refused') return this.#changed();
@@ -465,6 +494,7 @@ function createLink(at: string): Link {
     receivedBytes: 0,
     cancelTimer: () => {},
     isLeaderless: false,
+    outdated: null,
     isLost: false,
     search: null,
   };
@@ -488,6 +518,6 @@ function markAlive(link: Link): void {
   link.receivedBytes = link.channel?.receivedBytes ?? 0;
 }
 
-function isFirstAttempt({ channel, member, failures }: Link): boolean {
-  return channel !== null && member === null && failures === 0;
+function isFirstAttempt({ channel, member, outdated, failures }: Link): boolean {
+  return channel !== null && member === null && outdated === null && failures === 0;
 }

@@ -27,11 +27,7 @@ export class Counters {
     validateIncrement(by, options);
     const key = toKey(given);
     const { ttlMs, signal } = options;
-    const inTransaction = async (transaction: Transaction): Promise<number> => {
-      await transaction.get(key);
-      // A cluster that has just started reports its format only once it has a leader, which the read has waited for.
-      return (await this.#command(key, by, options)) ?? transaction.increment(key, by, { ttlMs });
-    };
+    const inTransaction = (transaction: Transaction): Promise<number> => transaction.increment(key, by, { ttlMs });
     return (await this.#command(key, by, options)) ?? retryOnConflict(this.#store, inTransaction, { signal });
   }
 

@@ -82,7 +82,7 @@ export class SharedBackend implements Backend {
     return this.#native.requestBytesMax;
   }
 
-  /** Resolves once an owner has responded, and so has reported the store's format. */
+  /** Resolves once an owner has responded. */
   async connect(signal: AbortSignal | undefined): Promise<void> {
     this.#native.connect();
     const deadlineMs = localClock.now() + TAKEOVER_MS_MAX;

@@ -61,6 +61,25 @@ export function occasionOf(kind: MemberKind = SERVER): Occasion | null {
   }
 }
 
+/**
+ * Returns whether the member may raise its store above `BASE_FORMAT`. A command must leave a directory readable for the
+ * program that owns it, which may run the previous release. So must a process that takes over from such a program.
+ */
+export function mayEndRollback(kind: MemberKind = SERVER): boolean {
+  switch (kind.type) {
+    case 'server':
+    case 'embedded':
+    case 'instance':
+      return true;
+    case 'shared':
+      return kind.occasion === 'open';
+    case 'offline':
+      return false;
+    default:
+      return kind satisfies never;
+  }
+}
+
 /** Returns whether the member keeps its process or thread alive until it stops. An open peer port always does. */
 export function keepsProcess(kind: MemberKind = SERVER): boolean {
   return kind.type !== 'embedded';

@@ -1,6 +1,5 @@
 import { crc32 } from 'node:zlib';
 import { encode } from '../../../kernel/data/encode.ts';
-import { VERSION } from '../../../kernel/version.ts';
 import {
   CORRUPTION_ADVICE,
   describeStall,
@@ -35,7 +34,7 @@ import { isOwnClient } from './user-agent.ts';
 
 /**
  * The etcd API version that a member reports. Clients parse it as a semantic version, and some use it to detect
- * features. Coterie's own version is in the `coterie-version` header of the Status response.
+ * features. Coterie's own version is in the field `coterieVersion` of the Status response.
  */
 export const ETCD_API_VERSION = '3.7.0';
 /** The version of the schema of etcd's snapshots. etcd refuses one that is newer than itself. */
@@ -92,9 +91,7 @@ export function serveMaintenance(
   member: Member,
   { writeSnapshot = streamBackup, reportsQuotaSize = false }: MaintenanceOptions,
 ): void {
-  const versionHeader = [['coterie-version', VERSION]] as const;
   registry.unary(maintenanceService.status, async (_request, caller) => {
-    caller.sendHeaders(versionHeader);
     await Promise.all([member.refresh(), waitForHistoryEstimate(member, caller)]);
     const status = member.status();
     const embedded = caller.origin.principal === TRUSTED ? embeddedStatus(status) : null;

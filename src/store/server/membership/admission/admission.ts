@@ -86,7 +86,7 @@ export class Admission {
     const { node, lifecycle, environment } = this.#member;
     this.#member.connectPeers();
     const peers = await node.contactPeers(PEER_ANSWER_MS_MAX);
-    this.#decide({ type: 'answers', accepting: new Map(Array.from(peers, (peer) => [peer, node.formatOf(peer)])) });
+    this.#decide({ type: 'answers', accepting: peers });
     await this.#throwIfStopped();
     await this.#forgetRefusals(peers.size > 0);
     node.releaseMessages();

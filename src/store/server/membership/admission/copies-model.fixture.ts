@@ -14,7 +14,6 @@ import assert from 'node:assert/strict';
 import type { Model } from '../../../../exports/check.ts';
 import { clone } from '../../../../kernel/data/clone.ts';
 import { membershipOf } from '../../../../replication/membership/membership.ts';
-import { FORMAT } from '../../../../runtimes/host/directory/format.ts';
 import type { Incarnation, LastSeen } from '../../../../runtimes/host/directory/incarnations.ts';
 import type { Endpoint } from '../../../../runtimes/host/net/endpoint.ts';
 import { type Greeting, type HandshakeDecision, type Hello, helloTo } from '../../../../runtimes/host/net/handshake.ts';
@@ -217,8 +216,8 @@ class Transition {
     const [refusal] = answers.flatMap((answer) => (answer.type === 'refuse' && answer.ownRefusal) || []);
     if (refusal !== undefined)
       return this.#refuse(caller, { [refusal.verdict]: { clusterId: CLUSTER.clusterId, by: refusal.by } });
-    const formats = new Map(accepting.map(({ name }) => [name, FORMAT]));
-    if (this.#decide(caller, { type: 'answers', accepting: formats }).type === 'stop') return;
+    const names = new Set(accepting.map(({ name }) => name));
+    if (this.#decide(caller, { type: 'answers', accepting: names }).type === 'stop') return;
     for (const peer of accepting) {
       this.#attach(caller, peer);
       this.#attach(peer, caller);
