@@ -78,7 +78,7 @@ test('three members that are restored one by one form a cluster, and another tok
   assert.deepEqual(listed.sort(), members.map(({ peer }) => url(peer)).sort());
 });
 
-test("'coterie etcd' sends etcd's format to etcdctl, and Coterie's to 'backup' of every release", {
+test("'coterie etcd' sends etcd's format to etcdctl, and Coterie's to 'backup' of this release and the last", {
   skip,
 }, async (t) => {
   const [client, peer] = await freePorts(2);
@@ -90,19 +90,7 @@ test("'coterie etcd' sends etcd's format to etcdctl, and Coterie's to 'backup' o
   assert.match(await readFile(file, 'latin1'), /\$2b\$10\$/);
   const backup = ['backup', file, '--endpoints', `127.0.0.1:${client}`];
   await printed(...backup);
-  for (const commit of [
-    'bb9b3f3',
-    '39c9ff22',
-    '136f8113',
-    '67963e5b',
-    '5aeba2db',
-    'efeaf377',
-    '72b55418',
-    'fbe3511c',
-    '822f9756',
-  ] as const) {
-    const { code, stderr } = await execute(process.execPath, [(await unpackRelease(commit)).main, ...backup]);
-    assert.equal(code, 0, stderr);
-    assert.equal(JSON.parse((await printed('restore', file, '--check', '--json')).stdout).format, 'coterie');
-  }
+  const { code, stderr } = await execute(process.execPath, [(await unpackRelease('822f9756')).main, ...backup]);
+  assert.equal(code, 0, stderr);
+  assert.equal(JSON.parse((await printed('restore', file, '--check', '--json')).stdout).format, 'coterie');
 });

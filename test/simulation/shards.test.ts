@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { replayTrace } from '../../src/exports/kernel.ts';
 import type { Moment } from '../../src/exports/protocols.ts';
 import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
-import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
 import { type Lock, readWriteSetOf } from '../../src/store/api/read-write-set.ts';
 import {
   decodeRequest,
@@ -26,14 +25,13 @@ import { scenarioOf, shipped } from './shipped.ts';
 /** A search ends long before this seed, however a change has shifted the seeds. */
 const SEEDS_MAX = 100;
 
-// One seed runs in each format. `seeds.long.test.ts` runs more of them.
+// `seeds.long.test.ts` runs more seeds.
 for (const name of ['shards', 'partitions']) {
   test(`a store that grows is strictly serializable and loses nothing, while ${scenarioOf(name).about}`, () => {
     const trial = shipped(name);
-    for (const [index, format] of [FORMAT, FORMAT - 1].entries()) {
-      const plan = trial.plan(index + 1);
-      const { failure, answered } = trial.run({ ...plan, system: { ...plan.system, format } });
-      assert.equal(failure, null, `seed ${index + 1} of ${name}, in format ${format}`);
+    for (const seed of [1, 2]) {
+      const { failure, answered } = trial.run(trial.plan(seed));
+      assert.equal(failure, null, `seed ${seed} of ${name}`);
       assert(answered > 0);
     }
   });

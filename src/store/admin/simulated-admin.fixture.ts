@@ -11,8 +11,8 @@ import { PlacedCluster } from '../sharding/placement/placed.fixture.ts';
 
 /** Simulates a cluster whose nodes execute the steps of restores and disaster recovery. Node `a` must survive. */
 export class AdministeredCluster extends PlacedCluster {
-  constructor(voters: readonly NodeId[], learners: readonly NodeId[], seed = 1, format: number = FORMAT) {
-    const initial = { ...membershipOf(voters), learners, format };
+  constructor(voters: readonly NodeId[], learners: readonly NodeId[], seed = 1) {
+    const initial = { ...membershipOf(voters), learners, format: FORMAT };
     const nodes = new Map([...voters, ...learners].map((node) => [node, shardableNode({ initial })]));
     super(voters, learners, { seed, nodes, paranoid: false });
   }

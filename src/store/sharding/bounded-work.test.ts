@@ -20,8 +20,8 @@ import { GroupReplica } from './shard/replica.ts';
 const RIGHT = 3;
 const ALL = { end: bytes('z') };
 
-function storeOf(options = {}, format = FORMAT) {
-  return new ByHand({ initial: { ...membershipOf(NODES), format }, ...options });
+function storeOf(options = {}) {
+  return new ByHand({ initial: { ...membershipOf(NODES), format: FORMAT }, ...options });
 }
 
 function callAll(store, requests) {
@@ -63,15 +63,6 @@ describe('leases that expire together', () => {
       assert(revisionOf(store) - before < 200, `${revisionOf(store) - before} revisions`);
     });
   }
-
-  test('are revoked one at a time until every member can execute a batch', () => {
-    const store = storeOf({}, 6);
-    grant(store, { count: 20, prefixes: ['a'] });
-    const before = revisionOf(store);
-    store.until(() => leasesOf(store).size === 0);
-    assert.equal(store.keys(), '');
-    assert(revisionOf(store) - before >= 20 * 4);
-  });
 
   test('are not held up by those with keys in a failed shard, which lock nothing and end when it returns', () => {
     const store = storeOf();
@@ -208,8 +199,8 @@ describe('a large delete', () => {
   const removeAll = (prefix, options = {}) => remove(bytes(prefix), { end: bytes(`${prefix}~`), ...options });
   const countOf = (store, revision = 0) => store.call(range(bytes('a'), { ...ALL, countOnly: true, revision })).count;
 
-  function filled(format = FORMAT) {
-    const store = storeOf({ limits: { deleteKeysMax: 7 } }, format);
+  function filled() {
+    const store = storeOf({ limits: { deleteKeysMax: 7 } });
     for (const prefix of 'abn') store.call(txn([], keys(prefix)));
     store.wait(100);
     return store;
@@ -257,12 +248,5 @@ describe('a large delete', () => {
   test('returns the previous values', () => {
     const { deleted, previous } = filled().call(removeAll('a', { previous: true }));
     assert.deepEqual([deleted, previous.length], [100, 100]);
-  });
-
-  test('takes one command until every member can divide it', () => {
-    const store = filled(6);
-    const commits = store.hold(2, 'commit');
-    assert.equal(store.call(removeAll('a')).deleted, 100);
-    assert.deepEqual([countOf(store), commits.held], [200, []]);
   });
 });

@@ -227,33 +227,17 @@ test('another user is refused, and writes nothing', { skip: process.getuid() !==
   );
 });
 
-for (const commit of sample(['bb9b3f3', '39c9ff22', '136f8113', '67963e5b'], (_, index) => index === 0)) {
-  test(`only an open that finds no owner raises the format of ${commit}`, async (t) => {
+for (const commit of sample(['d408555', 'bb9b3f3', '39c9ff22', '136f8113', '67963e5b'], (_, index) => index < 2)) {
+  test(`a command raises the format of ${commit}, and a program joins it and takes over`, async (t) => {
     const directory = join(await unpack(t, commit, 'one-member'), 'a');
-    const { format } = identityOf(directory);
     const command = await openForCommand(directory, { needsOwner: false });
+    assert.equal(identityOf(directory).format, BASE_FORMAT);
     await using store = await open(directory, SHARED);
+    assert.equal(await store.increment('openers'), 1);
     await command.close();
-    assert.equal(await store.increment('takeovers'), 1);
-    await delay(1_000); // time for several checks for an upgrade
-    await store.close();
-    assert.equal(identityOf(directory).format, format);
-
-    await using _first = await open(directory, SHARED);
-    await until(
-      () => identityOf(directory).format === BASE_FORMAT || undefined,
-      () => 'the format was not raised',
-    );
+    assert.equal(await store.increment('openers'), 2);
   });
 }
-
-test('a format without the native protocol is raised by an open, and refused by a command', async (t) => {
-  const directory = join(await unpack(t, 'd408555', 'one-member'), 'a');
-  await assert.rejects(openForCommand(directory, { needsOwner: false }), { code: 'directoryFormat' });
-  assert.equal(identityOf(directory).format, 4);
-  await using store = await open(directory, SHARED);
-  assert.equal(await store.increment('openers'), 1);
-});
 
 test('openers that start together migrate a directory of release 0.1', async (t) => {
   const parent = temporaryDirectory(t);

@@ -1,5 +1,5 @@
 /**
- * Deploys and rolls back real processes beside 0.5 and later releases, under load.
+ * Deploys and rolls back real processes beside the previous release, under load.
  *
  * Member a runs the release, and b this version. Member c goes to this version and back, and then the deploy is
  * finished. A chosen member leads at the start of each step. The hunt runs every combination.
@@ -14,15 +14,8 @@ import { ROOT } from '../../support/paths.ts';
 import { sample } from '../../support/seeds.ts';
 import { Load } from '../../support/servers/load.ts';
 import { type Machine, threeMachines, untilOnlyVoters } from '../../support/servers/machines.ts';
+import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 
-const RELEASES = {
-  '0.5': '67963e5b',
-  '0.6': '5aeba2db',
-  '0.7': 'efeaf377',
-  '0.8': '72b55418',
-  '0.9': 'fbe3511c',
-  '0.10': '822f9756',
-} as const;
 /** The leader's position in the cluster. */
 const LEADERS = { 'the release': 0, 'this version': 1, 'the outgoing member': 2 };
 const DEPLOYS = [
@@ -33,30 +26,26 @@ const DEPLOYS = [
   { kind: 'servers', order: 'old host stops first' },
 ];
 
-const CASES = Object.keys(RELEASES).flatMap((version) => {
-  const sharded = { ...DEPLOYS[version === '0.5' ? 1 : 2], isSharded: true };
-  return [...DEPLOYS, sharded].flatMap((deploy) =>
-    Object.keys(LEADERS).map((leader) => ({ version, leader, ...deploy })),
-  );
-});
+const CASES = [...DEPLOYS, { ...DEPLOYS[2], isSharded: true }].flatMap((deploy) =>
+  Object.keys(LEADERS).map((leader) => ({ leader, ...deploy })),
+);
 
-/** Together these have each release, kind, order and leader. */
+/** Together these have each kind, order and leader. */
 const USUAL = [
-  'instances beside 0.5, old host stops first, led by this version',
-  'instances beside 0.6, new host starts first, led by the release',
-  'servers beside 0.7, in place, led by the outgoing member',
-  'sharded instances beside 0.10, new host starts first, led by the release',
+  'instances, old host stops first, led by this version',
+  'servers, in place, led by the outgoing member',
+  'sharded instances, new host starts first, led by the release',
 ];
 
-function titleOf({ kind, isSharded = false, version, order, leader }): string {
-  return `${isSharded ? 'sharded ' : ''}${kind} beside ${version}, ${order}, led by ${leader}`;
+function titleOf({ kind, isSharded = false, order, leader }): string {
+  return `${isSharded ? 'sharded ' : ''}${kind}, ${order}, led by ${leader}`;
 }
 
 for (const each of sample(CASES, (one) => USUAL.includes(titleOf(one))))
   test(`a deploy and its rollback lose no write: ${titleOf(each)}`, (t) => deployAndRollBack(t, each));
 
-async function deployAndRollBack(t: TestContext, { version, kind, order, leader, isSharded = false }): Promise<void> {
-  const { checkout: released } = await unpackRelease(RELEASES[version]);
+async function deployAndRollBack(t: TestContext, { kind, order, leader, isSharded = false }): Promise<void> {
+  const { checkout: released } = await unpackRelease(RELEASE_0_10.commit);
   const { cluster, newMachine } = await threeMachines(t, kind, released);
   const [a, b] = cluster;
   if (isSharded) assert.equal((await runRecorded(['shards', 'grow', '--at', 'l', '--endpoints', a.client])).code, 0);
@@ -64,12 +53,9 @@ async function deployAndRollBack(t: TestContext, { version, kind, order, leader,
   await b.start(cluster);
   await using load = new Load([a.client, b.client], 2);
 
-  /** Beside 0.5, a new host that starts first is a fourth voter, and the operator removes one of the two. */
   async function retire(machine: Machine): Promise<void> {
-    const { name } = await machine.status();
     await machine.stop();
     assert.doesNotMatch(machine.complaints, /handoverUnfinished/);
-    if (version === '0.5') await removeMember(name, b);
   }
 
   async function deploy(index: number, checkout: string): Promise<void> {
@@ -107,14 +93,6 @@ async function makeLeader(machine: Machine): Promise<void> {
     const backend = connectBackend([address], { discover: false });
     await backend.request(maintenanceService.moveLeader, { target: memberId }, false).catch(() => {});
     await backend.close();
-    return false;
-  });
-}
-
-async function removeMember(name: string, through: Machine): Promise<void> {
-  await through.status(async ({ members }) => {
-    if (members.every((member) => member.name !== name)) return true;
-    await runRecorded(['member', 'remove', name, '--endpoints', through.client]);
     return false;
   });
 }

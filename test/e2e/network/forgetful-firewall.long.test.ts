@@ -13,10 +13,10 @@ import { Load } from '../../support/servers/load.ts';
 import { suspend } from '../../support/suspend.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
-import { RELEASE_0_9 } from '../upgrades/released-data.ts';
+import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 import { assertOneCleanAttempt } from './attempts.ts';
 
-/** @param released  the member that runs 0.9 */
+/** @param released  the member that runs 0.10 */
 async function startCluster(t: TestContext, released?: string) {
   const nodes: TestNode[] = [];
   t.after(() => Promise.all(nodes.map((node) => node.kill())));
@@ -29,7 +29,7 @@ async function startCluster(t: TestContext, released?: string) {
   for (const [at, name] of [...'abc'].entries()) {
     const flags = ['--peer', `127.0.0.1:${peerPorts[at]}`, '--cluster', cluster];
     const node = new TestNode({ name, client: endpoints[at], calls: 0 }, join(directory, name), flags);
-    if (name === released) node.program = (await unpackRelease(RELEASE_0_9.commit)).main;
+    if (name === released) node.program = (await unpackRelease(RELEASE_0_10.commit)).main;
     nodes.push(node);
   }
   await Promise.all(nodes.map((node) => node.start()));
@@ -50,7 +50,7 @@ async function startCluster(t: TestContext, released?: string) {
 const PEER_LOST = 'no connection to node.*';
 
 for (const released of [undefined, 'a', 'c']) {
-  const members = released === undefined ? '' : `, while ${released} runs 0.9`;
+  const members = released === undefined ? '' : `, while ${released} runs 0.10`;
   test(`a default lock survives when firewalls forget all connections${members}`, async (t) => {
     const { firewalls, endpoints, markLogs } = await startCluster(t, released);
     await using store = connect(endpoints, { timeoutMs: PATIENCE_MS });

@@ -12,10 +12,10 @@ import { unpackRelease } from '../../releases/archives.ts';
 import { Link } from '../../support/servers/link.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/until.ts';
-import { RELEASE_0_9 } from '../upgrades/released-data.ts';
+import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 import { assertOneCleanAttempt } from './attempts.ts';
 
-const { checkout } = await unpackRelease(RELEASE_0_9.commit);
+const { checkout } = await unpackRelease(RELEASE_0_10.commit);
 const released = await import(pathToFileURL(join(checkout, 'src/runtimes/host/net/transport.ts')).href);
 const host = '127.0.0.1';
 
@@ -99,11 +99,11 @@ describe('a connection between peers', { concurrency: true }, () => {
     return forgetTwice(await start(t, 'a', loadSecurity(files)), await start(t, 'b', loadSecurity(files)));
   });
 
-  check('is replaced if the peer runs 0.9, and had accepted it', async (t) =>
+  check('is replaced if the peer runs 0.10, and had accepted it', async (t) =>
     forgetTwice(await start(t, 'a'), await start(t, 'b', {}, released.Transport)),
   );
 
-  check('is replaced if the peer runs 0.9, and had dialed it', async (t) =>
+  check('is replaced if the peer runs 0.10, and had dialed it', async (t) =>
     forgetTwice(await start(t, 'a', {}, released.Transport), await start(t, 'b')),
   );
 

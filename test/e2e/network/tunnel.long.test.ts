@@ -72,9 +72,9 @@ async function assertSeesNoQuorum(t: TestContext, tunnel: string, ...flags: stri
   await failsWith(SEES_NO_QUORUM, tunnel, 'doctor', '--data', temporaryDirectory(t), ...flags);
 }
 
-for (const release of ['this release', '0.9']) {
+for (const release of ['this release', '0.10']) {
   test(`a tunnel to a member of ${release} shows a quorum, until that member is cut off`, async (t) => {
-    const program = release === '0.9' ? (await unpackRelease('fbe3511c')).main : MAIN;
+    const program = release === '0.10' ? (await unpackRelease('822f9756')).main : MAIN;
     const { cluster, tunnel } = await startBehindTunnel(t, program);
     await assertReportsQuorum(t, tunnel);
     await failsWith(/member 'x' not found/, tunnel, 'member', 'remove', 'x');

@@ -16,7 +16,7 @@ import { startNginx } from '../../support/servers/nginx.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { skipWithout, tool } from '../../support/tools.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
-import { RELEASE_0_9 } from '../upgrades/released-data.ts';
+import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 
 /** Keeps the leader on a busy machine, and leaves the threshold of a stall as it is. */
 const FLAGS = ['--memory', '256MiB', '--election-timeout', '2s'];
@@ -156,15 +156,15 @@ test(
     disk.recover();
     await store.put('key', 'later');
     await cluster.killAll();
-    const { main } = await unpackRelease(RELEASE_0_9.commit);
+    const { main } = await unpackRelease(RELEASE_0_10.commit);
     for (const node of cluster.nodes) node.program = main;
     await cluster.startAll();
     assert.equal((await store.get('key')).valueText, 'later');
   },
 );
 
-test('peers of 0.9 count as fit, and go on without the member', NEEDS_HANGING_DISK, async (t) => {
-  const { disk, cluster, store } = await start(t, 3, (await unpackRelease(RELEASE_0_9.commit)).main);
+test('peers of 0.10 go on without the member', NEEDS_HANGING_DISK, async (t) => {
+  const { disk, cluster, store } = await start(t, 3, (await unpackRelease(RELEASE_0_10.commit)).main);
   const sick = await cluster.follower();
   await sick.stop();
   sick.program = MAIN;
@@ -175,7 +175,7 @@ test('peers of 0.9 count as fit, and go on without the member', NEEDS_HANGING_DI
   await sick.complaint(/has cut itself off/);
   await fillBuffers(store);
   const { members } = await (await cluster.leader([sick])).status();
-  assert.equal(members.find(({ name }) => name === sick.name).reachability, 'reachable', '0.9 reads its pings');
+  assert.equal(members.find(({ name }) => name === sick.name).reachability, 'reachable', '0.10 reads its pings');
   disk.recover();
   await untilReady(sick);
 });

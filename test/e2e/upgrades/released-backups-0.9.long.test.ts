@@ -1,9 +1,8 @@
-import { testClosedTime, testContinuation, testRestores, testTakingTurns } from './released-backups.ts';
+import { testClosedTime, testContinuation, testRestores } from './released-backups.ts';
 import { RELEASE_0_9 } from './released-data.ts';
 
 for (const kind of ['embedded', 'sharded'] as const) {
   testRestores(RELEASE_0_9, kind);
-  testContinuation(RELEASE_0_9, kind, { isRolledBack: true });
+  testContinuation(RELEASE_0_9, kind);
 }
-testTakingTurns(RELEASE_0_9);
 testClosedTime(RELEASE_0_9);

@@ -11,7 +11,6 @@ import { type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../../src/exports/coterie.ts';
-import { BASE_FORMAT } from '../../../src/kernel/version.ts';
 import { serveMember } from '../../../src/store/server/served.fixture.ts';
 import { unpack, unpackRelease } from '../../releases/archives.ts';
 import { describeKeys, type Expected, ROOT, verifyUsers } from '../../releases/contents.ts';
@@ -91,7 +90,7 @@ export function testRestores(writer: Writer, kind: Kind): void {
       await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
       assert.deepEqual(await describeKeys(store), fixture.latest.keys);
       // Only a server's fixture has all contents.
-      if (kind === 'sharded') await verifyFeatures(cluster, writer, BASE_FORMAT);
+      if (kind === 'sharded') await verifyFeatures(cluster, writer);
       else await verifyUsers((login) => connect(cluster.endpoints, { ...OPTIONS, ...login }));
     });
 

@@ -7,7 +7,6 @@ import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, type Store } from '../../../src/exports/coterie.ts';
 import {
   BASE_FORMAT,
-  FORMAT,
   FORMAT_0_2,
   FORMAT_0_3,
   FORMAT_0_4,
@@ -40,6 +39,7 @@ import { storedGroups } from '../../releases/stored-groups.ts';
 import { MAIN } from '../../support/paths.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { PATIENCE_MS, until } from '../../support/until.ts';
+import { untilLoggedFormat } from './logged-format.ts';
 
 /** The data names the client addresses of another run, which must not be dialled. */
 export const OPTIONS = { discover: false, timeoutMs: PATIENCE_MS };
@@ -52,17 +52,8 @@ export async function serve(t: TestContext, count: number, data: string): Promis
   return cluster;
 }
 
-/** Returns the format at which a store of this format ends up, once all its members run this version. */
-export function formatAfterUpgrade(format: number, isSharded: boolean): number {
-  return Math.max(format, isSharded ? FORMAT : BASE_FORMAT);
-}
-
-/** Checks all but the keys and their history, and that the cluster moves to the format that it needs. */
-export async function verifyFeatures(
-  { endpoints, nodes }: TestCluster,
-  { minor }: Writer,
-  finalFormat: number,
-): Promise<void> {
+/** Checks all but the keys and their history, and that the cluster moves to this version's format. */
+export async function verifyFeatures({ endpoints, nodes }: TestCluster, { minor }: Writer): Promise<void> {
   const options = { ...OPTIONS, ...(minor >= 2 && ROOT) };
   await using store = connect(endpoints, options);
   const leases = connectNatively(endpoints, options);
@@ -84,7 +75,10 @@ export async function verifyFeatures(
     async () => (await store.get(SHORT_LIVED)) === null || undefined,
     () => `${SHORT_LIVED} does not expire`,
   );
-  for (const node of nodes) await node.untilFormat(finalFormat);
+  for (const node of nodes) {
+    assert.equal(await node.format(), BASE_FORMAT);
+    await untilLoggedFormat(node, BASE_FORMAT);
+  }
 }
 
 /** Checks that the saved cursors of watches still resume. */
@@ -129,7 +123,7 @@ function release(minor: number, commit: Commit, format: number, shardedFormat = 
   return { version: `0.${minor}`, minor, commit, format, shardedFormat };
 }
 
-const BEFORE_0_2: Writer = { ...release(1, 'd408555', 4), version: 'format 4' };
+export const BEFORE_0_2: Writer = { ...release(1, 'd408555', 4), version: 'format 4' };
 export const RELEASE_0_2: Writer = release(2, 'bb9b3f3', FORMAT_0_2);
 export const RELEASE_0_3: Writer = release(3, '39c9ff22', FORMAT_0_3);
 export const RELEASE_0_4: Writer = release(4, '136f8113', FORMAT_0_4);
@@ -165,7 +159,7 @@ export function testFixture(writer: Writer, fixture: string, count: number): voi
       await verifyHistory(store, expected);
       await verifyCursors(store, writer);
     }
-    await verifyFeatures(cluster, writer, formatAfterUpgrade(format, false));
+    await verifyFeatures(cluster, writer);
   });
 }
 
@@ -195,7 +189,7 @@ export function testShardedStore(writer: Writer): void {
     assert.deepEqual((await describeKeys(store)).filter(isUntouched), expected.keys.filter(isUntouched));
     await verifyHistory(store, expected);
     await verifyCursors(store, writer);
-    await verifyFeatures(cluster, writer, FORMAT);
+    await verifyFeatures(cluster, writer);
   });
 }
 
@@ -217,7 +211,7 @@ export function testMergedAndRecoveredStores(writer: Writer): void {
     assert.deepEqual(await describeKeys(store), expected.keys);
     await verifyHistory(store, expected);
     await verifyCursors(store, writer);
-    await verifyFeatures(cluster, writer, FORMAT);
+    await verifyFeatures(cluster, writer);
   });
 
   test(`a store that ${version} recovered opens with its keys, and continues above the revision to which it jumped`, async (t) => {
@@ -232,7 +226,7 @@ export function testMergedAndRecoveredStores(writer: Writer): void {
     await assert.rejects(store.get('shop/apples', { revision: expected.compacted }), { code: 'compacted' });
     for (const key of ['bank/ann', 'orders/7', 'zoo/yak'])
       assert((await store.put(key, '1')).revision > recovery.revision);
-    await verifyFeatures(cluster, writer, FORMAT);
+    await verifyFeatures(cluster, writer);
   });
 }
 
@@ -262,6 +256,6 @@ export function testBackup(writer: Writer): void {
     const cluster = await serve(t, 1, data);
     await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
     assert.deepEqual(await describeKeys(store), (await readJson(data, 'expected.json')).keys);
-    await verifyFeatures(cluster, writer, BASE_FORMAT);
+    await verifyFeatures(cluster, writer);
   });
 }

@@ -1,12 +1,11 @@
-/** The rolling upgrade from a release, in a long and a short form. */
+/** The rolling upgrade from the previous release, in a long and a short form. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../../src/exports/coterie.ts';
-import { FORMAT } from '../../../src/runtimes/host/directory/format.ts';
+import { BASE_FORMAT } from '../../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../../src/store/client/connection.ts';
-import { CORE } from '../../../src/store/sharding/map.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers } from '../../releases/contents.ts';
 import { verifyContents04, writeContents04 } from '../../releases/contents-0.4.ts';
@@ -25,12 +24,13 @@ import { Load } from '../../support/servers/load.ts';
 import { starting } from '../../support/servers/pace.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 import { ConcurrentGets, writeAndGetAll } from './concurrent-gets.ts';
-import { formatAfterUpgrade, verifyCursors, type Writer } from './released-data.ts';
+import { untilLoggedFormat } from './logged-format.ts';
+import { verifyCursors, type Writer } from './released-data.ts';
 
 const AS_ROOT = { ...ROOT, timeoutMs: PATIENCE_MS };
 
-/** This version, with a line on stderr whenever a group learns the cluster's format. */
-const CURRENT = join(import.meta.dirname, 'report-formats.ts');
+/** This version, with a line on stderr when a batch of gets is first answered. */
+const CURRENT = join(import.meta.dirname, 'report-batches.ts');
 
 interface Variant {
   readonly isSharded: boolean;
@@ -42,7 +42,7 @@ export function testRollingUpgrades(old: Writer): void {
   // Outside the hunt, a single group is left to upgrade.test.ts, and to released-data.long.test.ts for every release.
   for (const isSharded of sample([false, true], (each) => each)) {
     const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
-    test(`${cluster} is upgraded under load, and may go back until the last member`, (t) =>
+    test(`${cluster} is upgraded under load, and may go back during and after the upgrade`, (t) =>
       upgrade(t, old, { isSharded, isLong: true }));
   }
 }
@@ -53,10 +53,8 @@ export function testShortRollingUpgrade(old: Writer): void {
 }
 
 async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Variant): Promise<void> {
-  const { minor, commit } = old;
   const format = isSharded ? old.shardedFormat : old.format;
-  const release = await unpackRelease(commit);
-  const finalFormat = formatAfterUpgrade(format, isSharded);
+  const release = await unpackRelease(old.commit);
   const cluster = await TestCluster.start(3, [], release.main);
   t.after(() => cluster.close());
   const { endpoints, nodes } = cluster;
@@ -72,19 +70,19 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
     assert.equal(code, 0, `${line}: ${stderr}`);
   };
   if (isSharded) await runRelease('shards grow --at j,t');
-  for (const node of nodes) await node.untilFormat(format);
+  for (const node of nodes) await untilLoggedFormat(node, format);
   await using oldClient = release.connect(endpoints, AS_ROOT);
   await using newClient = connect(endpoints, AS_ROOT);
   await using anonymous = release.connect(endpoints, { timeoutMs: PATIENCE_MS });
   await writeContents(anonymous);
-  if (minor >= 3) await writeLaterContents(release, endpoints);
-  if (minor >= 4) await writeContents04(anonymous);
-  if (minor >= 5) await writeContents05(anonymous);
-  if (minor >= 6) await writeContents06(anonymous);
-  if (minor >= 7) await writeContents07(anonymous);
-  if (minor >= 8) await writeContents08(anonymous);
-  if (minor >= 9) await writeContents09(anonymous);
-  if (minor >= 10) await writeContents010(anonymous, release.checkout);
+  await writeLaterContents(release, endpoints);
+  await writeContents04(anonymous);
+  await writeContents05(anonymous);
+  await writeContents06(anonymous);
+  await writeContents07(anonymous);
+  await writeContents08(anonymous);
+  await writeContents09(anonymous);
+  await writeContents010(anonymous, release.checkout);
   await writeUsers(isLong ? runRelease : runInProcess);
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
@@ -98,7 +96,7 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
       const value = `${name} ${round}`;
       const lease = await client.lease(3_600, { keepAlive: false });
       await client.commit({ success: [op.put('bank/ann', value, { lease }), op.put('zoo/yak', value)] });
-      if ('increment' in client) assert.equal(await client.increment(`rounds/${name}`), round);
+      assert.equal(await client.increment(`rounds/${name}`), round);
       assert.equal((await local.get('zoo/yak'))?.valueText, value);
     }
     await newClient.transact((tx) => tx.add('rounds/added', 1, { max: round }));
@@ -119,7 +117,7 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
     // A copy takes long to overtake the loads, so outside the hunt only the first two rounds meet them at full speed.
     const reshard = (line: string) => (IS_WIDE || round <= 2 ? operator(line) : starting(operator(line)));
     if (isSharded) await reshard(`shards split large/${round}`);
-    if (isSharded && minor >= 3 && round % 2 === 0) await reshard(`shards merge large/${round - 1}`);
+    if (isSharded && round % 2 === 0) await reshard(`shards merge large/${round - 1}`);
     await Promise.all([oldLoad.progress(20), newLoad.progress(20)]);
   };
   await restart(a, CURRENT);
@@ -130,17 +128,9 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
     await restart(b, release.main, 'kill');
     await restart(a, CURRENT);
   } else await restart(c, CURRENT, 'kill');
-  assert.deepEqual(await Promise.all(nodes.map((node) => node.format())), [format, format, format]);
-  if (format < finalFormat)
-    for (const node of [a, c]) assert.doesNotMatch(node.complaints, new RegExp(`has format ${finalFormat}$`, 'm'));
   await restart(b, CURRENT);
-  for (const node of nodes) await node.untilFormat(finalFormat);
+  for (const node of nodes) await untilLoggedFormat(node, BASE_FORMAT);
   if (isLong) await restart(c, CURRENT, 'kill');
-  if (isSharded) {
-    const { groups } = JSON.parse(await operator('shards --json'));
-    for (const { group } of groups.filter(({ group }) => group !== CORE))
-      for (const node of nodes) await node.complaint(new RegExp(`^group ${group} has format ${FORMAT}$`));
-  }
 
   await Promise.all([oldLoad.stop(), newLoad.stop(), gets.stop()]);
   if (isSharded) assert.match(nodes.map(({ complaints }) => complaints).join('\n'), /^a batch of gets was answered$/m);
@@ -149,25 +139,29 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
     for (const endpoint of endpoints) await load.verify([endpoint], AS_ROOT);
   }
   await verifyJobs(newClient);
-  if (minor >= 4) await verifyContents04(newClient);
-  if (minor >= 5) await verifyContents05(newClient);
-  if (minor >= 6) await verifyContents06(newClient);
-  if (minor >= 8) await verifyContents08(newClient);
-  if (minor >= 9) await verifyContents09(newClient);
-  if (minor >= 10) await verifyContents010(newClient);
+  await verifyContents04(newClient);
+  await verifyContents05(newClient);
+  await verifyContents06(newClient);
+  await verifyContents08(newClient);
+  await verifyContents09(newClient);
+  await verifyContents010(newClient);
   await verifyCursors(newClient, old);
   const leases = connectNatively(endpoints, AS_ROOT);
   try {
     await verifyLease(newClient, leases);
-    if (minor >= 3) await verifyLaterContents(newClient, leases);
+    await verifyLaterContents(newClient, leases);
   } finally {
     await leases.close();
   }
   // After a kill, the release has to replay the log that this version wrote for each group.
   await (isSharded ? a.kill() : a.stop());
   a.program = release.main;
-  if (format < finalFormat) return assert.rejects(a.start(), /a later version of coterie wrote/);
   await a.start();
+  for (const node of isLong ? [b, c] : []) {
+    await node.stop();
+    node.program = release.main;
+    await node.start();
+  }
   await newLoad.verify([a.client], AS_ROOT);
   for (const node of nodes) {
     await using local = connect(node.client, { ...AS_ROOT, discover: false });

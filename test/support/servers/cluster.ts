@@ -44,17 +44,6 @@ export class TestNode extends Subprocess {
     return JSON.parse(await readFile(join(this.directory, 'identity.json'), 'utf8')).format;
   }
 
-  async untilFormat(format: number): Promise<void> {
-    let found = 0;
-    await until(
-      async () => {
-        found = await this.format();
-        return found === format || undefined;
-      },
-      () => `${this.name} must get format ${format}, but has ${found}`,
-    );
-  }
-
   /** Returns what the member says of itself; null if it does not answer. */
   async status(): Promise<StoreStatus | null> {
     await using store = connect(this.client, { timeoutMs: 1_000 });
@@ -84,6 +73,19 @@ export class TestCluster {
     program: string = MAIN,
     data?: string,
   ): Promise<TestCluster> {
+    const cluster = await TestCluster.prepare(count, more, program, data);
+    try {
+      if (data !== undefined) await Promise.all(cluster.nodes.map((node) => node.start()));
+      else await cluster.startAll().then(() => acquainted(cluster.nodes));
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
+    return cluster;
+  }
+
+  /** Like `start`, but leaves the start of each member to the caller. */
+  static async prepare(count: number, more: readonly string[], program: string, data?: string): Promise<TestCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));
     if (data !== undefined) await cp(data, directory, { recursive: true });
     const ports = await freePorts(3 * count);
@@ -100,15 +102,7 @@ export class TestCluster {
       return new TestNode(place, join(directory, name), [...flags, ...more]);
     });
     for (const node of nodes) node.program = program;
-    const cluster = new TestCluster(nodes, directory, links);
-    try {
-      if (data !== undefined) await Promise.all(nodes.map((node) => node.start()));
-      else await cluster.startAll().then(() => acquainted(nodes));
-    } catch (error) {
-      await cluster.close();
-      throw error;
-    }
-    return cluster;
+    return new TestCluster(nodes, directory, links);
   }
 
   /** Lets nothing through between a member and the others; clients still reach it. */

@@ -13,7 +13,6 @@ import { etcdSnapshotWriter } from '../../../store/etcd/snapshot/serve-snapshot.
 import { compact, put, remove, txn } from '../../../store/machine/requests.ts';
 import { createMemberServer } from '../../../store/server/etcd.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
-import { Authenticator } from '../../../store/server/services/auth/authenticator.ts';
 import { hashPassword } from '../../../store/server/services/auth/passwords.ts';
 import { listen } from '../../../store/server/transport/listener.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
@@ -214,11 +213,4 @@ test("under 'coterie serve', etcdctl gets Coterie's format, and passwords are ha
   await etcdctl(plainAddress, 'user', 'add', 'ann:secret');
   assert.match(member.auth.state.users.get('ann').passwordHash, /^scrypt/);
   assert.match(await readFile(await save(plainAddress), 'latin1'), /^coterie backup\n/);
-});
-
-test('passwords are hashed with scrypt while a member may be too old for bcrypt', async (t) => {
-  const { member } = await serveAsEtcd(t);
-  const schemeAt = (clusterFormat) =>
-    new Authenticator({ environment: member.environment, clusterFormat }, 'bcrypt').passwordScheme;
-  assert.deepEqual([6, 7].map(schemeAt), ['scrypt', 'bcrypt']);
 });

@@ -23,12 +23,27 @@ test('a directory is created, remembers whose it is, and can be opened again', a
     await directory.close();
   }
   assert.deepEqual(JSON.parse(await readFile(join(path, 'identity.json'), 'utf8')), {
-    format: 10,
+    format: 11,
     ...IDENTITY,
     clusterId: '',
     lineage: { starts: 0, lives: [] },
   });
   assert.deepEqual((await readdir(path)).sort(), ['identity.json', 'reserve']);
+});
+
+test('a directory of an earlier format is raised as it opens, unless it is refused', async (t) => {
+  const path = temporaryDirectory(t);
+  const file = join(path, 'identity.json');
+  for (const format of [4, 6, 7, 8, 9, 10]) {
+    const stored = { format, ...IDENTITY, clusterId: '1', lineage: { starts: 3, lives: [] } };
+    await writeFile(file, JSON.stringify(stored));
+    await assert.rejects(DataDirectory.open(path, { ...IDENTITY, node: 'b' }), { code: 'directoryForeign' });
+    assert.deepEqual(JSON.parse(await readFile(file, 'utf8')), stored);
+    const directory = await DataDirectory.open(path, IDENTITY);
+    const opened = JSON.parse(await readFile(file, 'utf8'));
+    await directory.close();
+    assert.deepEqual(opened, { ...stored, format: 11 });
+  }
 });
 
 test('the directory of another node or cluster is refused, with both names', async (t) => {

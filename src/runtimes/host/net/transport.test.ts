@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { PATIENCE_MS } from '../../../../test/support/until.ts';
 import { address, type NodeId } from '../../../kernel/address.ts';
 import type { Message } from '../../../kernel/process.ts';
+import { FORMAT } from '../directory/format.ts';
 import { nextTurn } from '../time.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -104,6 +105,17 @@ test('a greeting that comes a byte at a time has no longer than any other', (t) 
     connection.check();
   }
   assert(socket.destroyed);
+});
+
+test('a peer that cannot read a raised format is disconnected, and both logs say why', async (t) => {
+  const { a, b } = await pair(t);
+  b.transport.upgrade(FORMAT);
+  assert(b.transport.isConnected('a'));
+  b.transport.upgrade(FORMAT + 1);
+  assert(!b.transport.isConnected('a'));
+  const reason = `node "a" reads formats up to ${FORMAT}, but the cluster of node "b" has format ${FORMAT + 1}`;
+  await b.until(() => b.lines.some((line) => line.startsWith(`refused a connection: ${reason}`)));
+  await a.until(() => a.lines.some((line) => line.startsWith(`no connection to node "b": it refused: ${reason}`)));
 });
 
 test('a lost connection is dialled again', async (t) => {

@@ -34,10 +34,10 @@ export function lose(store: AdministeredCluster, nodes: Iterable<NodeId>): void 
 /** The core's voters are a, d and e, unless given. The groups are the leases (1), keys below m (2), and the rest (3). */
 export function cluster(
   placements: readonly string[],
-  { voters = 'ade', seed = 1, format }: { voters?: string; seed?: number; format?: number } = {},
+  { voters = 'ade', seed = 1 }: { voters?: string; seed?: number } = {},
 ): AdministeredCluster {
   const learners = [...'abcde'].filter((node) => !voters.includes(node));
-  const store = new AdministeredCluster([...voters], learners, seed, format);
+  const store = new AdministeredCluster([...voters], learners, seed);
   store.growBy({ bounds: ['m'], movesMax: 0, deadMs: 600_000 });
   for (const [index, nodes] of placements.entries()) store.move(index + 1, [...nodes]);
   return store;

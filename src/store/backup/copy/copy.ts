@@ -210,7 +210,7 @@ export async function hasUsers(endpoints: readonly string[], options: ConnectOpt
     const { userList } = authService;
     return (await backend.request(userList, userList.request.of(), true)).users.length > 0;
   } catch (error) {
-    // Only root may list the users. Version 0.1 has no Auth service.
+    // Only root may list the users.
     if (error instanceof RefusedError) return error.code === 'permissionDenied';
     if (error instanceof UnavailableError) return false;
     throw error;

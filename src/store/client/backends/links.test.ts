@@ -15,7 +15,7 @@ function openLinks(addresses: string[], next: object, login = null) {
     return () => timers.delete(timer);
   };
   const dial = (at: string, listener) => {
-    const view = { clusterId: 1n, name: at[0], leader: null, round: 1, members: MEMBERS, ...world.next };
+    const view = { clusterId: 1n, name: at[0], leader: null, round: 1, format: 11, members: MEMBERS, ...world.next };
     const resolved = Promise.withResolvers<void>();
     const channel = {
       ...{ view, dialledAtMs: world.nowMs, isOpen: true, isSilent: world.isSilent, resolved: resolved.promise },
@@ -54,6 +54,7 @@ function openLinks(addresses: string[], next: object, login = null) {
       onMessage() {},
       onChange() {},
       onSilent() {},
+      onOutdated() {},
       onLost: (at) => world.lost.push(at),
       onReconnected: (at) => world.reconnected.push(at),
     },
@@ -61,6 +62,32 @@ function openLinks(addresses: string[], next: object, login = null) {
   links.open();
   return { links, world };
 }
+
+test('a member below format 10 is not used until its cluster has been upgraded', async () => {
+  const { links, world } = openLinks(['a:1'], { format: 9 });
+  const state = () => [links.protocol, links.reachable, links.isOutdated];
+  await world.run(200);
+  assert.deepEqual(state(), ['native', [], false], 'without a leader, it may have been left behind');
+  world.dials[0].view.leader = 'a';
+  await world.run(200);
+  assert.deepEqual(state(), ['native', [], true]);
+  assert.match(links.outdatedAt('a:1'), /has not finished its upgrade to release 0\.6 or later/);
+  world.dials[0].view.format = 10;
+  await world.run(200);
+  assert.deepEqual([...state(), links.outdatedAt('a:1')], ['native', ['a'], false, null]);
+});
+
+test('a member that names its release is used whatever its format, unless that release is too old', async () => {
+  for (const [release, reachable] of [
+    ['0.11.0', ['a']],
+    ['1.0.0', ['a']],
+    ['0.9.0', []],
+  ]) {
+    const { links, world } = openLinks(['a:1'], { leader: 'a', format: 4, release });
+    await world.run(200);
+    assert.deepEqual(links.reachable, reachable, release);
+  }
+});
 
 test('a dial has three seconds after its lookup, however slow that is', async () => {
   const { links, world } = openLinks(['a:1'], { leader: 'a' });

@@ -4,7 +4,6 @@ import { connect as dial } from 'node:net';
 import { after, before, describe, it, test } from 'node:test';
 import { until } from '../../../../test/support/until.ts';
 import { connect } from '../../../exports/coterie.ts';
-import { FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { Channel } from '../../../runtimes/host/net/channel.ts';
 import type { ToClient, ToMember } from '../../api/calls/native-messages.ts';
 import { AuthRequest, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
@@ -125,13 +124,6 @@ test('the core answers a late retry of a command from before sharding', async ()
     { reason: 'sessionExpired' },
   ]);
   assert.partialDeepStrictEqual(await served.member.call(range(KEY), LONG_TIMEOUT), { kvs: [{ version: 1 }] });
-});
-
-test('a store cannot be sharded while a member may run the previous release', async (t) => {
-  await using served = await serveMember();
-  const { learner } = served.member.core;
-  t.mock.property(learner, 'membership', { ...learner.membership, format: FORMAT_UNNAMED });
-  await assert.rejects(served.member.run({ type: 'wish', wish: { type: 'grow', settings: {} } }), /upgrade the rest/);
 });
 
 describe('a member of a sharded store', () => {

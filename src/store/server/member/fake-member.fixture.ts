@@ -36,7 +36,7 @@ export class FakeMember implements Member {
   readonly auth: Member['auth'] = this.#machine.auth;
   readonly isAuthLoaded = true;
   readonly isSharded = false;
-  readonly clusterFormat = 7;
+  readonly clusterFormat = 11;
   diskSpace: Member['diskSpace'] = null;
   reusableBytes = 0;
   waits: Member['waits'] = { diskMs: 0, commandMs: 0 };

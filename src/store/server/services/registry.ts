@@ -11,7 +11,7 @@
 import type { Codec, Method } from '../../api/codec.ts';
 import { WireError } from '../../api/wire.ts';
 import { CallSignal } from '../call-signal.ts';
-import { type Call, type HeaderList, type MethodTable, type Origin, receiveOne } from '../transport/call.ts';
+import { type Call, type MethodTable, type Origin, receiveOne } from '../transport/call.ts';
 import { BidiStream } from './bidi-stream.ts';
 import { EncodedChunks } from './encode-slices.ts';
 import { errorFailure, Failure } from './failure.ts';
@@ -39,7 +39,6 @@ export interface Caller {
   readonly ended: Promise<void>;
   /** Set by a handler that cannot finish without a leader. The call then times out if the member stays without one. */
   waitsForLeader: boolean;
-  sendHeaders(headers: HeaderList): void;
 }
 
 /** A response, a large response that the handler has already encoded, or an error status. */
@@ -206,10 +205,6 @@ class SingleRequestCall implements Caller, InFlightCall {
 
   get timeoutMs(): number | undefined {
     return this.#call.timeoutMs;
-  }
-
-  sendHeaders(headers: HeaderList): void {
-    this.#call.sendHeaders(headers);
   }
 
   decode<Request>(codec: Codec<Request>): Request {

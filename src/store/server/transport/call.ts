@@ -115,7 +115,7 @@ export interface Call extends CallRecord {
   onClose: () => void;
 
   /** Sends the response headers now. By default they go out with the first message. */
-  sendHeaders(extra?: HeaderList): void;
+  sendHeaders(): void;
   /** Sends one message, given as consecutive chunks. The chunks must not be modified afterwards. */
   write(...chunks: readonly Uint8Array[]): void;
   /** Ends the call with OK or with a failure. Later writes are ignored. */

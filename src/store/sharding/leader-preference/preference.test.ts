@@ -84,7 +84,6 @@ test('leadership returns under load, and no write fails', (t) => {
 
 for (const [name, settings, options] of [
   ['without the setting', [], {}],
-  ['while the cluster may have members of 0.5', 'east', { format: 9 }],
   ['if each region prefers the other', ['west', 'west', 'east'], {}],
   ['if each region prefers itself', ['east', 'east', 'west'], {}],
   ['if only the leader has the setting', [undefined, undefined, 'east'], {}],

@@ -13,7 +13,6 @@ const DOMAINS: Readonly<Record<NodeId, string>> = { a: 'east/1', b: 'east/2', c:
 
 export interface TwoRegionsOptions extends Pick<ShardableNodeOptions, 'timing' | 'reads'> {
   readonly seed?: number;
-  readonly format?: number;
 }
 
 function latencyOf(roundTripMs: number) {
@@ -26,9 +25,9 @@ export class TwoRegions extends SimulatedCluster {
   /** @param leaderDomains  the setting of all members, or that of each */
   constructor(
     leaderDomains: string | readonly (string | undefined)[],
-    { seed = 1, format = FORMAT, ...options }: TwoRegionsOptions = {},
+    { seed = 1, ...options }: TwoRegionsOptions = {},
   ) {
-    const initial = { ...membershipOf(NODES), format };
+    const initial = { ...membershipOf(NODES), format: FORMAT };
     const nodes = NODES.map((node, index) => {
       const leaderDomain = typeof leaderDomains === 'string' ? leaderDomains : leaderDomains[index];
       return [node, shardableNode({ ...options, initial, domain: DOMAINS[node], leaderDomain })] as const;

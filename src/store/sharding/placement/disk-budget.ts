@@ -9,7 +9,7 @@
  * The data file shrinks only when it is mostly free, so a node that stays low loses most replicas before it regains
  * some.
  *
- * A node that reports no figures, such as one of version 0.3, counts as having room until it closes.
+ * A node that has reported no figures counts as having room until it closes.
  */
 
 import type { NodeId } from '../../../kernel/address.ts';
@@ -108,9 +108,8 @@ export class DiskBudget {
   }
 }
 
-/** A node of version 0.3 reports only that it is closed, which lasts only if it is low on space. */
 export function isLowOnSpace(view: NodeView | undefined): boolean {
-  return view?.isLowOnSpace ?? view?.isClosed ?? false;
+  return view?.isLowOnSpace ?? false;
 }
 
 /** A group rejects writes unless a majority of its voters has disk space. Returns those without it, or else no nodes. */

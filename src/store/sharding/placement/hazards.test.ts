@@ -31,15 +31,14 @@ test('a replica manager whose map goes back in a crash neither bootstraps a grou
       if (effect.type === 'spawn') return (effect.argument as ReplicaSeed).initial === null ? 'join' : 'found';
       return effect.type === 'send' ? effect.message.type : effect.type === 'retire' ? 'retire' : [];
     });
-  const show = (map: StoreMap) =>
-    tell({ type: 'core', map, leader: null, format: 0, quarantined: [], declinesLeadership: false });
+  const show = (map: StoreMap) => tell({ type: 'core', map, leader: null, quarantined: [], declinesLeadership: false });
   const start = () => tell({ type: 'status', group: 2, lead: null, stored: null });
   const crash = () => {
     steward = boot();
     for (const record of records) give({ type: 'recover', record });
   };
 
-  assert.deepEqual([show(FOUNDED), start(), show(LEFT)], [['found'], ['clusterFormat'], ['dismiss']]);
+  assert.deepEqual([show(FOUNDED), start(), show(LEFT)], [['found'], [], ['dismiss']]);
   assert.deepEqual(
     tell({ type: 'tombstone', group: 2, version: LEFT.version, promised: NO_BALLOT, lastSequence: 0, nextQuestion: 0 }),
     ['retire'],
@@ -47,7 +46,7 @@ test('a replica manager whose map goes back in a crash neither bootstraps a grou
   crash();
   assert.deepEqual([show(FOUNDED), show(RETURNING)], [[], ['join']]);
   crash();
-  assert.deepEqual([start(), show(LEFT), show(RETURNING)], [['clusterFormat'], [], []]);
+  assert.deepEqual([start(), show(LEFT), show(RETURNING)], [[], [], []]);
 });
 
 test('a group does not admit a node whose map is so old that it will yet retire the replica', () => {

@@ -44,9 +44,8 @@ export class PlacedCluster extends SimulatedCluster {
     learners: readonly NodeId[] = [],
     options: Partial<SimulationOptions> = {},
     limits: Partial<Limits> = {},
-    format: number = FORMAT,
   ) {
-    const initial = { ...membershipOf(voters), learners, format };
+    const initial = { ...membershipOf(voters), learners, format: FORMAT };
     super({
       nodes: new Map(
         [...voters, ...learners].map((node) => [node, shardableNode({ initial, limits, domain: node[0] })]),

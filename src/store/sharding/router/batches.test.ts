@@ -15,8 +15,8 @@ const set = (key, value = '') => put(bytes(key), bytes(value));
 const many = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 
 /** `messages` has the commands of each message that has reached a group. */
-function storeOf({ format = FORMAT, ...options } = {}) {
-  const store = new ByHand({ initial: { ...membershipOf(NODES), format }, ...options });
+function storeOf(options = {}) {
+  const store = new ByHand({ initial: { ...membershipOf(NODES), format: FORMAT }, ...options });
   store.call(txn([], [set('b'), set('y')]));
   store.wait(20);
   const messages = [];
@@ -61,12 +61,6 @@ test('a batch is limited in commands and in bytes', () => {
     messages.map(({ length }) => length).sort((a, b) => a - b),
     [1, 2, 45, 255],
   );
-});
-
-test('no batch is sent while a member may be too old for it', () => {
-  const { messages, callAll } = storeOf({ format: 6 });
-  callAll(many(5, (n) => set(`a${n}`)));
-  assert.equal(messages.length, 5);
 });
 
 test('each response in a batch has the keys as they were at its own revision', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, nodeOf, processOf } from '../../../exports/kernel.ts';
+import { address, processOf } from '../../../exports/kernel.ts';
 import { membershipOf } from '../../../exports/protocols.ts';
 import { FORMAT } from '../../../kernel/version.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
@@ -13,8 +13,8 @@ import { ROUTER } from '../map.ts';
 const RIGHT = 3;
 
 /** Starts transactions on a node that leads neither shard, and delays their commands of one type to one shard. */
-function delay(type, format = FORMAT) {
-  const store = new ByHand({ initial: { ...membershipOf(NODES), format } });
+function delay(type) {
+  const store = new ByHand({ initial: { ...membershipOf(NODES), format: FORMAT } });
   const node = NODES.find((name) => name !== store.leaderOf(2) && name !== store.leaderOf(RIGHT));
   const sent = [];
   store.holdAll((arrival) => void sent.push(arrival));
@@ -120,9 +120,4 @@ test('one heartbeat names all slow attempts, and passes the check that a member 
   assert(heartbeats.some(({ message }) => message.attemptIds.length === 3));
   for (const { to, message } of heartbeats) assert(isMemberMessage(message, processOf(to)));
   assert(!isMemberMessage({ type: 'coordinating', attemptIds: [1] }, 'router'));
-});
-
-test('members that may be too old for heartbeats are sent none', () => {
-  const remote = ({ from, to }) => nodeOf(from) !== nodeOf(to);
-  assert.deepEqual(delay('commit', 6).ofType('coordinating').filter(remote), []);
 });

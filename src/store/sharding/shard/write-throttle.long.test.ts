@@ -25,9 +25,9 @@ function allowMoves(store: PlacedCluster, movesMax: number): void {
 }
 
 /** Returns a store whose groups are all on a, b and c. */
-function filled(pages: number, format?: number, bounds: readonly string[] = []): PlacedCluster {
+function filled(pages: number, bounds: readonly string[] = []): PlacedCluster {
   const network = { fifo: true, links: [{ to: 'd', bytesPerSecond: LINK_PAGES_PER_SECOND * PAGE }] };
-  const store = new PlacedCluster([...'abc'], ['d'], { network, paranoid: false }, LIMITS, format);
+  const store = new PlacedCluster([...'abc'], ['d'], { network, paranoid: false }, LIMITS);
   store.growBy({ ...TIMING, movesMax: 0, bounds });
   for (const group of store.map.groups.keys()) store.move(group, [...'abc']);
   for (let page = 0; page < pages; page += 1) store.call(put(bytes(`old${page}`), new Uint8Array(PAGE)));
@@ -36,8 +36,8 @@ function filled(pages: number, format?: number, bounds: readonly string[] = []):
 }
 
 /** Adds an empty shard, because moving a store's only shard would not improve the balance. */
-function unbalanced(pages: number, format?: number): PlacedCluster {
-  return filled(pages, format, ['p']);
+function unbalanced(pages: number): PlacedCluster {
+  return filled(pages, ['p']);
 }
 
 function drain(store: PlacedCluster): () => boolean {
@@ -96,16 +96,6 @@ test('a drain ends under writes that add no rows', () => {
   const store = filled(40);
   const neverTaken = (request) => txn([], [], [request]);
   assert.deepEqual(writeUntil(store, drain(store), Array(6).fill(PAGE), neverTaken), [PAGE]);
-});
-
-test('a balancing move holds writes back while a member may be too old to abandon it', () => {
-  const store = unbalanced(40, 8);
-  assert.equal(balance(store), GROUP);
-  assert.deepEqual(
-    writeUntil(store, () => store.map.groups.get(GROUP)?.move === null, [PAGE, PAGE, PAGE]),
-    [PAGE],
-  );
-  assert.equal(store.held('d'), 1);
 });
 
 test('many writes that wait for credit do not multiply their queries', () => {

@@ -1,6 +1,6 @@
 import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
 import type { NodeDefinition } from '../../../kernel/process.ts';
-import { FORMAT } from '../../../kernel/version.ts';
+import { BASE_FORMAT } from '../../../kernel/version.ts';
 import type { Ballot } from '../../../replication/ballot.ts';
 import {
   everyone,
@@ -64,7 +64,7 @@ export class Cluster {
     const options = { timing, pulse, limits, ...sharedCore() };
     const names = Array.from({ length: machines }, (_, number) => `m${number}`);
     this.#nodeFor = ({ rack }, initial) => node({ ...options, initial, domain: `${rack % powerUnits}/${rack}` });
-    this.membership = { ...membershipOf(names.slice(0, 3)), learners: names.slice(3), format: FORMAT };
+    this.membership = { ...membershipOf(names.slice(0, 3)), learners: names.slice(3), format: BASE_FORMAT };
     this.machines = names.map((_, number) => ({ number, rack: number % racks, node: null, incidents: new Set() }));
     this.simulation = new Simulation({
       seed,

@@ -3,14 +3,12 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { until } from '../../../../../test/support/until.ts';
 import { MemoryStorage } from '../../../../kernel/storage/memory-storage.ts';
-import { FORMAT, FORMAT_0_2 } from '../../../../runtimes/host/directory/format.ts';
 import { NoLeaderError } from '../../../api/calls/errors.ts';
 import { AuthRequest } from '../../../api/command_pb.ts';
 import { kvService } from '../../../api/kv_pb.ts';
 import { Auth } from '../../../machine/auth/auth.ts';
 import { TRUSTED } from '../../../machine/auth/principal.ts';
 import { range } from '../../../machine/requests.ts';
-import { requireRequestSupport } from '../../keyspace/cluster-format.ts';
 import { serveMembers } from '../../served.fixture.ts';
 import { MemoryClient } from '../../transport/memory.fixture.ts';
 import { enableAuth, methodsOf } from '../services.fixture.ts';
@@ -82,13 +80,6 @@ test('a renewal that fails is tried again at a later use', async () => {
   Object.assign(state, { nowMs: 6_000, hasLeader: true });
   renewals.onUse('digest');
   assert.ok(isValidAt(6_000 + TTL_MS));
-});
-
-test('renewals wait until every member can execute them', () => {
-  const renewal = AuthRequest.of({ action: 'renewToken' });
-  assert.throws(() => requireRequestSupport(renewal, { format: FORMAT_0_2 }), { code: 'unavailable' });
-  requireRequestSupport(AuthRequest.of({ action: 'logIn' }), { format: FORMAT_0_2 });
-  requireRequestSupport(renewal, { format: FORMAT });
 });
 
 test('use at one member renews a token at all of them', async (t) => {

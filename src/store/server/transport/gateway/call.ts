@@ -1,7 +1,7 @@
 import { countRefusal, type RefusalReason } from '../../../../runtimes/host/net/refusals.ts';
 import { status } from '../../../api/status-codes.ts';
 import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
-import { CANCELLED, type Call, CallRecord, Failure, type HeaderList } from '../call.ts';
+import { CANCELLED, type Call, CallRecord, Failure } from '../call.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { CALL_BYTES, DEADLINE_EXCEEDED, parseTimeoutMs, TIMEOUT_MS_MAX, tooLarge } from '../limits.ts';
 import { PostponedRequests } from '../postpone.ts';
@@ -108,10 +108,8 @@ export class JsonCall extends CallRecord implements Call {
     this.#updateMemory();
   }
 
-  /** Only records the headers, because the HTTP status is not known until the first response. */
-  sendHeaders(extra: HeaderList = []): void {
-    this.#writer.headers = extra.map(([name, value]) => [METADATA_PREFIX + name, value]);
-  }
+  /** Does nothing, because the HTTP status is not known until the first response. */
+  sendHeaders(): void {}
 
   write(...chunks: readonly Uint8Array[]): void {
     if (!this.isOpen) return;

@@ -1,4 +1,4 @@
-import type { Failure, HeaderList } from '../call.ts';
+import type { Failure } from '../call.ts';
 import { type Exchange, respond } from '../http/exchange.ts';
 import { COUNTED_BYTES_MAX } from '../limits.ts';
 import { httpStatus, JSON_HEADERS, respondWithError, streamErrorLine } from './errors.ts';
@@ -29,8 +29,6 @@ interface QueuedResponse {
  * status.
  */
 export class ResponseWriter {
-  /** Extra response headers. They have no effect after the first response. */
-  headers: HeaderList = [];
   /** Number of pieces of a stream's lines that have been converted. */
   progress = 0;
   readonly #exchange: Exchange;
@@ -99,7 +97,7 @@ export class ResponseWriter {
     if (done) this.#dequeue(response);
     if (done && !this.#hasSentHeaders) {
       this.#isFinished = true;
-      return respond(this.#exchange, 200, [...JSON_HEADERS, ...this.headers], Buffer.from(value));
+      return respond(this.#exchange, 200, JSON_HEADERS, Buffer.from(value));
     }
     this.#send(200, Buffer.from(value));
     if (done) this.#finish();
@@ -162,7 +160,7 @@ export class ResponseWriter {
   }
 
   #sendHeaders(status: number): void {
-    if (!this.#hasSentHeaders) this.#exchange.sendHeaders(status, [...JSON_HEADERS, ...this.headers]);
+    if (!this.#hasSentHeaders) this.#exchange.sendHeaders(status, JSON_HEADERS);
     this.#hasSentHeaders = true;
   }
 

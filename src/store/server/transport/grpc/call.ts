@@ -3,7 +3,7 @@ import { countRefusal, type RefusalReason } from '../../../../runtimes/host/net/
 import { toTrailers } from '../../../api/calls/outcome-trailers.ts';
 import { status } from '../../../api/status-codes.ts';
 import { allocateMessage } from '../allocate-message.ts';
-import { CANCELLED, type Call, CallRecord, Failure, type HeaderList, type Origin, tooManyRequests } from '../call.ts';
+import { CANCELLED, type Call, CallRecord, Failure, type Origin, tooManyRequests } from '../call.ts';
 import {
   CALL_BYTES,
   COUNTED_BYTES_MAX,
@@ -135,10 +135,10 @@ export class GrpcCall extends CallRecord implements Call, StreamListener {
     return this.#postponed.postpone();
   }
 
-  sendHeaders(more: HeaderList = []): void {
+  sendHeaders(): void {
     if (this.#hasSentHeaders) return;
     this.#hasSentHeaders = true;
-    this.#stream.sendHeaders(more.length === 0 ? RESPONSE_HEADERS : encodeHeaders([...RESPONSE, ...more]));
+    this.#stream.sendHeaders(RESPONSE_HEADERS);
   }
 
   write(...parts: readonly Uint8Array[]): void {

@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { membershipOf } from '../../../replication/membership/membership.ts';
+import { serveMember } from '../served.fixture.ts';
+import { upgradeClusterWhenReady } from './upgrade.ts';
+
+/** Stands for a later format that only sharded stores need. */
+const formatFor = ({ core }) => (core.machine.isSharded ? 12 : 11);
+
+/** The leader `a`, whose peers announce these formats. 0 stands for a peer that is not connected. */
+function leaderOf({ format, peers = {}, isSharded = false, isLeader = true, options = {} }) {
+  const timers = new Set<() => void>();
+  const membership = { ...membershipOf(['a', ...Object.keys(peers)]), cluster: '1', format };
+  const core = {
+    node: 'a',
+    isLeader,
+    leader: { term: null },
+    learner: { membership, chosen: 0 },
+    machine: { isSharded },
+  };
+  const lifecycle = { isClosing: false };
+  const context = {
+    core,
+    lifecycle,
+    node: { formatOf: (peer) => peers[peer], deliver: (_, { change }) => (membership.format = change.format) },
+    environment: {
+      repeat: (_, callback) => {
+        timers.add(callback);
+        return () => timers.delete(callback);
+      },
+    },
+  };
+  const observer = upgradeClusterWhenReady(context, options, formatFor);
+  /** Lets two intervals pass: one to raise the format, and one to notice it. */
+  const settle = () => {
+    for (const _ of [1, 2]) for (const callback of [...timers]) callback();
+    return { format: membership.format, timers: timers.size };
+  };
+  return { core, membership, lifecycle, observer, timers, settle };
+}
+
+test('every store rises to format 11 without its absent members, and is never lowered', () => {
+  for (const format of [4, 9, 10, 11, 12]) {
+    const { settle } = leaderOf({ format, peers: { b: 12, c: 0 } });
+    assert.deepEqual(settle(), { format: Math.max(format, 11), timers: 0 });
+  }
+});
+
+test('only a leader raises the format, and it does so as soon as it is elected', () => {
+  const { core, membership, observer, settle } = leaderOf({ format: 9, isLeader: false });
+  assert.equal(settle().format, 9);
+  core.isLeader = true;
+  observer.onCoreEvent({ type: 'leading' });
+  assert.equal(membership.format, 11);
+});
+
+test('a store that has the format it needs sets no timer, whatever its members announce', () => {
+  for (const b of [0, 11, 12]) {
+    const { membership, observer, timers } = leaderOf({ format: 11, peers: { b } });
+    observer.onCoreEvent({ type: 'caughtUp' });
+    assert.deepEqual([membership.format, timers.size], [11, 0]);
+  }
+});
+
+test('a store that needs a later format gets it once all members are connected and read it', () => {
+  const peers = { b: 12, c: 0 };
+  const { settle } = leaderOf({ format: 9, peers, isSharded: true });
+  assert.deepEqual(settle(), { format: 11, timers: 1 });
+  peers.c = 11;
+  assert.deepEqual(settle(), { format: 11, timers: 1 });
+  peers.c = 12;
+  assert.deepEqual(settle(), { format: 12, timers: 0 });
+});
+
+test('a command or a takeover never raises a store above 11, but the open() that owns it does', () => {
+  for (const [occasion, format] of [
+    [undefined, 11],
+    ['command', 11],
+    ['takeover', 11],
+    ['open', 12],
+  ]) {
+    const { settle } = leaderOf({ format: 9, isSharded: true, options: { isOffline: true, occasion } });
+    assert.deepEqual(settle(), { format, timers: 0 }, occasion);
+  }
+});
+
+test('a store whose need arises later is raised by its leader, or by a later one', () => {
+  for (const event of ['onTransferEvent', 'onCoreEvent']) {
+    const { core, observer, settle } = leaderOf({ format: 11 });
+    core.machine.isSharded = true;
+    observer[event]();
+    observer[event]();
+    assert.deepEqual(settle(), { format: 12, timers: 0 });
+  }
+});
+
+test('a new leader notices sharding that it executes from its backlog, without an event, and then stops checking', () => {
+  for (const isSharded of [true, false]) {
+    const { core, observer, settle } = leaderOf({ format: 11 });
+    core.leader.term = { recoveredThrough: 5 };
+    observer.onCoreEvent({ type: 'leading' });
+    assert.equal(settle().format, 11);
+    core.learner.chosen = 5;
+    core.machine.isSharded = isSharded;
+    assert.deepEqual(settle(), { format: isSharded ? 12 : 11, timers: 0 });
+  }
+});
+
+test('a member that is closing raises nothing', () => {
+  const { core, lifecycle, observer, settle } = leaderOf({ format: 9, isLeader: false });
+  core.isLeader = true;
+  lifecycle.isClosing = true;
+  observer.onClose();
+  observer.onCoreEvent({ type: 'leaderless', why: 'handedOver', before: 'a' });
+  assert.deepEqual(settle(), { format: 9, timers: 0 });
+});
+
+test('a new store has format 11', async () => {
+  await using served = await serveMember();
+  await served.member.catchUp();
+  assert.equal(served.member.clusterFormat, 11);
+});
