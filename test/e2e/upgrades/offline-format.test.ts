@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../../src/exports/coterie.ts';
 import { BASE_FORMAT } from '../../../src/runtimes/host/directory/format.ts';
+import { startMember } from '../../../src/store/server/member/start-member.ts';
 import { unpack, unpackRelease } from '../../releases/archives.ts';
 import { describeKeys } from '../../releases/contents.ts';
 import { sample } from '../../support/seeds.ts';
@@ -60,7 +61,10 @@ for (const { version, commit } of sample(WRITERS, (writer) => writer === RELEASE
   test(`a new cluster that is forced from a member of ${version} has its keys`, async (t) => {
     const data = await unpack(t, commit, 'three-members');
     const directory = join(data, 'a');
-    await run('member', 'force-new-cluster', '--data', directory, '--confirm');
+    // The command would first dial the other members, at the addresses of another run.
+    const member = await startMember({ name: 'a', directory, cluster: null, isOffline: true, forceNewCluster: true });
+    await member.catchUp();
+    await member.close();
     assert.equal(await formatOf(directory), BASE_FORMAT);
     await using store = await open(directory);
     assert.deepEqual(await describeKeys(store), (await readJson(data, 'expected.json')).keys);
