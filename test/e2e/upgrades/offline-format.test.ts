@@ -62,7 +62,13 @@ for (const { version, commit } of sample(WRITERS, (writer) => writer === RELEASE
     const data = await unpack(t, commit, 'three-members');
     const directory = join(data, 'a');
     // The command would first dial the other members, at the addresses of another run.
-    const member = await startMember({ name: 'a', directory, cluster: null, isOffline: true, forceNewCluster: true });
+    const member = await startMember({
+      name: 'a',
+      directory,
+      cluster: null,
+      kind: { type: 'offline' },
+      forceNewCluster: true,
+    });
     await member.catchUp();
     await member.close();
     assert.equal(await formatOf(directory), BASE_FORMAT);

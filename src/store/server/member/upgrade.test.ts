@@ -8,7 +8,7 @@ import { upgradeClusterWhenReady } from './upgrade.ts';
 const formatFor = ({ core }) => (core.machine.isSharded ? 12 : 11);
 
 /** The leader `a`, whose peers announce these formats. 0 stands for a peer that is not connected. */
-function leaderOf({ format, peers = {}, isSharded = false, isLeader = true, options = {} }) {
+function leaderOf({ format, peers = {}, isSharded = false, isLeader = true, kind }) {
   const timers = new Set<() => void>();
   const membership = { ...membershipOf(['a', ...Object.keys(peers)]), cluster: '1', format };
   const core = {
@@ -30,7 +30,7 @@ function leaderOf({ format, peers = {}, isSharded = false, isLeader = true, opti
       },
     },
   };
-  const observer = upgradeClusterWhenReady(context, options, formatFor);
+  const observer = upgradeClusterWhenReady(context, kind, formatFor);
   /** Lets two intervals pass: one to raise the format, and one to notice it. */
   const settle = () => {
     for (const _ of [1, 2]) for (const callback of [...timers]) callback();
@@ -73,14 +73,15 @@ test('a store that needs a later format gets it once all members are connected a
 });
 
 test('a command or a takeover never raises a store above 11, but the open() that owns it does', () => {
-  for (const [occasion, format] of [
-    [undefined, 11],
-    ['command', 11],
-    ['takeover', 11],
-    ['open', 12],
+  for (const [kind, format] of [
+    [{ type: 'offline' }, 11],
+    [{ type: 'shared', occasion: 'command' }, 11],
+    [{ type: 'shared', occasion: 'takeover' }, 11],
+    [{ type: 'shared', occasion: 'open' }, 12],
+    [{ type: 'embedded' }, 12],
   ]) {
-    const { settle } = leaderOf({ format: 9, isSharded: true, options: { isOffline: true, occasion } });
-    assert.deepEqual(settle(), { format, timers: 0 }, occasion);
+    const { settle } = leaderOf({ format: 9, isSharded: true, kind });
+    assert.deepEqual(settle(), { format, timers: 0 }, JSON.stringify(kind));
   }
 });
 
