@@ -1,9 +1,9 @@
-import { LOST_QUORUM_ADVICE } from '../../store/admin/findings.ts';
 import { type ConnectFailure, findConnectFailure, findQuorumLoss, type QuorumLoss } from '../../store/admin/outage.ts';
 import { probe } from '../../store/admin/status.ts';
 import { RejectedError } from '../../store/client/backends/remote.ts';
 import type { ConnectOptions } from '../../store/client/connection.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../store/client/kv/errors.ts';
+import { LOST_QUORUM_ADVICE } from '../../store/health/availability.ts';
 import { programName } from '../program-name.ts';
 
 interface DiagnosisOptions {

@@ -1,5 +1,5 @@
 import { printable, printableLines } from '../../kernel/text/printable.ts';
-import type { Finding } from '../../store/admin/findings.ts';
+import type { Finding } from '../../store/health/finding.ts';
 
 /** Formats each finding as one line, followed by its indented remedy. */
 export function describeFindings(findings: readonly Finding[]): string {
@@ -8,4 +8,9 @@ export function describeFindings(findings: readonly Finding[]): string {
       ({ level, what, remedy }) => `${level}: ${printable(what)}\n${printableLines(remedy).replaceAll(/^/gm, '  ')}\n`,
     )
     .join('');
+}
+
+/** Leaves out the fields that only the pages and the log use. */
+export function findingsToJson(findings: readonly Finding[]): Finding[] {
+  return findings.map(({ level, code, what, remedy }) => ({ level, code, what, remedy }));
 }

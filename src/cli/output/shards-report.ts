@@ -1,8 +1,8 @@
 import { formatBytes } from '../../kernel/size.ts';
 import { MAX_KEY } from '../../kernel/storage/storage.ts';
 import { printable } from '../../kernel/text/printable.ts';
-import type { Suggestions } from '../../store/admin/findings.ts';
 import type { Shard } from '../../store/api/shard.ts';
+import type { Suggestions } from '../../store/health/finding.ts';
 import {
   describeBusyShards,
   describeChanges,

@@ -1,6 +1,6 @@
 import { schemesOf } from '../../runtimes/host/net/endpoint.ts';
-import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
-import type { Suggestions } from '../../store/admin/findings.ts';
+import { argumentWords, flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
+import type { Suggestions } from '../../store/health/finding.ts';
 import type { Arguments } from '../arguments.ts';
 import { programName } from '../program-name.ts';
 
@@ -48,6 +48,10 @@ export class SuggestedCommands implements Suggestions {
       ...flagWords('join', address),
       ...(replaces === undefined ? [] : flagWords('replace', replaces)),
     ]);
+  }
+
+  discard(group: number, node: string): string {
+    return this.client(shellLine(['shards', 'discard', String(group), ...argumentWords([node])]));
   }
 
   /**

@@ -1,18 +1,8 @@
 /** Checks whether a machine, and its network paths to a cluster's members, are fast enough to run a member. */
 import type { ConnectOptions } from '../client/connection.ts';
-import {
-  checkCertificates,
-  checkDisks,
-  checkGroups,
-  checkHistory,
-  checkLeases,
-  checkReachability,
-  checkStalls,
-  type Finding,
-  note,
-  problem,
-  type Suggestions,
-} from './findings.ts';
+import { viewOfAll } from '../health/cluster-view.ts';
+import { type Finding, note, problem, type Suggestions } from '../health/finding.ts';
+import { checkCluster } from '../health/rules.ts';
 import { type Measurement, measureDisk, measureMember, measureSystem } from './measurements.ts';
 import { clusterStatus } from './status.ts';
 
@@ -32,7 +22,8 @@ export async function* examineMachine(directory: string, mayHang: boolean): Asyn
 }
 
 /**
- * Measures the latency to each member, one at a time so that measurements do not disturb each other.
+ * Reports the cluster's findings. Then measures the latency to each member, one at a time so that measurements do not
+ * disturb each other.
  * @throws UnavailableError  if no endpoint responds
  */
 export async function* examineCluster(
@@ -41,16 +32,7 @@ export async function* examineCluster(
   suggest: Suggestions,
 ): AsyncGenerator<Measurement | Finding> {
   const members = await clusterStatus(endpoints, options);
-  const statuses = members.flatMap(({ status }) => status ?? []);
-  yield* checkStalls(members);
-  // A member that has not advertised a client address yet is measured only at its peer port.
-  if (members.some(({ status, address }) => status === null && address !== ''))
-    yield* checkReachability(members, suggest);
-  yield* checkGroups(statuses, suggest);
-  yield* checkLeases(statuses);
-  yield* checkDisks(members, suggest);
-  yield* checkCertificates(statuses);
-  yield* checkHistory(statuses, suggest);
+  yield* checkCluster(viewOfAll(members, Date.now(), suggest));
   for (const member of members) yield* measureMember(member, options);
 }
 

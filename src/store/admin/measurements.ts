@@ -11,8 +11,9 @@ import { descriptorsMax } from '../../runtimes/host/net/admission.ts';
 import { parseEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { ConnectOptions } from '../client/connection.ts';
 import { Members } from '../client/members.ts';
-import { type Finding, note, PAGE_FAULTS_REMEDY, problem } from './findings.ts';
-import type { MemberReport } from './status.ts';
+import { PAGE_FAULTS_REMEDY } from '../health/availability.ts';
+import type { MemberReport } from '../health/cluster-view.ts';
+import { type Finding, note, problem } from '../health/finding.ts';
 
 export interface Measurement {
   readonly code: string;

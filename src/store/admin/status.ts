@@ -1,30 +1,13 @@
 /** Collects the status of every member of a cluster. */
-import { diskOf, isQuarantinedMember, stallOf } from '../api/calls/member-warnings.ts';
-import type { MemberDisk, Reachability, StalledDisk } from '../api/member-status.ts';
 import type { StoreStatus } from '../client/backends/backend.ts';
 import { isUnconfirmed } from '../client/backends/login.ts';
 import type { ConnectOptions } from '../client/connection.ts';
 import { RefusedError, UnavailableError } from '../client/kv/errors.ts';
 import { Members } from '../client/members.ts';
 import { connect } from '../facade/connect.ts';
+import { isEtcd, type MemberReport, stateOf } from '../health/cluster-view.ts';
 
 export const PROBE_TIMEOUT_MS = 3_000;
-
-export interface MemberReport {
-  readonly name: string;
-  /** Client address, or the empty string if the member has not advertised one yet. */
-  readonly address: string;
-  readonly peerAddress: string;
-  readonly learner: boolean;
-  /** For a successor: the member whose vote it shares. */
-  readonly predecessor?: string;
-  /** Null if the member is not reachable from here, which does not mean that it is down. */
-  readonly status: StoreStatus | null;
-  /** Number of revisions by which this member lags behind the most advanced member. */
-  readonly lag: number;
-  /** Whether the member served a linearizable read. Absent if all members respond, because none is then tried. */
-  readonly seesQuorum?: boolean;
-}
 
 /**
  * Returns the status of each endpoint that responds in time. Throws if one rejects the request, as for a wrong password.
@@ -75,10 +58,6 @@ export async function seesQuorum(address: string, status: StoreStatus, options: 
   }
 }
 
-function isEtcd({ version, etcdVersion }: StoreStatus): boolean {
-  return version === undefined && etcdVersion !== undefined;
-}
-
 /**
  * Reports on every member known to the most advanced endpoint. Endpoints that belong to another cluster come last.
  * @throws UnavailableError  if no endpoint responds
@@ -98,15 +77,24 @@ export async function clusterStatus(endpoints: readonly string[], options: Conne
   const behind = [...all].filter(([, status]) => status.revision < revision).map(([at]) => at);
   const responses = [...new Map([...all, ...(await probe(behind, options, true))])];
   const isForeign = ({ clusterId }: StoreStatus): boolean => clusterId !== newest.clusterId && clusterId !== 0n;
-  const members = newest.members.map(({ name, clientAddress, peerAddress, learner, predecessor }) => {
+  const members = newest.members.map(({ name, clientAddress, peerAddress, learner, predecessor }): MemberReport => {
     const response = responses.find(([, status]) => status.name === name && !isForeign(status));
     const [address, status] = response ?? [clientAddress, null];
     const lag = status === null ? 0 : Math.max(0, revision - status.revision);
-    return { name, address, peerAddress, learner, ...(predecessor && { predecessor }), status, lag };
+    const state = status === null ? 'silent' : stateOf(status);
+    return { name, address, peerAddress, learner, ...(predecessor && { predecessor }), state, status, lag };
   });
   const foreign = responses
     .filter(([, status]) => isForeign(status))
-    .map(([address, status]) => ({ name: status.name, address, peerAddress: '', learner: false, status, lag: 0 }));
+    .map(([address, status]) => ({
+      name: status.name,
+      address,
+      peerAddress: '',
+      learner: false,
+      state: stateOf(status),
+      status,
+      lag: 0,
+    }));
   return [...(await checkQuorum(members, options)), ...foreign];
 }
 
@@ -118,84 +106,4 @@ async function checkQuorum(members: MemberReport[], options: ConnectOptions): Pr
       ? member
       : { ...member, seesQuorum: await seesQuorum(member.address, member.status, options) };
   return Promise.all(members.map(check));
-}
-
-export function isServing({ status }: MemberReport): boolean {
-  return status !== null && !isQuarantinedMember(status);
-}
-
-/** Whether a majority of the voters serve, and are reachable from here. */
-export function majorityResponds(members: readonly MemberReport[]): boolean {
-  return votersBeyondQuorum(members, isServing) >= 0;
-}
-
-/** Returns the members that respond, and report this reachability of `member`. */
-export function witnesses(
-  member: MemberReport,
-  reachability: Reachability,
-  members: readonly MemberReport[],
-): MemberReport[] {
-  return members.filter(({ status }) =>
-    status?.members.some((other) => other.name === member.name && other.reachability === reachability),
-  );
-}
-
-/**
- * Whether a silent member is down for the cluster, and not just from here: a majority responds, and no member reaches it.
- * etcd does not report whom it reaches.
- */
-export function isDown(member: MemberReport, members: readonly MemberReport[]): boolean {
-  if (member.status !== null || !majorityResponds(members)) return false;
-  return !members.some(({ status }) => status && isEtcd(status)) && !isReachedByPeers(member, members);
-}
-
-function isReachedByPeers(member: MemberReport, members: readonly MemberReport[]): boolean {
-  const isQuarantined = members.some(({ status }) => status && isQuarantinedMember(status, member.name));
-  return !isQuarantined && witnesses(member, 'reachable', members).length > 0;
-}
-
-/** Returns how many more voters may fail without losing the quorum. A silent voter counts if other members reach it. */
-export function failuresTolerated(members: readonly MemberReport[]): number {
-  return votersBeyondQuorum(members, (voter) =>
-    voter.status === null ? isReachedByPeers(voter, members) : isServing(voter),
-  );
-}
-
-function votersBeyondQuorum(members: readonly MemberReport[], counts: (voter: MemberReport) => boolean): number {
-  const voters = members.filter(({ learner }) => !learner);
-  return voters.filter(counts).length - (Math.floor(voters.length / 2) + 1);
-}
-
-/** Like `failuresTolerated`, for writes: a voter whose disk is low on space or stalled is no spare. */
-export function spareVoters(members: readonly MemberReport[]): number {
-  const voters = members.filter(({ learner }) => !learner).map(({ name }) => name);
-  const impaired = new Set([...lowDisks(members), ...stalledDisks(members)].map(({ member }) => member));
-  return failuresTolerated(members) - voters.filter((voter) => impaired.has(voter)).length;
-}
-
-/** Returns the stalled disks. A member's own report is the latest, and its peers speak for one that is out of reach. */
-export function stalledDisks(members: readonly MemberReport[]): StalledDisk[] {
-  return members.flatMap(({ name, status }) => {
-    const reporters = status === null ? members.flatMap((peer) => peer.status ?? []) : [status];
-    return reporters.flatMap((reporter) => stallOf(reporter, name) ?? []).slice(0, 1);
-  });
-}
-
-/** Returns the disks that are low on space, of the members that serve. */
-export function lowDisks(members: readonly MemberReport[]): MemberDisk[] {
-  const disks = members.filter(isServing).flatMap((member) => findDisk(member, members) ?? []);
-  return disks.filter(({ isLow }) => isLow);
-}
-
-/** Prefers the member's own report. The leader may know that a member of an older release is low on space. */
-export function findDisk(member: MemberReport, members: readonly MemberReport[]): MemberDisk | undefined {
-  if (member.status === null) return undefined;
-  const { clusterId, name } = member.status;
-  const reporters = [member, ...members].flatMap(({ status }) => (status?.clusterId === clusterId ? status : []));
-  const disks = reporters.flatMap((status) => diskOf(status, name) ?? []);
-  return disks.find(({ freeBytes, isLow }) => freeBytes !== null || isLow) ?? disks[0];
-}
-
-export function isSharded(members: readonly MemberReport[]): boolean {
-  return members.some(({ status }) => status?.groups);
 }

@@ -4,5 +4,5 @@
  */
 export const LEASES_MAX = 100_000;
 
-/** From this number on, the log and `coterie status` warn. The alert `CoterieLeasesAlmostFull` has the same number. */
+/** From this number on, the leases are a finding. The alert `CoterieLeasesAlmostFull` has the same number. */
 export const LEASES_WARNING: number = 0.8 * LEASES_MAX;

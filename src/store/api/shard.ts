@@ -64,3 +64,6 @@ export interface Blocker {
   /** Present if no group is down, but the core (`group`) records a restore that has not finished. */
   readonly isRestoring?: true;
 }
+
+/** With fewer voters than this, the core tolerates no failure. */
+export const CORE_VOTERS_MIN = 3;

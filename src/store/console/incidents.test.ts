@@ -64,9 +64,9 @@ test('a mounted console shows a leader that was lost while it checked the queues
     throw new Error('no quorum');
   });
   const base = await mount(t, store);
-  assert.match((await send(base)).text, /✕ No leader .* no quorum/);
+  assert.match((await send(base)).text, /✕ The store is not serving/);
   status = { ...status, members: [] };
-  assert.match((await send(base)).text, /✕ No leader This member has not joined its cluster yet/);
+  assert.match((await send(base)).text, /✕ No leader is known to a It has not joined its cluster yet/);
 });
 
 test('a user is told what their roles hide, and is offered only their own actions', async (t) => {

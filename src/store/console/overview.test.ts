@@ -51,13 +51,13 @@ async function withStatus(t: TestContext, store) {
   };
 }
 
-test('both kinds of first page show a continuous backup, and list its problems and a low disk', async (t) => {
+test('both kinds of first page show a continuous backup, and list its notes and a low disk', async (t) => {
   await using served = await serveMember();
   await using connected = connect(served.address, LONG_TIMEOUT);
   await using embedded = await open(':memory:');
-  for (const [store, calm, low] of [
-    [embedded, '✓ No problems', '✕ The disk is almost full Only 12.0 MB are free'],
-    [connected, '✓ a is the leader', '✕ a \\(12.0 MB free\\) is low on disk space'],
+  for (const [store, calm] of [
+    [embedded, '✓ No problems'],
+    [connected, '✓ a is the leader'],
   ] as const) {
     const show = await withStatus(t, store);
     const backup = { ...BACKUP, lastFullBackupAtMs: Date.now() - 3 * 3_600_000 };
@@ -65,11 +65,14 @@ test('both kinds of first page show a continuous backup, and list its problems a
     await show({ backup: { ...BACKUP, revision: null } }, RegExp(`${calm} .* starting last full backup none yet`));
     await show({ backup: { ...BACKUP, lagMs: 200 } }, RegExp(`${calm} .* running lag 1 s`));
     await show({ backup: { ...BACKUP, lagMs: 240_000 } }, RegExp(`${calm} .* running lag 4 min`));
-    await show({ backup: { ...BACKUP, lagMs: 600_000 } }, /✕ The continuous backup is lagging .* last 10 min/);
-    await show({ backup: { ...BACKUP, revision: null, lagMs: 600_000 } }, /is lagging There may be nothing to restore/);
+    await show({ backup: { ...BACKUP, lagMs: 600_000 } }, RegExp(`${calm} · 1 note .* is lagging: .* last 10 min`));
+    await show(
+      { backup: { ...BACKUP, revision: null, lagMs: 600_000 } },
+      /is lagging: there may be nothing to restore/,
+    );
     const failing = { ...BACKUP, error: 'got <b>403' };
-    await show({ backup: failing }, /✕ The continuous backup is failing .*got &lt;b>403/);
-    await show({ backup: failing, disk: LOW_DISK }, RegExp(`${low}.* The continuous backup is failing\\.`));
+    await show({ backup: failing }, /Note: The continuous backup to .* is failing .*got &lt;b>403/);
+    await show({ backup: failing, disk: LOW_DISK }, /2 notes .* low on space \(12.0 MB free\).* is failing/);
   }
 });
 
@@ -78,11 +81,12 @@ test('the overview names the other problems of a store without speaking of membe
   const show = await withStatus(t, store);
   for (const [fields, expected] of [
     [{ leader: null }, /✕ The store is not serving/],
-    [{ otherDisks: [{ member: 'a', freeBytes: null, isLow: false }] }, /Disk free unknown/],
-    [{ isFull: true }, /✕ The store is full/],
+    [{ stalledDisks: [{ member: 'a', stalledMs: 5_000, isCutOff: false }] }, /✕ The disk has held up writes for 5 s/],
+    [{ disk: LOW_DISK }, /Note: The disk is low on space/],
+    [{ isFull: true }, /✕ Writes are rejected.* coterie compact \d+ --data DIR Disk/],
     [{ isRestoring: true }, /✕ A restore has not finished/],
-    [{ damagedReplicas: [{ group: 0, isServing: true }] }, /✕ Damaged row/],
-    [{ isMostlyHistory: true, historyBytes: 2e7 }, /✕ History is most of the store.* keepHistory/],
+    [{ damagedReplicas: [{ group: 0, isServing: true }] }, /✕ A row on the disk is damaged/],
+    [{ isMostlyHistory: true, historyBytes: 2e7 }, /Note: History is most of the store.* keepHistory/],
   ] as const)
     assert.doesNotMatch((await show(fields, expected)).text, /leader|member|peer/i);
 });
@@ -94,7 +98,6 @@ test('the cluster page does not promise availability while the majority needs a 
   const showsWith = await withStatus(t, store);
   const [self] = served.member.status().members;
   const members = [self, { ...self, name: 'b' }, { ...self, name: 'c', reachability: 'unreachable' }];
-  const page = await showsWith({ members, disk: LOW_DISK }, /✕ Too few members have disk space .* c is unreachable/);
-  assert.doesNotMatch(page.text, /stays available/);
-  await showsWith({ members }, /✕ c is unreachable .* stays available/);
+  await showsWith({ members, disk: LOW_DISK }, /✕ No response from c; too few of the others have disk space/);
+  await showsWith({ members }, /✕ No response from c; one more failure stops the store/);
 });

@@ -29,10 +29,13 @@ test('every member reports a dead member, and the home page renders without a qu
   await c[Symbol.asyncDispose]();
   await reports('a reachable,b reachable,c unreachable');
   const base = await listen(t, createConsole(embedded));
-  assert.equal(linkTo(await shows(base, /✕ c is unreachable/), 'Show c'), '#member-c');
+  assert.equal(linkTo(await shows(base, /✕ No response from c;/), 'Show c'), '#member-c');
   await b[Symbol.asyncDispose]();
   for (const url of [base, `http://${a.address}/`])
-    await shows(url, /✕ No leader .* are unreachable.* Queues and crons were not checked: there is no leader/);
+    await shows(
+      url,
+      /✕ No response from b, c, and a sees no quorum.* Queues and crons were not checked: there is no leader/,
+    );
 });
 
 test('etcd reports no reachability, so only the member that answers is reachable', {

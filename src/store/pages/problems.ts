@@ -1,7 +1,6 @@
-/** The problems with which a first page begins. */
+/** The problems and notes with which a first page begins. */
 import { type Content, type Html, html } from '../../kernel/html/template.ts';
-import { describeLeases, LEASE_ADVICE } from '../api/calls/member-warnings.ts';
-import type { MemberStatus } from '../api/member-status.ts';
+import type { Finding } from '../health/finding.ts';
 import { capitalize } from './elements.ts';
 
 /** What the console adds to a first page, from the queues and crons that the viewer may read. */
@@ -14,12 +13,6 @@ export interface DataProblems {
   readonly queues: Content;
 }
 
-/** A problem of the store itself. */
-export interface Problem {
-  readonly headline: string;
-  readonly advice: Content;
-}
-
 export interface FirstPage {
   readonly headline: string;
   readonly content: Html;
@@ -29,36 +22,40 @@ export function notChecked(reason: string, what = 'Queues and crons'): DataProbl
   return { found: [], unchecked: [`${what} were not checked: ${reason}.`], queues: null };
 }
 
-export function unfinishedOperations({ isRestoring, isRecovering }: MemberStatus): Problem[] {
-  const restore = { headline: 'A restore has not finished', advice: 'The store may hold only a part of the backup.' };
-  const recovery = {
-    headline: 'A disaster recovery has not finished',
-    advice: 'Wait for it, or run it again if it was interrupted.',
-  };
-  return [...(isRestoring ? [restore] : []), ...(isRecovering ? [recovery] : [])];
+interface FindingOptions {
+  /** The heading if there is no problem. */
+  readonly calm: string;
+  /** Follows the heading if only queues or crons have problems. */
+  readonly remark?: string;
+  /** Follows the remedy of a finding. */
+  readonly linkTo?: (finding: Finding) => Content;
 }
 
-export function leaseProblems(status: MemberStatus): Problem[] {
-  const what = describeLeases(status);
-  return what === null ? [] : [{ headline: 'Too many leases', advice: `${capitalize(what)}. ${LEASE_ADVICE}` }];
-}
-
-/**
- * Makes the first problem the heading, and lists the others below it.
- * @param calm  the heading if there is no problem
- * @param remark  follows the heading if only queues or crons have problems
- */
-export function renderProblems(
-  [worst, ...others]: readonly Problem[],
-  inData: readonly Content[],
-  calm: string,
-  remark: string | null = null,
-): FirstPage {
-  if (worst === undefined && inData.length === 0)
-    return { headline: calm, content: html`<h1><span class="right">✓</span> ${calm}</h1>` };
-  const { headline, advice } = worst ?? { headline: 'Queues or crons need attention', advice: remark };
-  const listed = [...others.map((problem) => html`<b>${problem.headline}.</b> ${problem.advice}`), ...inData];
-  const content = html`<h1 class="wrong">✕ ${headline}</h1>${advice !== null && html`<p>${advice}</p>`}
-${listed.length > 0 && html`<ul class="problems">${listed.map((problem) => html`<li class="warning">${problem}</li>\n`)}</ul>`}`;
+/** Makes the first problem the heading, and lists the other problems and then the notes below it. */
+export function renderFindings(findings: readonly Finding[], data: DataProblems, options: FindingOptions): FirstPage {
+  const { calm, remark, linkTo } = options;
+  const [worst, ...others] = findings.filter(({ level }) => level === 'problem');
+  const notes = findings.filter(({ level }) => level === 'note');
+  const remedyOf = (finding: Finding): Html =>
+    html`<span class="remedy">${finding.remedy}</span>${linkTo?.(finding) ?? null}`;
+  const describe = (finding: Finding): Html => html`<b>${sentence(finding)}</b> ${remedyOf(finding)}`;
+  const listed = [
+    ...[...others.map(describe), ...data.found].map((problem) => html`<li class="warning">${problem}</li>\n`),
+    ...notes.map((note) => html`<li class="warning note">Note: ${describe(note)}</li>\n`),
+  ];
+  const list = listed.length > 0 && html`<ul class="problems">${listed}</ul>`;
+  if (worst === undefined && data.found.length === 0) {
+    const headline = notes.length === 0 ? calm : `${calm} · ${notes.length} ${notes.length === 1 ? 'note' : 'notes'}`;
+    return { headline, content: html`<h1><span class="right">✓</span> ${headline}</h1>${list}` };
+  }
+  const headline = worst === undefined ? 'Queues or crons need attention' : sentence(worst);
+  const advice = worst === undefined ? remark : remedyOf(worst);
+  const content = html`<h1 class="wrong">✕ ${headline}</h1>${advice !== undefined && html`<p>${advice}</p>`}
+${list}`;
   return { headline, content };
+}
+
+/** A finding may begin with a member and its figures, as in `a (12.0 MB free)`. That name keeps its case. */
+function sentence({ what, members = [] }: Finding): string {
+  return members.some((name) => what.startsWith(`${name} (`)) ? what : capitalize(what);
 }

@@ -16,14 +16,32 @@ export interface Served extends ServerParts, AsyncDisposable {
 const host = '127.0.0.1';
 export const LONG_TIMEOUT: { readonly timeoutMs: number } = { timeoutMs: 60_000 };
 
-export async function serveMember(options: Partial<ServerOptions> = {}, at = 0): Promise<Served> {
+/** The code that runs a member, which a test can take from another release. */
+interface Release {
+  readonly startServer: typeof startServer;
+  readonly serveEtcd: typeof serveEtcd;
+}
+
+const THIS_RELEASE: Release = { startServer, serveEtcd };
+
+export async function serveMember(
+  options: Partial<ServerOptions> = {},
+  at = 0,
+  release: Release = THIS_RELEASE,
+): Promise<Served> {
   let listening = { address: '', port: 0 };
   const listen = async (parts: ServerParts): Promise<Listener> => {
-    const listener = await serveEtcd({ ...parts, host, port: at, tls: options.tls, console: memberConsole('write') });
+    const listener = await release.serveEtcd({
+      ...parts,
+      host,
+      port: at,
+      tls: options.tls,
+      console: memberConsole('write'),
+    });
     listening = { address: listener.address, port: listener.port };
     return listener;
   };
-  const { close, ...parts } = await startServer({
+  const { close, ...parts } = await release.startServer({
     name: 'a',
     directory: null,
     cluster: null,
@@ -38,6 +56,7 @@ export async function serveMembers(
   names: readonly string[],
   options: Partial<ServerOptions> = {},
   parent?: string,
+  release: Release = THIS_RELEASE,
 ): Promise<Served[]> {
   const ports = await freePorts(2 * names.length);
   const cluster = new Map(names.map((name) => [name, { host, port: ports.pop() ?? 0 }]));
@@ -52,6 +71,7 @@ export async function serveMembers(
           clientAddress: `${host}:${ports[at]}`,
         },
         ports[at],
+        release,
       ),
     ),
   );

@@ -91,7 +91,7 @@ for (const release of ['this release', '0.10']) {
     if (program !== MAIN) return;
     const page = await eventually(async () => {
       const text = await httpGet(cluster.node('a').client.split(':')[1], '/');
-      return /No leader/.test(text) && /are unreachable/.test(text) && text;
+      return /No response from b, c/.test(text) && text;
     });
     assert.match(`${page}`, /sees no quorum.*The others may have one/s);
     assert.doesNotMatch(`${page}`, DANGEROUS_ADVICE);

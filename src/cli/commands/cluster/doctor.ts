@@ -5,15 +5,15 @@ import {
   formatLimit,
   formatValue,
 } from '../../../store/admin/doctor.ts';
-import { type Finding, isHealthy, note, problem } from '../../../store/admin/findings.ts';
 import type { Measurement } from '../../../store/admin/measurements.ts';
 import { UnavailableError } from '../../../store/client/kv/errors.ts';
+import { type Finding, isHealthy, note, problem } from '../../../store/health/finding.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, settings } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
 import { columns } from '../../output/columns.ts';
 import { diagnose } from '../../output/diagnosis.ts';
-import { describeFindings } from '../../output/findings.ts';
+import { describeFindings, findingsToJson } from '../../output/findings.ts';
 import { printResult } from '../../output/json.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -29,7 +29,7 @@ export const doctor: Command = {
   notes: `
 Run it on a member's machine; the member may be running. The command writes a temporary 33 MB file next to the
 data and does not change any key. Each latency is the 99th percentile of up to 200 samples. Exits with 1 if a
-measurement misses its limit, a member is unreachable, or its disk is stalled.
+measurement misses its limit, or if the cluster has a problem that 'status' reports.
 
 Example:
 
@@ -46,7 +46,11 @@ Example:
     terminal.progress(null);
     findings.unshift(...checkMeasurements(measurements));
     const healthy = isHealthy(findings);
-    const json = { healthy, measurements: measurements.map(({ remedy, ...figures }) => figures), findings };
+    const json = {
+      healthy,
+      measurements: measurements.map(({ remedy, ...figures }) => figures),
+      findings: findingsToJson(findings),
+    };
     const verdict = healthy ? 'healthy: all measurements are within their limits\n' : '';
     await printResult(given, terminal, json, `${table(measurements)}\n${verdict}${describeFindings(findings)}`);
     return healthy ? EXIT.ok : EXIT.failed;

@@ -60,7 +60,7 @@ test('status, the page and the metrics show versions and certificate expiry, als
       );
   };
   await until(
-    async () => (await pageOf(a)).includes('Certificates that need renewal: 4') || undefined,
+    async () => (await pageOf(a)).includes('a (peer), b (client, peer)') || undefined,
     () => "the page to show both members' certificates",
   );
   await assertMetrics();

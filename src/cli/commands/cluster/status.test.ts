@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import type { StoreStatus } from '../../../exports/coterie.ts';
 import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
-import { checkCluster } from '../../../store/admin/findings.ts';
-import type { MemberReport } from '../../../store/admin/status.ts';
 import type { Reachability } from '../../../store/api/member-status.ts';
+import { type MemberReport, stateOf, viewOfAll } from '../../../store/health/cluster-view.ts';
+import { checkCluster } from '../../../store/health/rules.ts';
 import { put } from '../../../store/machine/requests.ts';
 import { FakeMember } from '../../../store/server/member/fake-member.fixture.ts';
 import { serveMember } from '../../../store/server/served.fixture.ts';
@@ -29,10 +29,12 @@ function described(...states: State[]): string {
       learner: state?.learner ?? false,
       lag: state?.lag ?? 0,
       seesQuorum: state?.seesQuorum ?? false,
+      state: status === null ? 'silent' : stateOf(status),
       status,
     };
   });
-  return describeFindings(checkCluster(members, new SuggestedCommands(new Arguments([], new Map()))));
+  const suggest = new SuggestedCommands(new Arguments([], new Map()));
+  return describeFindings(checkCluster(viewOfAll(members, Date.now(), suggest)));
 }
 
 test('status says what is wrong, with whom, and what to do', () => {
@@ -46,7 +48,7 @@ test('status says what is wrong, with whom, and what to do', () => {
   assert.match(described({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
   assert.match(described({ isFull: true, revision: 9 }), /writes are rejected.*compact 9/s);
   assert.match(
-    described({ damagedReplicas: [{ group: 2, isServing: false }] }),
+    described({ damagedReplicas: [{ group: 2, isServing: false }] }, {}, {}),
     /^problem: a row on the disk of .*group 2.* is damaged.*member salvage/s,
   );
   assert.match(described({ storageBytesInUse: 90, quotaBytes: 100 }), /^note: 90% of the quota/);
@@ -121,9 +123,8 @@ test('a voter that is low on disk space is no spare', () => {
   assert.match(described(low, {}, null), /from c; too few of the others have disk space/);
   assert.match(described({}, {}, {}, {}, { ...low, learner: true }, null), /from f; 1 more may fail/);
   assert.match(described({ ...low, groups: 3 }, {}, {}), /^note: a .* each group with a replica there.* shards\n$/s);
-  // Only the leader knows it of a member that runs 0.7 with a quota.
-  const leader = { otherDisks: [{ member: 'b', freeBytes: null, isLow: true }] };
-  assert.match(described(leader, {}, {}), /^note: b is low on disk space/);
+  // A member's own report is later than its peer's.
+  const leader = { otherDisks: [{ member: 'b', freeBytes: 2e6, isLow: true }] };
   assert.equal(described(leader, { disk: { ...low.disk, isLow: false } }, {}), '');
 });
 

@@ -1,14 +1,17 @@
 import { formatBytes } from '../../../kernel/size.ts';
 import { printable } from '../../../kernel/text/printable.ts';
-import { checkCluster, isHealthy } from '../../../store/admin/findings.ts';
-import { clusterStatus, findDisk, isSharded, type MemberReport, spareVoters } from '../../../store/admin/status.ts';
-import { expiryDate, isQuarantinedMember, stallOf } from '../../../store/api/calls/member-warnings.ts';
-import type { MemberDisk } from '../../../store/api/member-status.ts';
+import { clusterStatus } from '../../../store/admin/status.ts';
+import { expiryDate, stallOf } from '../../../store/api/calls/member-warnings.ts';
+import type { DiskStatus } from '../../../store/api/member-status.ts';
+import { isSharded, type MemberReport, spareVoters, viewOfAll } from '../../../store/health/cluster-view.ts';
+import { backupState } from '../../../store/health/data.ts';
+import { isHealthy } from '../../../store/health/finding.ts';
+import { checkCluster } from '../../../store/health/rules.ts';
 import { type Command, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
 import { columns, pluralize } from '../../output/columns.ts';
 import { diagnose } from '../../output/diagnosis.ts';
-import { describeFindings } from '../../output/findings.ts';
+import { describeFindings, findingsToJson } from '../../output/findings.ts';
 import { printResult } from '../../output/json.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 
@@ -19,8 +22,8 @@ export const status: Command = {
   flags: ENDPOINT_FLAGS,
   notes: `
 Queries the endpoints and every other member that they know. Exits with 1 if a member is unreachable, has no
-leader, lags behind or has a stalled disk, if replicas differ, if a certificate has expired, or if any shard
-rejects writes.
+leader, lags behind or has a stalled disk, if replicas differ, if a certificate has expired, if a member runs
+an unsupported release, or if any shard rejects writes.
 A member that is low on disk space is only a note, but does not count towards the failures tolerated.
 If a member does not respond, as through a tunnel, a linearizable read shows whether the others see a quorum.
 
@@ -33,14 +36,16 @@ Example:
     const members = await clusterStatus(endpoints, options).catch(async (error) => {
       throw await diagnose(error, endpoints, options);
     });
-    const findings = checkCluster(members, new SuggestedCommands(given));
+    const view = viewOfAll(members, Date.now(), new SuggestedCommands(given));
+    const findings = checkCluster(view);
     const healthy = isHealthy(findings);
-    const margin = isSharded(members)
+    const margin = isSharded(view)
       ? 'every group has a leader and disk space (the roles above refer to the core group)'
-      : `the cluster tolerates ${pluralize(Math.max(0, spareVoters(members)), 'failure')}`;
+      : `the cluster tolerates ${pluralize(Math.max(0, spareVoters(view)), 'failure')}`;
     const verdict = healthy ? `healthy: all members are reachable, and ${margin}\n` : '';
     const text = `${table(members)}\n${verdict}${describeBackups(members)}${describeFindings(findings)}`;
-    await printResult(given, terminal, { healthy, members: members.map(toJson), findings }, text);
+    const json = { healthy, members: members.map(toJson), findings: findingsToJson(findings) };
+    await printResult(given, terminal, json, text);
     return healthy ? EXIT.ok : EXIT.failed;
   },
 };
@@ -48,7 +53,7 @@ Example:
 /** A new column goes last, because scripts find the others by position. */
 function table(members: readonly MemberReport[]): string {
   const hasCertificates = members.some(({ status }) => status?.certificates?.length);
-  const hasDisks = members.some((member) => findDisk(member, members) !== undefined);
+  const hasDisks = members.some(({ status }) => status?.disk !== undefined);
   return columns([
     [
       'MEMBER',
@@ -77,16 +82,16 @@ function table(members: readonly MemberReport[]): string {
           formatBytes(storageBytes, 'MB'),
           version ?? `etcd ${etcdVersion}`,
           ...(hasCertificates ? [expiry] : []),
-          ...(hasDisks ? [describeDisk(findDisk(member, members))] : []),
+          ...(hasDisks ? [describeDisk(member.status.disk)] : []),
         ];
       }),
   ]);
 }
 
-/** A backup that fails is among the findings. */
+/** A backup that fails or lags is among the findings. */
 function describeBackups(members: readonly MemberReport[]): string {
   const lines = members.flatMap(({ name, status }) => {
-    if (status?.backup === undefined || status.backup.error !== null) return [];
+    if (status?.backup === undefined || ['failing', 'lagging'].includes(backupState(status.backup))) return [];
     const { to, revision, lagMs } = status.backup;
     const reached = revision === null ? 'has no full backup yet' : `has revision ${revision}`;
     return `backup: ${name} writes to ${printable(to)}, which ${reached}, and is ${Math.round(lagMs / 1000)} s behind\n`;
@@ -94,8 +99,8 @@ function describeBackups(members: readonly MemberReport[]): string {
   return lines.join('');
 }
 
-function describeDisk(disk: MemberDisk | undefined): string {
-  if (disk === undefined || disk.freeBytes === null) return disk?.isLow ? 'low' : '?';
+function describeDisk(disk: DiskStatus | undefined): string {
+  if (disk === undefined) return '?';
   return `${formatBytes(disk.freeBytes, 'MB')}${disk.isLow ? ' (low)' : ''}`;
 }
 
@@ -106,9 +111,9 @@ function toJson(member: MemberReport): Record<string, unknown> {
   return { ...report, name, clientAddress: address, answers: true, role: roleOf(member), lag };
 }
 
-function roleOf({ status, learner }: MemberReport): string {
+function roleOf({ state, status, learner }: MemberReport): string {
   if (status === null) return 'unreachable';
-  if (isQuarantinedMember(status)) return 'quarantined';
+  if (state === 'quarantined') return 'quarantined';
   if (stallOf(status)?.isCutOff) return 'stalled';
   if (status.leaderId === status.memberId) return 'leader';
   return learner ? 'learner' : 'follower';

@@ -1,7 +1,5 @@
-/** The warnings that `coterie status`, the web page and the log derive from a member's status. */
+/** Reads and describes the parts of a member's status that the rules in `store/health` share with probes and errors. */
 import { DAY_MS, formatDuration, SECOND_MS } from '../../../kernel/duration.ts';
-import { formatBytes } from '../../../kernel/size.ts';
-import { LEASES_MAX, LEASES_WARNING } from '../lease-limit.ts';
 import type { CertificateExpiry, MemberDisk, MemberStatus, RetentionPolicy, StalledDisk } from '../member-status.ts';
 
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
@@ -12,24 +10,6 @@ export const CERTIFICATE_NAMES: Readonly<Record<CertificateExpiry['kind'], strin
   ca: 'CA certificate',
   crl: 'revocation list',
 };
-
-export function describeHistory({
-  historyBytes = 0,
-  storageBytesInUse,
-}: Pick<MemberStatus, 'historyBytes' | 'storageBytesInUse'>): string {
-  const percent = Math.floor((100 * historyBytes) / Math.max(1, historyBytes, storageBytesInUse));
-  return `history is most of the store: old revisions take about ${Math.round(historyBytes / 1e6)} MB (${percent}%)`;
-}
-
-/** Returns one line about the store's leases, or null unless they are near their limit. */
-export function describeLeases({ leases = 0 }: Pick<MemberStatus, 'leases'>): string | null {
-  if (leases < LEASES_WARNING) return null;
-  const usage = `the store has ${leases.toLocaleString('en')} of at most ${LEASES_MAX.toLocaleString('en')} leases`;
-  return `${usage}: ${leases < LEASES_MAX ? 'at the limit, ' : ''}new locks, workers and writes with a TTL fail`;
-}
-
-export const LEASE_ADVICE =
-  'Each client that writes with a TTL leaves a lease until that TTL has passed. Use one long-lived client, or shorter TTLs.';
 
 /** Names the groups that lack a leader or disk space, each with the nodes that cause it. Returns null if there are none. */
 export function describeUnwritable({ unwritableGroups = [] }: MemberStatus, lack: 'leader' | 'space'): string | null {
@@ -72,14 +52,6 @@ export function coreNeedsLowDisk(status: MemberStatus): boolean {
   );
 }
 
-/** Returns a text such as `a (12.0 MB free), b are low on disk space`. */
-export function describeLowDisks(disks: readonly MemberDisk[]): string {
-  const names = disks.map(({ member, freeBytes }) =>
-    freeBytes === null ? member : `${member} (${formatBytes(freeBytes, 'MB')} free)`,
-  );
-  return `${names.sort().join(', ')} ${names.length === 1 ? 'is' : 'are'} low on disk space`;
-}
-
 /** Returns a text such as `the disk of a has held up writes for 12 s, so a has cut itself off from its peers`. */
 export function describeStall({ member, stalledMs, isCutOff }: StalledDisk): string {
   const effect = isCutOff ? `, so ${member} has cut itself off from its peers` : '';
@@ -94,10 +66,6 @@ export function describeHoldUp(directory: string, waitMs: number): string {
 function wholeSeconds(ms: number): number {
   return Math.round(ms / SECOND_MS);
 }
-
-export const STALL_ADVICE: string =
-  'Check the device, its free space and its I/O limits. The member returns by itself, at most a minute after its disk has caught up. ' +
-  'Until then, do not stop another member.';
 
 /** Returns the stall of a member's disk, as the member that gave `status` knows it. */
 export function stallOf({ name, stalledDisks }: MemberStatus, member: string = name): StalledDisk | undefined {
@@ -128,41 +96,9 @@ export function describeExpiry(member: string, certificate: CertificateExpiry, n
   return `${subject} expires in ${left}, on ${expiryDate(certificate)}`;
 }
 
-export const RENEWAL_ADVICE = 'Replace the TLS files. A member reloads them without a restart.';
-
-/** Returns one line about the CORRUPT alarms, or null if there are none. */
-export function describeCorruption({ corruptReplicas = [], groups }: MemberStatus): string | null {
-  const list = (isQuarantined: boolean): string => {
-    const replicas = corruptReplicas.filter((replica) => replica.isQuarantined === isQuarantined);
-    const byMember = Map.groupBy(replicas, ({ member }) => member);
-    return Array.from(byMember, ([member, own]) =>
-      groups ? `${member} (group ${own.map(({ group }) => group).join(', ')})` : member,
-    ).join(', ');
-  };
-  const [stopped, serving] = [list(true), list(false)];
-  const parts = [
-    stopped && `the data on ${stopped} differs from the majority's, and is no longer served`,
-    serving && `the data differs between ${serving}, and is still served because no majority agrees`,
-  ];
-  return parts.filter((part) => part !== '').join('; ') || null;
-}
-
 export const CORRUPTION_ADVICE: string =
   'First save a copy of the data directory of each member named, while that member is stopped: it may hold the only correct data. ' +
   'Then replace the member whose data is wrong. See "Replicas differ" in docs/operations/troubleshooting.md.';
-
-/** Returns one line about a member's damaged rows, or null if it knows of none. */
-export function describeDamage({ name, damagedReplicas = [] }: MemberStatus): string | null {
-  if (damagedReplicas.length === 0) return null;
-  const groups = damagedReplicas.map(({ group }) => group);
-  const where = groups.some((group) => group !== 0) ? `${name} (group ${groups.join(', ')})` : name;
-  const effect = damagedReplicas.every(({ isServing }) => isServing)
-    ? 'reads of it fail'
-    : 'the replica does not serve';
-  return `a row on the disk of ${where} is damaged: ${effect} until a peer supplies the data`;
-}
-
-export const DAMAGE_ADVICE = 'Start any member that is down, and check the disks.';
 
 /** Whether a CORRUPT alarm has stopped a member as a whole, and not only its replicas of some shards. */
 export function isQuarantinedMember(status: MemberStatus, name: string = status.name): boolean {

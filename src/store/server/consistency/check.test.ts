@@ -6,10 +6,11 @@ import { until } from '../../../../test/support/until.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { nodeOf } from '../../../kernel/address.ts';
 import { alarms } from '../../admin/alarms.ts';
-import { checkCluster } from '../../admin/findings.ts';
 import { clusterStatus } from '../../admin/status.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
+import { viewOfAll } from '../../health/cluster-view.ts';
+import { checkCluster } from '../../health/rules.ts';
 import { LATEST } from '../../machine/mvcc/index-nodes.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { put, range } from '../../machine/requests.ts';
@@ -131,7 +132,7 @@ describe('the consistency check', { concurrency: true }, () => {
         },
         () => 'a member does not report its status',
       );
-      const [finding] = checkCluster(reports, SUGGESTIONS);
+      const [finding] = checkCluster(viewOfAll(reports, Date.now(), SUGGESTIONS));
       assert.equal(finding.code, 'corrupt');
       assert.match(finding.remedy, new RegExp(`^First save a copy of the data directory.* for ${name}$`, 's'));
       await assert.rejects(alarmsAt(others()[0], 'disarm'), /clears when that member is removed/);

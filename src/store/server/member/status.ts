@@ -134,17 +134,9 @@ function findStalledDisks(peers: readonly NodeId[], sources: StatusSources): Sta
   return stalledDisk === null ? others : [stalledDisk, ...others];
 }
 
-/** A release before 0.8 reports no figures, only whether it is low on space, and only to its leaders. */
-function findDisk(member: NodeId, sources: StatusSources): MemberDisk | undefined {
-  const { replica, keyspace, reachabilityOf, reportedDiskOf } = sources;
-  if (reachabilityOf(member) === 'unreachable') return undefined;
-  const reported = reportedDiskOf(member);
-  if (reported?.freeBytes !== undefined)
-    return { member, freeBytes: reported.freeBytes, isLow: reported.isLow === true };
-  const isLow =
-    replica.leader.term?.progress.get(member)?.isLowOnSpace ||
-    keyspace.overview?.nodes.find(({ node }) => node === member)?.isLowOnSpace;
-  return isLow ? { member, freeBytes: null, isLow } : undefined;
+function findDisk(member: NodeId, { reachabilityOf, reportedDiskOf }: StatusSources): MemberDisk | undefined {
+  const { freeBytes, isLow = false } = reportedDiskOf(member) ?? {};
+  return freeBytes === undefined || reachabilityOf(member) === 'unreachable' ? undefined : { member, freeBytes, isLow };
 }
 
 function certificatesOf({ tls, clientTls = tls }: MemberOptions, hasPeerPort: boolean): CertificateExpiry[] {

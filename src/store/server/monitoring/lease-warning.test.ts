@@ -1,20 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkLeases } from '../../admin/findings.ts';
 import { refuse } from '../../api/refusal.ts';
-import { WarningLog } from './warning-log.ts';
+import { checkLeases } from '../../health/capacity.ts';
+import { FindingLog } from './finding-log.ts';
 
-test('the log warns at 80% of the lease limit, and again only after the count was well below that', () => {
+test('the log warns once while the leases hover around 80% of their limit, and again at the limit', () => {
   const logged = [];
-  const log = new WarningLog((_, fields) => logged.push(fields?.leases));
-  for (const leases of [undefined, 79_999, 80_000, 79_000, 80_001, 100_000, 60_000, 80_002])
-    log.check({ members: [], leases });
-  assert.deepEqual(logged, [80_000, 80_002]);
+  const log = new FindingLog((_, fields) => logged.push([fields?.level, fields?.event, fields?.leases]));
+  for (const leases of [undefined, 79_999, 80_000, 79_000, 80_001, 100_000, 99_999, 100_000])
+    log.check([...checkLeases({ statuses: [{ leases }] })]);
+  assert.deepEqual(logged, [
+    ['warn', 'nearLeaseLimit', 80_000],
+    ['error', 'nearLeaseLimit', 100_000],
+  ]);
 });
 
 test('many leases are a note, and a problem at the limit, also beside a member that reports none', () => {
   const found = [79_999, 80_000, 99_999, 100_000].map((leases) =>
-    Array.from(checkLeases([{}, { leases }]), ({ level, code }) => `${level} ${code}`).join(),
+    Array.from(checkLeases({ statuses: [{}, { leases }] }), ({ level, code }) => `${level} ${code}`).join(),
   );
   assert.deepEqual(found, ['', 'note nearLeaseLimit', 'note nearLeaseLimit', 'problem tooManyLeases']);
 });

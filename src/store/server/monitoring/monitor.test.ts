@@ -119,11 +119,11 @@ test('page and metrics follow a cluster while it loses its leader, and then its 
   await leader[Symbol.asyncDispose]();
   await shows(
     here.address,
-    RegExp(`✕ ${leader.member.name} is unreachable . is the leader`),
+    RegExp(`✕ No response from ${leader.member.name}; one more failure stops the store`),
     /elected in round.*\n.*elected in round/,
   );
   await other[Symbol.asyncDispose]();
-  await shows(here.address, /✕ No leader/);
+  await shows(here.address, /✕ No response from ., ., and . sees no quorum/);
   const cancel = new AbortController();
   const write = here.member.call(put(Buffer.from('key'), Buffer.from('')), { ...LONG_TIMEOUT, signal: cancel.signal });
   await shows(metrics, /proposals_pending 1\n/);

@@ -113,7 +113,8 @@ function renderMonitoredCluster(status: MemberStatus, monitor: Monitor, data: Da
     data,
     monitor: {
       ...activityOf(monitor),
-      members: samples.at(-1)?.members ?? new Map(),
+      members: monitor.members,
+      loads: samples.at(-1)?.members ?? new Map(),
       shards: overview !== null && shardsSection(overview, !sources.machine().auth.state.isEnabled),
       timeline: (name) => lane(name, samples, peak),
     },

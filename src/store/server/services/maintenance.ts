@@ -275,7 +275,7 @@ function statusResponse(status: MemberStatus, totalBytes: number, diskSpace: Mem
     storageBytesMax: status.quotaBytes || (diskSpace === null ? 0 : storageBytes + diskSpace.spareBytes),
     hasNoQuota: !status.quotaBytes,
     disk: status.disk ?? null,
-    otherDisks: (status.otherDisks ?? []).map((disk) => ({ ...disk, freeBytes: disk.freeBytes ?? -1 })),
+    otherDisks: status.otherDisks ?? [],
     stalledDisks: status.stalledDisks ?? [],
     lastBackupServedAtMs: status.lastBackupServedAtMs ?? 0,
     backup: backupStatus(status),

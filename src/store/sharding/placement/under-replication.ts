@@ -1,10 +1,8 @@
 /** Finds the groups that have fewer replicas than the settings ask for, as they do after a disaster recovery. */
 import { posixSuggestion } from '../../../kernel/text/posix-shell.ts';
+import { CORE_VOTERS_MIN } from '../../api/shard.ts';
 import { type ClusterView, Layout, targetReplicas } from './layout.ts';
 import type { GroupView } from './messages.ts';
-
-/** With fewer voters than this, the core tolerates no failure. */
-export const CORE_VOTERS_MIN = 3;
 
 export const AUTOMATIC_MOVES_OFF = "automatic moves are turned off: turn them on with 'shards set --moves 8'";
 

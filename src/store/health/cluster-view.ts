@@ -1,0 +1,179 @@
+/**
+ * What is known of a cluster. `coterie status` asks every member. A page or a log has only the status of one member,
+ * which knows less of its peers, and which believes that they are down when it is cut off itself.
+ */
+import { diskOf, isQuarantinedMember, stallOf } from '../api/calls/member-warnings.ts';
+import type { CertificateExpiry, MemberDisk, MemberStatus, Reachability, StalledDisk } from '../api/member-status.ts';
+import { type Suggestions, suggestionsAt } from './finding.ts';
+
+export interface ClusterView {
+  readonly members: readonly MemberReport[];
+  /** The statuses of `members`. */
+  readonly statuses: readonly MemberStatus[];
+  /** The member whose view this is, or null if every member was asked. */
+  readonly observer: string | null;
+  readonly nowMs: number;
+  readonly suggest: Suggestions;
+}
+
+export interface MemberReport {
+  readonly name: string;
+  /** Client address, or the empty string if the member has not advertised one. */
+  readonly address: string;
+  readonly peerAddress: string;
+  readonly learner: boolean;
+  /** For a successor: the member whose vote it shares. */
+  readonly predecessor?: string;
+  /** A silent member is not reachable from here, which does not mean that it is down. */
+  readonly state: 'serving' | 'quarantined' | 'silent';
+  /** Null if the member is silent, or was not asked. */
+  readonly status: MemberStatus | null;
+  /** What a member that was not asked has told the observer. */
+  readonly details?: MemberDetails | undefined;
+  /** Number of revisions that another member had before this one was asked, and that this one lacked. */
+  readonly lag: number;
+  /** Whether the member shows that there is a quorum. May be absent if no member is silent. */
+  readonly seesQuorum?: boolean;
+}
+
+/** What members tell each other about themselves. */
+export interface MemberDetails {
+  readonly version: string;
+  readonly certificates: readonly CertificateExpiry[];
+  readonly hasRetention: boolean;
+}
+
+/** What a member's monitor adds to its status, by the name of a member. */
+export type MonitoredMembers = ReadonlyMap<string, Pick<MemberReport, 'details' | 'lag'>>;
+
+export function viewOfAll(members: readonly MemberReport[], nowMs: number, suggest: Suggestions): ClusterView {
+  return { members, statuses: members.flatMap(({ status }) => status ?? []), observer: null, nowMs, suggest };
+}
+
+export function viewOfMember(status: MemberStatus, nowMs: number, monitored?: MonitoredMembers): ClusterView {
+  const { name: observer, leader } = status;
+  const isSilent = (member: string): boolean =>
+    status.members.some(({ name, reachability }) => name === member && reachability === 'unreachable');
+  const listed = status.members.map(
+    ({ id, name, clientAddress, peerAddress, learner, predecessor }): MemberReport => ({
+      name: name || id.toString(16), // a member of etcd has no name until it has started
+      address: clientAddress,
+      peerAddress,
+      learner,
+      ...(predecessor && { predecessor }),
+      state: isSilent(name) ? 'silent' : stateOf(status, name),
+      status: name === observer ? status : null,
+      lag: 0,
+      ...(!isSilent(name) && monitored?.get(name)),
+      // A leader steps down without a quorum, so following one that responds shows that there is one.
+      seesQuorum: name === observer && leader !== null && leader !== observer && !isSilent(leader),
+    }),
+  );
+  const own = listed.find(({ name }) => name === observer);
+  const unlisted = { name: observer, address: '', peerAddress: '', learner: true, state: stateOf(status), status };
+  const members = own === undefined ? [...listed, { ...unlisted, lag: 0 }] : listed;
+  return { members, statuses: [status], observer, nowMs, suggest: suggestionsAt(own?.address ?? '') };
+}
+
+/** Returns the state of a member that responds, as `status` has it. */
+export function stateOf(status: MemberStatus, member: string = status.name): MemberReport['state'] {
+  return isQuarantinedMember(status, member) ? 'quarantined' : 'serving';
+}
+
+export function isServing({ state }: MemberReport): boolean {
+  return state === 'serving';
+}
+
+export function isSharded({ statuses }: ClusterView): boolean {
+  return statuses.some(({ groups }) => groups);
+}
+
+/** Whether the store has one member. Its findings speak of no peers, and need not name the member. */
+export function isAlone({ members }: ClusterView): boolean {
+  return members.length === 1;
+}
+
+export function isEtcd({ version, etcdVersion }: MemberStatus): boolean {
+  return version === undefined && etcdVersion !== undefined;
+}
+
+export function votersOf({ members }: ClusterView): MemberReport[] {
+  return members.filter(({ learner }) => !learner);
+}
+
+/** Whether a majority of the voters serve, and are reachable from here. */
+export function majorityResponds(view: ClusterView): boolean {
+  return votersBeyondQuorum(view, isServing) >= 0;
+}
+
+/** Returns the members that gave a status with this reachability of `member`. */
+export function witnesses(member: MemberReport, reachability: Reachability, { members }: ClusterView): MemberReport[] {
+  return members.filter(({ status }) =>
+    status?.members.some((other) => other.name === member.name && other.reachability === reachability),
+  );
+}
+
+/**
+ * Whether a silent member is down for the cluster, and not just from here: a majority responds, and no member is known
+ * to reach it. etcd does not report whom it reaches.
+ */
+export function isDown(member: MemberReport, view: ClusterView): boolean {
+  if (member.state !== 'silent' || !majorityResponds(view)) return false;
+  return !view.statuses.some(isEtcd) && !isReachedByPeers(member, view);
+}
+
+function isReachedByPeers(member: MemberReport, view: ClusterView): boolean {
+  const isQuarantined = view.statuses.some((status) => isQuarantinedMember(status, member.name));
+  return !isQuarantined && witnesses(member, 'reachable', view).length > 0;
+}
+
+/** Returns how many more voters may fail without losing the quorum. A silent voter counts if other members reach it. */
+export function failuresTolerated(view: ClusterView): number {
+  return votersBeyondQuorum(view, (voter) =>
+    voter.state === 'silent' ? isReachedByPeers(voter, view) : isServing(voter),
+  );
+}
+
+function votersBeyondQuorum(view: ClusterView, counts: (voter: MemberReport) => boolean): number {
+  const voters = votersOf(view);
+  return voters.filter(counts).length - (Math.floor(voters.length / 2) + 1);
+}
+
+/** Like `failuresTolerated`, for writes: a voter whose disk is low on space or stalled is no spare. */
+export function spareVoters(view: ClusterView): number {
+  const impaired = new Set([...lowDisks(view), ...stalledDisks(view)].map(({ member }) => member));
+  return failuresTolerated(view) - votersOf(view).filter(({ name }) => impaired.has(name)).length;
+}
+
+export function stalledDisks(view: ClusterView): StalledDisk[] {
+  return view.members.flatMap((member) => reported(member, view, stallOf) ?? []);
+}
+
+/** Returns the disks that are low on space, of the members that serve. */
+export function lowDisks(view: ClusterView): MemberDisk[] {
+  const disks = view.members.filter(isServing).flatMap((member) => reported(member, view, diskOf) ?? []);
+  return disks.filter(({ isLow }) => isLow);
+}
+
+/** A member's own status is the latest. Its peers speak for a member that gave none. */
+function reported<Fact>(
+  { name, status }: MemberReport,
+  { statuses }: ClusterView,
+  read: (status: MemberStatus, member: string) => Fact | undefined,
+): Fact | undefined {
+  const reporters = status === null ? statuses : [status];
+  return reporters.map((reporter) => read(reporter, name)).find((fact) => fact !== undefined);
+}
+
+/** Returns the address through which a new member can join. */
+export function joinAddress({ members }: ClusterView): string {
+  return members.find((member) => isServing(member) && member.status !== null)?.address || 'HOST:PORT';
+}
+
+export function namesOf(members: readonly { readonly name: string }[]): string[] {
+  return members.map(({ name }) => name).sort();
+}
+
+export function listNames(members: readonly { readonly name: string }[]): string {
+  return namesOf(members).join(', ');
+}

@@ -1,0 +1,54 @@
+/**
+ * The one list of rules that decide what is wrong with a store. `coterie status`, `coterie doctor`, the first page of
+ * a console and a member's log all report its findings, and differ only in their view of the cluster.
+ */
+import { checkGroupLeaders, checkLag, checkLeader, checkReachability, checkStalls } from './availability.ts';
+import { checkDisks, checkFragmentation, checkHistory, checkLeases, checkSpace } from './capacity.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { checkCertificates, checkReleases, checkReplicaCounts, checkVoterCount } from './configuration.ts';
+import { checkContinuousBackup, checkCorruption, checkDamage, checkUnfinishedOperations } from './data.ts';
+import { type Finding, problem } from './finding.ts';
+
+/** A rule reports nothing if the view lacks what it needs. */
+type Rule = (view: ClusterView) => Iterable<Finding>;
+
+/** The most severe come first. */
+const RULES: readonly Rule[] = [
+  checkCorruption,
+  checkDamage,
+  checkStalls,
+  checkReachability,
+  checkLeader,
+  checkLag,
+  checkUnfinishedOperations,
+  checkGroupLeaders,
+  checkSpace,
+  checkReplicaCounts,
+  checkLeases,
+  checkReleases,
+  checkDisks,
+  checkCertificates,
+  checkContinuousBackup,
+  checkHistory,
+  checkFragmentation,
+  checkVoterCount,
+];
+
+/** Returns the problems, and then the notes. */
+export function checkCluster(view: ClusterView): Finding[] {
+  const clusterIds = new Set(view.statuses.map(({ clusterId }) => clusterId).filter((id) => id !== 0n));
+  if (clusterIds.size > 1) return [severalClusters(view)];
+  const findings = RULES.flatMap((rule) => [...rule(view)]);
+  return [...findings.filter(({ level }) => level === 'problem'), ...findings.filter(({ level }) => level === 'note')];
+}
+
+/** The rules would take the members of several clusters for one, so this is the only finding then. */
+function severalClusters({ members }: ClusterView): Finding {
+  const clusters = members.flatMap(({ address, status }) =>
+    status ? `${address} to ${status.clusterId.toString(16)}` : [],
+  );
+  const remedy =
+    'List the endpoints of only one cluster. If these members should form one cluster,\n' +
+    'start the extra ones on empty directories and have them join it.';
+  return problem('severalClusters', `the endpoints belong to different clusters: ${clusters.join(', ')}`, remedy);
+}
