@@ -210,12 +210,12 @@ describe('the command line', () => {
     for (const typed of [
       ['call', '-h'],
       ['help', 'call'],
-      ['call', '--transport', 'tcp', '--help'],
+      ['call', '--semantics', 'maybe', '--help'],
     ]) {
       assert.equal(await printed(typed), group);
     }
     const alone = { code: 2, stdout: '', stderr: `coterie: call needs a subcommand\n\n${group}` };
-    for (const typed of [['call'], ['call', '--transport', 'tcp']]) assert.deepEqual(await coterie(typed), alone);
+    for (const typed of [['call'], ['call', '--semantics', 'maybe']]) assert.deepEqual(await coterie(typed), alone);
     await refused(['help', 'call', 'gte'], 2, "unknown command 'call gte': did you mean 'call get'?");
     await refused(['help', 'ptu'], 2, "unknown command 'ptu': did you mean 'put'?");
   });
