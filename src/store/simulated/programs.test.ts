@@ -385,26 +385,20 @@ describe('the faults of a simulation', () => {
   });
 
   it('strike between a write and its reply', async () => {
-    const unanswered = async (aimAtWrites: boolean): Promise<number> => {
-      let count = 0;
-      const setup = ({ store }: SimulatedCluster) => store.put('ready', '');
-      await simulate(
-        { seeds: 10, members: 1, faultKinds: ['crashes'], aimAtWrites, setup },
-        async ({ run, simulation }) => {
-          let isWriting = false;
-          await run('writer', async (own) => {
-            if (isWriting) count += 1;
-            for (let left = 5; left > 0 && simulation.nowMs < 1_000; left -= 1) {
-              isWriting = true;
-              await own.put('key', 'value').catch(() => null);
-              isWriting = false;
-            }
-          });
-        },
-      );
-      return count;
-    };
-    assert.ok((await unanswered(true)) > (await unanswered(false)) + 1);
+    let unanswered = 0;
+    const setup = ({ store }: SimulatedCluster) => store.put('ready', '');
+    await simulate({ seeds: 10, members: 1, faultKinds: ['crashes'], setup }, async ({ run, simulation }) => {
+      let isWriting = false;
+      await run('writer', async (own) => {
+        if (isWriting) unanswered += 1;
+        for (let left = 5; left > 0 && simulation.nowMs < 1_000; left -= 1) {
+          isWriting = true;
+          await own.put('key', 'value').catch(() => null);
+          isWriting = false;
+        }
+      });
+    });
+    assert.ok(unanswered > 1, `${unanswered} crashes during a write`);
   });
 });
 

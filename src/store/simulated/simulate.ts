@@ -36,7 +36,6 @@ const SIMULATE_OPTIONS: OptionNames<SimulateOptions> = {
   faultPoints: true,
   faultKinds: true,
   faultsUntilMs: true,
-  aimAtWrites: true,
   withinMs: true,
   shrink: true,
   trace: true,

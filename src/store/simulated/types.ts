@@ -85,8 +85,6 @@ export interface SimulateOptions {
    * `thorough` only starts by then. Default: 20,000.
    */
   readonly faultsUntilMs?: number;
-  /** Whether faults are also aimed at a machine's writes to the store. Default: with `thorough`, or if it starts from a file. */
-  readonly aimAtWrites?: boolean;
   /** Virtual time after which an unfinished program fails. Long faults do not count. Default: 600,000 (ten minutes). */
   readonly withinMs?: number;
   /** Whether a failing seed is run many times, to find the faults that matter. Default: true. */

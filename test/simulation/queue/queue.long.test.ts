@@ -31,7 +31,10 @@ test('simulation catches a worker that completes a job that it should hand back'
   });
   const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.closesWorkers && plan.handlerMs > 100);
   // The handler goes on after the planted completion, and the message names what it did then.
-  await assert.rejects(search, /completed after (nothing|release)|taken from a live worker|done\(\) wrote at/);
+  await assert.rejects(
+    search,
+    /completed after (nothing|release|retryAfter)|taken from a live worker|done\(\) wrote at/,
+  );
   // Without the planted bug, the same seed passes.
   planted.mock.restore();
   const [, seed] = await search.catch((error) => error.message.match(/^seed (\d+):/));

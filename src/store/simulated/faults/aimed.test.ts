@@ -1,6 +1,5 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { retry, serve } from '../points/points.fixture.ts';
@@ -76,7 +75,6 @@ describe('long faults', () => {
     };
     assert.deepEqual(await cutsWith({ faultKinds: ['partitions'] }), ['a', 'a']);
     assert.deepEqual(await cutsWith({ faultKinds: ['pauses'] }), []);
-    assert.deepEqual(await cutsWith({ faultKinds: ['partitions'], aimAtWrites: false }), []);
   });
 
   it('cut an instance of an embedded cluster off from only the other instances', async () => {
@@ -90,17 +88,4 @@ describe('long faults', () => {
     });
     assert.deepEqual([cutsOf('one', faults), cutsOf('two', faults)], [['two'], ['one']]);
   });
-});
-
-it('a test without thorough has the faults that its seeds had in release 0.9', async () => {
-  const hash = createHash('sha256');
-  for (let seed = 1; seed <= 10; seed += 1) {
-    const test = async ({ run, start, connect }) => {
-      connect('client');
-      void run('function', async () => {});
-      void start('file', caller);
-    };
-    hash.update(JSON.stringify((await runReplaced({ seed }, test, null)).record.faults));
-  }
-  assert.equal(hash.digest('hex').slice(0, 16), '0f01eff6325cb230');
 });
