@@ -61,8 +61,8 @@ for (const [line, error] of [
   ['check raft@5 --nodes 7', /raft@5 already names its size/],
   ['check examples/lock/lock.ts --nodes 5', /--nodes resizes only the protocols that 'coterie protocols' lists/],
   ['sim leader-crash --nodes 5', /--nodes resizes only the protocols that 'coterie protocols' lists/],
-  ['check request-reply --nodes 5', /--nodes resizes only the protocols that 'coterie protocols' lists/],
-  ['check request-reply@5', /@SIZE resizes only the protocols that 'coterie protocols' lists/],
+  ['check request-reply --nodes 5', /unknown protocol 'request-reply'/],
+  ['sim leader-crash@5', /@SIZE resizes only the protocols that 'coterie protocols' lists/],
   ['sim raft@1000000000000000000000000', /at most 100 /],
   ['studio --nodes 5', /--nodes needs a protocol/],
 ] as const) {
