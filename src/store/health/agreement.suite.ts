@@ -31,6 +31,8 @@ export interface State {
   readonly remedyOfMember?: RegExp;
   /** Default: the event `finding`. */
   readonly logged?: object;
+  /** Whether the status of 0.10 lacks the fields. */
+  readonly isNew?: true;
 }
 
 const SHARDED = { groups: 4, leaderlessGroups: 0 };
@@ -137,6 +139,12 @@ export const STATES: readonly State[] = [
   {
     finding: 'note backupLagging: the continuous backup to s3://bucket is lagging',
     fields: ({ name }) => name === 'a' && { backup: { ...BACKUP, lagMs: 301_000 } },
+  },
+  {
+    finding: 'note leaderDomainAbsent: no voter can lead in the leader domain "east"',
+    fields: ({ name }) => name === 'a' && { absentLeaderDomain: 'no voter can lead in the leader domain "east"' },
+    logged: { event: 'leaderDomainAbsent' },
+    isNew: true,
   },
   {
     finding: 'note mostlyHistory: history is most of the store: old revisions take about 20 MB (66%)',

@@ -1,4 +1,4 @@
-/** The rules about how a cluster is set up: its releases, its numbers of voters and replicas, and its certificates. */
+/** The rules about how a cluster is set up: its releases, voters, replicas, leader domain and certificates. */
 import { isSupportedRelease, OLDEST_SUPPORTED_RELEASE, VERSION } from '../../kernel/version.ts';
 import { describeExpiry, expiresSoon } from '../api/calls/member-warnings.ts';
 import { CORE_VOTERS_MIN } from '../api/shard.ts';
@@ -43,6 +43,13 @@ export function* checkVoterCount(view: ClusterView): Generator<Finding> {
   if (voters === 0 || voters % 2 !== 0 || isSharded(view)) return;
   const remedy = `To add a member, run on the new machine: ${view.suggest.join(joinAddress(view))}`;
   yield note('evenVoters', `${voters} voters tolerate no more failures than ${voters - 1}`, remedy);
+}
+
+export function* checkLeaderDomain({ statuses }: ClusterView): Generator<Finding> {
+  const [what] = statuses.flatMap(({ absentLeaderDomain }) => absentLeaderDomain ?? []);
+  if (what === undefined) return;
+  const remedy = 'Give all members the same leader domain, check its spelling, and start the members in it.';
+  yield { ...note('leaderDomainAbsent', what, remedy), log: { event: 'leaderDomainAbsent' } };
 }
 
 /** An expired certificate is a problem, and one that expires soon is a note. */

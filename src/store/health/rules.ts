@@ -5,7 +5,13 @@
 import { checkGroupLeaders, checkLag, checkLeader, checkReachability, checkStalls } from './availability.ts';
 import { checkDisks, checkFragmentation, checkHistory, checkLeases, checkSpace } from './capacity.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { checkCertificates, checkReleases, checkReplicaCounts, checkVoterCount } from './configuration.ts';
+import {
+  checkCertificates,
+  checkLeaderDomain,
+  checkReleases,
+  checkReplicaCounts,
+  checkVoterCount,
+} from './configuration.ts';
 import { checkContinuousBackup, checkCorruption, checkDamage, checkUnfinishedOperations } from './data.ts';
 import { type Finding, problem } from './finding.ts';
 
@@ -29,6 +35,7 @@ const RULES: readonly Rule[] = [
   checkDisks,
   checkCertificates,
   checkContinuousBackup,
+  checkLeaderDomain,
   checkHistory,
   checkFragmentation,
   checkVoterCount,

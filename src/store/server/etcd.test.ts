@@ -295,6 +295,7 @@ test('status reports the member as etcd does its own', async (t) => {
     unwritableGroups: [],
     blockedTransfers: [],
     stalledDisks: [],
+    absentLeaderDomain: '',
     reachableMembers: [],
     unreachableMembers: [],
     isRestoring: false,

@@ -13,6 +13,7 @@ import type {
 } from '../../api/member-status.ts';
 import { activeCorruptAlarms } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
+import { describeAbsentDomain } from '../../sharding/leader-preference/describe.ts';
 import { findFullGroups } from '../../sharding/placement/disk-budget.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import { findUnderReplicated } from '../../sharding/placement/under-replication.ts';
@@ -57,6 +58,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
   const stalledDisks = findStalledDisks(peers, sources);
   const { size: groups } = machine.state.map.groups;
   const unwritableGroups = findUnwritable(keyspace);
+  const absentLeaderDomain = describeAbsentDomain(replica);
   const describe = (node: NodeId, isLearner: boolean): MemberDescription =>
     describeMember(node, isLearner, node === name ? 'reachable' : reachabilityOf(node), membership);
   return {
@@ -95,6 +97,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
     ...(machine.state.restore !== undefined && { isRestoring: true }),
     ...(machine.state.recovery !== undefined && { isRecovering: true }),
     ...(stalledDisks.length > 0 && { stalledDisks }),
+    ...(absentLeaderDomain !== null && { absentLeaderDomain }),
     version: VERSION,
     ...(keepHistory !== undefined && { keepHistory }),
     ...(lastBackupServedAtMs !== null && { lastBackupServedAtMs }),

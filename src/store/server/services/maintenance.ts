@@ -277,6 +277,7 @@ function statusResponse(status: MemberStatus, totalBytes: number, diskSpace: Mem
     disk: status.disk ?? null,
     otherDisks: status.otherDisks ?? [],
     stalledDisks: status.stalledDisks ?? [],
+    absentLeaderDomain: status.absentLeaderDomain ?? '',
     lastBackupServedAtMs: status.lastBackupServedAtMs ?? 0,
     backup: backupStatus(status),
     leases: status.leases ?? 0,

@@ -11,8 +11,5 @@ export function describeAbsentDomain({ preference, learner, node }: CoreReplica)
     if (leaderDomain === preference.leaderDomain) return `${voter} is in "${domain}"`;
     return `${voter} is in "${domain}" and prefers ${leaderDomain === undefined ? 'no domain' : `"${leaderDomain}"`}`;
   });
-  return (
-    `no voter can lead in the leader domain "${preference.leaderDomain}": ${voters.join(', ')}. ` +
-    'Give all members the same leader domain, check its spelling, and start the members in it'
-  );
+  return `no voter can lead in the leader domain "${preference.leaderDomain}": ${voters.join(', ')}`;
 }
