@@ -56,6 +56,7 @@ export async function unpack(t: TestContext, commit: Commit, name: string): Prom
 /**
  * Returns a release that runs with this checkout's dependencies. All tests share one copy of its source, which they must
  * not change: the compile cache is keyed by path, and without it each process of the release takes seconds to start.
+ * Only the releases that some test runs have a `source.tgz`.
  */
 export async function unpackRelease(commit: Commit): Promise<Release> {
   const digest = hash('sha1', await readFile(archiveOf(commit, 'source'))).slice(0, 8);

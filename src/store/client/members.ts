@@ -69,7 +69,6 @@ export class Members implements AsyncDisposable {
     replaces: string | null,
     ofInstance: Partial<Pick<MemberAddRequest, 'instance' | 'isSuccessor'>> = {},
   ): Promise<MemberAddResponse & { readonly member: Member }> {
-    // Validate here too: a version 0.2 member accepts an invalid name and then exits.
     const problem = name === '' ? null : checkNewName(name);
     if (problem !== null) throw new RejectedError(problem);
     const replacedId = replaces === null ? 0n : (await this.find(replaces)).id;

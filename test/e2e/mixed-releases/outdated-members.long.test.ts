@@ -8,7 +8,10 @@ import { BASE_FORMAT } from '../../../src/runtimes/host/directory/format.ts';
 import { unpack, unpackRelease } from '../../releases/archives.ts';
 import { describeKeys, ROOT } from '../../releases/contents.ts';
 import { MAIN } from '../../support/paths.ts';
-import { TestCluster, type TestNode } from '../../support/servers/cluster.ts';
+import { freePorts } from '../../support/ports.ts';
+import { TestCluster, TestNode } from '../../support/servers/cluster.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { eventually } from '../../support/until.ts';
 import { greetingOf, untilLoggedFormat } from '../upgrades/logged-format.ts';
 import { OPTIONS, RELEASE_0_5, RELEASE_0_6, RELEASE_0_10, readJson } from '../upgrades/released-data.ts';
 
@@ -74,7 +77,7 @@ async function unfinishedUpgrade(t: TestContext, fixture: string) {
   await Promise.all([a.start(), b.start()]);
   await using store = previous.connect([a.client, b.client], AS_ROOT);
   await store.put('unfinished', '');
-  assert.equal((await greetingOf(a))?.format, RELEASE_0_5.format);
+  for (const node of [a, b]) await untilLoggedFormat(node, RELEASE_0_5.format);
   return { cluster, data };
 }
 
@@ -87,8 +90,14 @@ test('in an unfinished upgrade, this version refuses members of 0.10 until a maj
     code: 'unavailable',
     message: /^not executed.*has not finished its upgrade to release 0\.6 or later.*upgrade the members first/,
   });
-  assert(performance.now() - startedMs < OPTIONS.timeoutMs, 'the client must not wait for its timeout');
+  assert(performance.now() - startedMs < OPTIONS.timeoutMs / 2, 'the client must not wait for its timeout');
   assert.match((await store.status()).version, /^0\.10\./);
+
+  const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const flags = ['--peer', peer, '--join', a.client, '--user', `${ROOT.user}:${ROOT.password}`];
+  await using joiner = new TestNode({ name: 'd', client, calls: 0 }, temporaryDirectory(t), flags);
+  await assert.rejects(joiner.start(), /cannot join.*has not finished its upgrade to release 0\.6 or later/);
+  assert.equal((await store.status()).members.length, 3);
 
   await restart(a, MAIN);
   await assertBothLog(b, a, 'node "b" runs release 0.10 or earlier, and the cluster has not finished its upgrade');
@@ -107,7 +116,7 @@ for (const fixture of ['three-members', 'merged']) {
     await cluster.killAll();
     await Promise.all([a, b].map((node) => restart(node, MAIN)));
     for (const node of [a, b]) await untilLoggedFormat(node, BASE_FORMAT);
-    assert.equal((await greetingOf(a))?.release, VERSION);
+    assert.equal((await eventually(() => greetingOf(a))).release, VERSION);
 
     await restart(c, MAIN);
     await untilLoggedFormat(c, BASE_FORMAT);

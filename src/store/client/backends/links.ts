@@ -361,9 +361,10 @@ export class Links {
 
   #onView(link: Link, view: View): void {
     link.isLeaderless = view.leader === null;
+    const wasOutdated = link.outdated !== null;
     link.outdated = checkClusterRelease(view);
     if (!this.#isInUse(link) && !this.#promote(link, view)) return;
-    if (link.outdated !== null) return this.#onOutdated();
+    if (link.outdated !== null) return this.#onOutdated(wasOutdated);
     if (view.clusterId === this.#clusterId || this.#adopt(link, view.clusterId)) this.#onViewOfCluster(link, view);
     const isReached = (name: string): boolean => this.#reachable.has(address(name));
     if (!link.isLeaderless || !mayLeadToOthers(link.at, view.name, view.members, isReached)) endSearch(link);
@@ -371,8 +372,8 @@ export class Links {
   }
 
   /** The link stays open, because a later view shows when the cluster has been upgraded. */
-  #onOutdated(): void {
-    if (this.protocol !== 'native') {
+  #onOutdated(isRepeated: boolean): void {
+    if (!isRepeated) {
       this.protocol = 'native'; // gRPC would reach the same member
       this.#changed();
     }

@@ -1,7 +1,8 @@
 /** Runs `server/membership/join.ts` with this machine's clock, sockets and data directory. */
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
+import { keepProcess } from '../../../runtimes/host/time.ts';
 import { describeMember, RejectedError } from '../../client/backends/remote.ts';
-import type { ConnectOptions } from '../../client/connection.ts';
+import { type ConnectOptions, connectNatively } from '../../client/connection.ts';
 import { localClock } from '../../client/kv/clock.ts';
 import { RefusedError } from '../../client/kv/errors.ts';
 import { Members } from '../../client/members.ts';
@@ -28,6 +29,16 @@ export function localJoinRuntime(access: ConnectOptions): JoinRuntime {
     clock: { now: localClock.now, sleep: localClock.wait },
     connect: (endpoints, timeoutMs) =>
       clusterClient(new Members(endpoints, timeoutMs === undefined ? access : { ...access, timeoutMs })),
+    async findOutdated(endpoints) {
+      const backend = connectNatively(endpoints, { ...access, discover: false });
+      const releaseProcess = keepProcess(); // the client's sockets and timers do not
+      try {
+        return await backend.findOutdated();
+      } finally {
+        releaseProcess();
+        await backend.close();
+      }
+    },
   };
 }
 

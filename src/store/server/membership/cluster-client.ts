@@ -34,6 +34,8 @@ export interface ClusterClient extends AsyncDisposable {
 export interface JoinRuntime {
   readonly clock: Pick<Environment, 'now' | 'sleep'>;
   connect(endpoints: readonly string[], timeoutMs?: number): ClusterClient;
+  /** Returns why the cluster is too old for this release, or null. Absent in a simulation. */
+  findOutdated?(endpoints: readonly string[]): Promise<string | null>;
 }
 
 /** The member whose data a directory has. */

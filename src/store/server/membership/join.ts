@@ -52,6 +52,7 @@ export async function joinCluster(
   await using client = runtime.connect(through);
   try {
     const before = await retry(runtime.clock, () => listWithPeerAddresses(client, through), LIST_RETRIES);
+    if (stored === null) await requireRecentCluster(through, runtime);
     const name = stored?.node ?? (await addSelf(request, client, before));
     const after = await retry(runtime.clock, () => listWithClusterId(client, through), LIST_RETRIES);
     return { name, clusterId: after.clusterId.toString(16), cluster: peerAddressesIn(after).set(name, peer) };
@@ -78,6 +79,15 @@ async function listWithPeerAddresses(client: ClusterClient, through: readonly st
   if (list.members.some((member) => member.peerAddress !== '')) return list;
   const remedy = 'restart it with --peer HOST:PORT, using an address that this machine can reach';
   throw new JoinError(`the member at ${through.join(', ')} does not listen for peers: ${remedy}`);
+}
+
+/**
+ * A joining member has no membership, and so cannot tell in a handshake that the cluster may still have members of 0.5.
+ * @throws JoinError
+ */
+async function requireRecentCluster(through: readonly string[], runtime: JoinRuntime): Promise<void> {
+  const outdated = (await runtime.findOutdated?.(through)) ?? null;
+  if (outdated !== null) throw new JoinError(`cannot join through ${through.join(', ')}: ${outdated}`);
 }
 
 /** A cluster that has just been founded may get its id only with its first membership change. */

@@ -309,7 +309,7 @@ export class WatchStream implements WatchStreamState {
   #cancelAsTooLarge(id: bigint, revision: number | undefined): void {
     const cancelReason =
       `coterie: the events of revision ${revision} are larger than ${Math.round(this.#large.bytesMax / 2 ** 20)} MiB, the most that this member's ` +
-      'memory limit allows in one response: watch with fragments (upgrade a Node client of 0.4 or older) or without previous values, ' +
+      'memory limit allows in one response: watch with fragments or without previous values, ' +
       'start after that revision, or raise --memory';
     this.#member.onLog?.(`cancelled a watch (${cancelReason})`, { level: 'warn', event: 'watchTooLarge', revision });
     // etcd's Go client discards the reason of a cancellation, but reports this status, and does not retry it.
