@@ -51,15 +51,18 @@ test('increments are executed exactly once while their server is killed again an
   });
   const address = { host: '127.0.0.1', port: calls };
   await using client = await RpcClient.open({ server: address, interceptors: [exactlyOnce()] });
-  await using clientOf01 = await RpcClient.open({ server: address }); // programs for 0.1 have no interceptor
+  await using withoutInterceptor = await RpcClient.open({ server: address });
   const store = createClient(KeyValue, client);
-  const storeOf01 = createClient(KeyValue, clientOf01);
   const exactly = { key: Buffer.from('exactly'), by: 1n };
   const atMost = { key: Buffer.from('at most'), by: 1n };
+  await assert.rejects(createClient(KeyValue, withoutInterceptor).increment(exactly, { semantics: 'exactlyOnce' }), {
+    name: 'RejectedError',
+    message: /pass the interceptor exactlyOnce\(\)/,
+  });
   let [succeeded, unknown] = [0, 0];
   const increment = async (): Promise<void> => {
     for (let count = 0; count < INCREMENTS; count += 1) {
-      await (count % 2 === 0 ? storeOf01 : store).increment(exactly, { semantics: 'exactlyOnce' });
+      await store.increment(exactly, { semantics: 'exactlyOnce' });
     }
   };
   const incrementAtMostOnce = async (isOver: () => boolean): Promise<void> => {
