@@ -250,8 +250,7 @@ test('openers that start together migrate a directory of release 0.1', async (t)
 });
 
 test("a cluster member's directory is not shared", async (t) => {
-  const directory = join(await unpack(t, '67963e5b', 'three-members'), 'a');
-  const { format } = identityOf(directory);
+  const directory = join(await unpack(t, '822f9756', 'three-members'), 'a');
   await assert.rejects(open(directory, SHARED), { code: 'directoryForeign', message: /member of a cluster/ });
-  assert.equal(identityOf(directory).format, format);
+  assert.equal(identityOf(directory).format, BASE_FORMAT); // so its release can still start it
 });
