@@ -6,6 +6,11 @@ import { LeaseTimers } from './lease-timers.ts';
 
 const COUNT = 3_000;
 
+/** A busy leader issues no checkpoints, so no renewal waits for the log. */
+function takeRevocations(leases: LeaseTimers, nowMs: number) {
+  return leases.takeDue(nowMs, DEFAULT_STORE_LIMITS, true).revocations;
+}
+
 test('a leader finds each lease once, soon after its time has passed, however often it was kept alive', () => {
   const random = new Random('leases');
   const leases = new LeaseTimers();
@@ -22,7 +27,7 @@ test('a leader finds each lease once, soon after its time has passed, however of
     renew(id, 0);
   }
   for (let nowMs = 100; ends.size > 0; nowMs += 100) {
-    for (const { id } of leases.takeDue(nowMs, false, DEFAULT_STORE_LIMITS).revocations) {
+    for (const { id } of takeRevocations(leases, nowMs)) {
       const lateMs = nowMs - (ends.get(id) ?? Number.NaN);
       assert.ok(lateMs >= 0 && lateMs < 1_000, `lease ${id} is ${lateMs} ms late`);
       ends.delete(id);
@@ -34,7 +39,7 @@ test('a leader finds each lease once, soon after its time has passed, however of
 
 test('a short lease overtakes the longer ones that expired just before it, and a renewal still saves one of those', () => {
   const leases = new LeaseTimers();
-  const due = (nowMs: number) => leases.takeDue(nowMs, false, DEFAULT_STORE_LIMITS).revocations.map(({ id }) => id);
+  const due = (nowMs: number) => takeRevocations(leases, nowMs).map(({ id }) => id);
   for (let id = 1n; id <= 1_000; id += 1n) leases.add(id, { ttlSeconds: 10, grantedAt: 1 }, null);
   due(0);
   leases.add(5_000n, { ttlSeconds: 2, grantedAt: 2 }, null);

@@ -1,6 +1,7 @@
 /**
  * Runs a simulated sharded store from a source tree, and collects samples of what it stores and sends.
- * `golden-0.2.txt` is the output of this script for release 0.2 (commit bb9b3f3), with the paths and names of that release.
+ * `golden-0.10.txt` is the output of this script for release 0.10 (commit 822f9756). `golden-0.2.txt` is that for 0.2
+ * (commit bb9b3f3), with the paths and names of that release.
  *
  * Each line is a kind and the bytes in hex. One sample is kept for each distinct structure.
  */
@@ -12,10 +13,11 @@ const SEAL_BYTES = 4;
 export async function capture(root: string): Promise<string[]> {
   const load = (path: string) => import(pathToFileURL(join(root, 'src', path)).href);
   const { encode, decode, address, nodeOf } = await load('exports/kernel.ts');
-  const { isPeerMessage, membershipOf } = await load('exports/protocols.ts');
+  const { isPeerMessage } = await load('exports/protocols.ts');
   const { ByHand } = await load('store/sharding/by-hand.fixture.ts');
   const { ReplicaManager } = await load('store/sharding/replica-manager.ts');
   const { GroupReplica } = await load('store/sharding/shard/replica.ts');
+  const { batchLength } = await load('store/sharding/formats/command-batch.ts');
   const { AuthRequest } = await load('store/api/command_pb.ts');
   const { put, range, txn, compact } = await load('store/machine/requests.ts');
   const { fromByteString: bytes } = await load('store/api/byte-string.ts');
@@ -26,7 +28,8 @@ export async function capture(root: string): Promise<string[]> {
     if (!samples.has(key)) samples.set(key, `${kind} ${Buffer.from(encoded).toString('hex')}`);
   }
   const keepSealed = (kind: string, sealed: Uint8Array) => keep(kind, sealed, decode(sealed.subarray(SEAL_BYTES)));
-  const isSealed = (body: Uint8Array) => body[0] === 0;
+  // A batch of commands is positional, and has a test of its own.
+  const isSealed = (body: Uint8Array) => body[0] === 0 && batchLength(body) === 0;
 
   const { spawn, checkpoint } = ReplicaManager.prototype;
   ReplicaManager.prototype.spawn = function (name: string, seed: unknown) {
@@ -38,7 +41,7 @@ export async function capture(root: string): Promise<string[]> {
     return checkpoint.call(this, records);
   };
 
-  const store = new ByHand({ initial: membershipOf(['a', 'b', 'c']) }, { isGrown: false }); // without later formats
+  const store = new ByHand({}, { isGrown: false });
   const asked = new Map<string, string>();
   // biome-ignore lint/suspicious/noExplicitAny: the types are those of another source tree
   store.holdAll(({ from, to, message }: any) => {

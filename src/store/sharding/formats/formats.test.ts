@@ -17,9 +17,11 @@ import { isReply } from './replies.ts';
 import { commandV6, queryV6 } from './requests.ts';
 import { STATE_ROW } from './state.ts';
 
-const GOLDEN = readFileSync(join(import.meta.dirname, 'golden-0.2.txt'), 'utf8')
-  .trim()
-  .split('\n');
+const linesOf = (file) =>
+  readFileSync(join(import.meta.dirname, file), 'utf8')
+    .trim()
+    .split('\n');
+const GOLDEN = linesOf('golden-0.2.txt');
 
 function samplesOf(kind) {
   const lines = GOLDEN.filter((line) => line.startsWith(`${kind} `));
@@ -95,7 +97,7 @@ test('the replies and Paxos messages of 0.2 are accepted', () => {
   for (const bytes of samplesOf('paxos')) assert(isPeerMessage(decode(bytes)), hex(bytes));
 });
 
-test('this version stores and sends the field names that 0.2 did', async () => {
+test('this version stores and sends the field names that 0.10 did', async () => {
   const namesIn = (value) => {
     if (value instanceof Map || Array.isArray(value)) return [...value.values()].flatMap(namesIn);
     if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return [];
@@ -110,17 +112,9 @@ test('this version stores and sends the field names that 0.2 did', async () => {
       }),
     );
   const current = pathsIn(await capture(join(import.meta.dirname, '../../../..')));
-  // 0.2 ignores the fields of the queries. It has the field of the Paxos message, but its sample does not.
-  const accepted = new Set([
-    'question listsParticipants',
-    'question isLowOnSpace',
-    'reply:overview nodes.isLowOnSpace',
-    'paxos released.round',
-    'paxos released.node',
-  ]);
   // These appear only if a replica happens to catch up, or an election finds votes.
   const isIncidental = (path) => /^paxos (votes\.|values\.membership)/.test(path);
-  const added = [...current.difference(pathsIn(GOLDEN)).difference(accepted)];
+  const added = [...current.difference(pathsIn(linesOf('golden-0.10.txt')))];
   assert.deepEqual(
     added.filter((path) => !isIncidental(path)),
     [],

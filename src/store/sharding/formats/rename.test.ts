@@ -26,7 +26,7 @@ function samplesFrom(root) {
 test('renaming fields of runtime classes changes no stored or sent byte', (t) => {
   const copy = temporaryDirectory(t);
   cpSync(join(ROOT, 'package.json'), join(copy, 'package.json'));
-  for (const folder of ['kernel', 'replication', 'protocols', 'compat', 'exports', 'runtimes', 'store'])
+  for (const folder of ['kernel', 'replication', 'protocols', 'exports', 'runtimes', 'store'])
     cpSync(join(ROOT, 'src', folder), join(copy, 'src', folder), { recursive: true });
 
   // As an editor's rename does, this changes identifiers and leaves string literals alone.

@@ -214,6 +214,6 @@ test('the leader explains a misspelled domain', () => {
   assertStays(store);
   assert.match(
     describeAbsentDomain(store.core('c')),
-    /"eas": a is in "east\/1", b is in "east\/2" and prefers "east", c is in "west"\./,
+    /"eas": a is in "east\/1", b is in "east\/2" and prefers "east", c is in "west"$/,
   );
 });

@@ -99,12 +99,12 @@ function viewOf(capacities, groups, overhead = 1) {
   return { settings: DEFAULT_SETTINGS, nodes, groups: views, splits: [] };
 }
 
-test('nodes that report no free space get replicas, and lose those of a group that rejects writes', () => {
+test('nodes that report no free space get replicas, and lose them only when they are low on space', () => {
   assert.equal(new Layout(viewOf([null, null, null], [])).placeNewGroup(1e12).length, 3);
   const view = viewOf([null, null, null, null], [{ replicas: [...'012'], bytes: 1e12 }]);
   view.nodes[0].isClosed = true;
   assert.equal(planMoves(view, NONE).size, 0);
-  view.nodes[1].isClosed = true;
+  view.nodes[0].isLowOnSpace = true;
   assert.deepEqual(planMoves(view, NONE).get(0).to, [...'123']);
 });
 
