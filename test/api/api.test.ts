@@ -13,17 +13,17 @@ test('the public surface', async (t) => {
   const { text, unexported, byEntryPoint } = await reportOf(ROOT);
 
   await t.test('keeps all that the last release offered', () => {
-    const reviewed = JSON.parse(read('api/reviewed.json'));
+    const reviewed = Object.values(JSON.parse(read('api/reviewed.json'))).flat();
     const releases = globSync('api/[0-9]*.txt', { cwd: ROOT });
     assert.equal(releases.length, 1, 'api/ must hold the report of the last release, and no older one');
     const breaks = new Set(breaksOf(read(releases[0]), text));
     assert.deepEqual(
-      [...breaks].filter((each) => !(each in reviewed)),
+      [...breaks].filter((each) => !reviewed.includes(each)),
       [],
       'see "Changing the public surface" in docs/internals/extending.md',
     );
     assert.deepEqual(
-      Object.keys(reviewed).filter((each) => !breaks.has(each)),
+      reviewed.filter((each) => !breaks.has(each)),
       [],
       'outdated entries of api/reviewed.json',
     );
@@ -68,4 +68,9 @@ test('a removal or an incompatible change is a break, and an optional addition i
     [true, 'metric m: gauge', ''],
   ];
   for (const [isBreak, before, after] of cases) assert.equal(breaksOf(before, after).length > 0, isBreak, after);
+});
+
+test('the removal of an entry point or a class is one break, whatever it held', () => {
+  const before = 'p A: class A\np A.a: a: string\np B: class B\np B.b: b: string\nq C: class C\nq D: class D';
+  assert.deepEqual(breaksOf(before, 'p B: class B'), ['p A was removed', 'p B.b was removed', 'q was removed']);
 });

@@ -7,6 +7,10 @@ export function breaksOf(release: string, current: string): string[] {
   const [before, after] = [linesByName(release), linesByName(current)];
   const anywhere = linesByName(current.replaceAll(/^\S+ /gm, UNEXPORTED)); // a later version may export such a type
   const find = (name: string): string[] => (name.startsWith(UNEXPORTED) ? anywhere : after).get(name) ?? [];
+  const remaining = new Set([...after.keys()].flatMap(ownersOf));
+  /** The members of what is gone are no breaks of their own. */
+  const outermostRemoved = (name: string): string =>
+    ownersOf(name).find((owner) => !remaining.has(owner) && find(owner).length === 0) ?? name;
   const breaks: string[] = [];
   for (const [name, descriptions] of before) {
     const candidates = find(name);
@@ -15,7 +19,9 @@ export function breaksOf(release: string, current: string): string[] {
     for (const description of descriptions) {
       if (candidates.some((candidate) => isCompatible(description, candidate))) continue;
       breaks.push(
-        candidates.length === 0 ? `${name} was removed` : `${name} changed to ${shortened(candidates.join(' or '))}`,
+        candidates.length === 0
+          ? `${outermostRemoved(name)} was removed`
+          : `${name} changed to ${shortened(candidates.join(' or '))}`,
       );
     }
   }
@@ -28,6 +34,11 @@ export function breaksOf(release: string, current: string): string[] {
       breaks.push(`${name} is new and required`);
   }
   return [...new Set(breaks)];
+}
+
+/** Returns the entry point of a name, and then the namespace and the class that hold it, if any. */
+function ownersOf(name: string): string[] {
+  return [...name.matchAll(/^\S+(?= )|(?=\.)/g)].map((match) => name.slice(0, match.index + match[0].length));
 }
 
 /** The digest makes a further change of a long signature a new break. */
