@@ -25,10 +25,7 @@ export const SECRET_SESSION_MIN: number = 2 ** 52;
 /** Session id that turns deduplication off. The state machine must then detect retries itself. */
 export const NO_SESSION = 0;
 
-/**
- * Returns whether a command acknowledges its own reply, or a later one. No correct client sends such a command. Members
- * of version 0.3 abandon it after its first step, so it must be kept out of the log.
- */
+/** Returns whether a command acknowledges its own reply, or a later one. No correct client sends such a command. */
 export function acknowledgesItself({ session, sequence, acknowledged }: Numbering): boolean {
   return session !== NO_SESSION && acknowledged >= sequence;
 }

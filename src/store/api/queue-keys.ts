@@ -25,7 +25,7 @@ export function nameIn(kind: 'cron' | 'queue' | 'topic', key: string): string | 
 /** The keys of one queue that both sides know. The client's `JobKeys` adds the others. */
 export class QueueKeys {
   protected readonly prefix: string;
-  /** The prefix of the state keys that workers of 0.2 and 0.3 must not see. */
+  /** The prefix of the state keys of jobs with a group or a dead-letter queue. */
   protected readonly newer: string;
 
   constructor(prefix: string) {
@@ -128,7 +128,7 @@ export interface ParsedStateKey {
   readonly id: string;
 }
 
-/** Returns the index, among the sorted workers, of the one that is first in line for a job. It must match that of 0.2. */
+/** Returns the index, among the sorted workers, of the one that is first in line for a job. Releases must agree on it. */
 export function preferredWorker(id: string, workerCount: number): number {
   let hash = 0;
   for (let at = 0; at < id.length; at += 1) {

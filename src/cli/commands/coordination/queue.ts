@@ -166,7 +166,7 @@ const pause: Command = {
   arguments: ['QUEUE'],
   flags: DATA_FLAGS,
   notes: `
-Running jobs finish, and jobs can still be added. Workers of Coterie 0.2 ignore the pause.
+Running jobs finish, and jobs can still be added.
 
 Example:
 

@@ -29,7 +29,7 @@ const PREVIEW_BYTES = 100;
 /** The keys of a queue's or cron's workers, and the records of candidates, look like those of a lock, in any namespace. */
 const NOT_LOCKS = new RegExp(`(?:^|/)(?:(?:queue|cron)/[^/]+/workers|${CANDIDATES})$`);
 const SEMAPHORES =
-  'Elections and semaphores are locks too. Clients of etcd and of releases before 0.4 record neither their process nor the permits of a semaphore.';
+  'Elections and semaphores are locks too. Clients of etcd record neither their process nor the permits of a semaphore.';
 
 export function locksHeader({ query }: PageContext): Html {
   return html`<h1>Locks</h1>

@@ -77,8 +77,7 @@ export function refusalFailure(refusal: StoreRefusal): Failure {
  *
  * UNAVAILABLE covers both "not executed" and "outcome unknown". etcd's clients retry reads after it but never writes,
  * which is safe in both cases. They recognize an error by comparing its whole text, so where etcd has the same error,
- * the explanation goes only into the trailers. Clients of 0.2 read no trailers, and treat a request as not executed only
- * if the text contains "not executed", "no leader" or "too many requests".
+ * the explanation goes only into the trailers.
  */
 export function errorFailure(error: unknown, hasLeader: boolean): Failure {
   if (error instanceof OverloadedError) return tooManyRequests(error.message);
