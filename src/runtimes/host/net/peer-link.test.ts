@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Connection, SilenceError } from './connection.ts';
 import { PeerLink } from './peer-link.ts';
+import { OutdatedPeerError } from './release-check.ts';
 
 class FakeConnection {
   incarnation = 'first';
@@ -213,4 +214,15 @@ test('a link that is closed during a second dial closes both connections, and di
   link.close();
   pass(5_000);
   assert.deepEqual([old.isClosed, dials.map(({ isClosed }) => isClosed), seen.disconnections], [true, [true], 0]);
+});
+
+test('after refusing an outdated peer, a node leaves it the time to dial, and then tries again', (t) => {
+  const { old, dials, pass } = connected(t);
+  old.close();
+  pass(100);
+  dials[0].close(new OutdatedPeerError('too old'));
+  pass(5_000);
+  assert.equal(dials.length, 1);
+  pass(1_200);
+  assert.equal(dials.length, 2);
 });
