@@ -276,7 +276,7 @@ export type Consult = {
   readonly client: Address;
   readonly id: number;
   readonly question: Uint8Array;
-  /** The sender does not trust the leader lease; see `ReadMode`. Leaders before format 8 ignore this. */
+  /** The sender does not trust the leader lease; see `ReadMode`. */
   readonly needsQuorum?: boolean;
 };
 export type ReadReply = {
@@ -292,7 +292,7 @@ export type ReadIndex = {
   readonly id: number;
   /** As in `Consult`. */
   readonly needsQuorum?: boolean;
-  /** The sender's promise, read after the last of its reads arrived. Members before format 9 omit and ignore this. */
+  /** The sender's promise, read after the last of its reads arrived. */
   readonly promised?: Ballot;
 };
 export type ReadIndexReply = {

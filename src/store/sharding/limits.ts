@@ -32,7 +32,7 @@ export interface ShardingLimits {
   readonly preparedBytesMax: number;
   /**
    * Maximum number of keys in a shard that a lease revocation locks individually. If the lease has more keys there, the
-   * revocation locks ranges that contain them, or before format 8 the whole shard.
+   * revocation locks ranges that contain them.
    */
   readonly leaseKeyLocksMax: number;
   /** Keys that one command deletes in a shard. A larger delete locks its range and takes several commands. */

@@ -4,8 +4,6 @@
  *
  * Neither can fail. The client expresses the bounds of a sum, and that the value must be a number, as compares. So a
  * bound counts only in the branch that runs, shards vote on it like on any compare, and a retry gets the recorded branch.
- *
- * A member of an older release refuses both when it receives them, so they cannot enter the log through it.
  */
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { PutRequest } from '../../api/kv_pb.ts';

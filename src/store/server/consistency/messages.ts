@@ -22,7 +22,7 @@ export interface HashReply {
   readonly hash: number | null;
   /** Last slot that the replica had started to execute when the hash was complete. */
   readonly slot: number;
-  /** Time spent on the hash. Members of 0.4 neither send nor read it. */
+  /** Time spent on the hash. */
   readonly costMs?: number;
 }
 

@@ -20,7 +20,6 @@ test('pings that a peer missed while it was down do not count against its new co
     inspect: (process: string) => member.node.inspect(process),
     isConnected: () => isConnected,
     isRelayed: () => false,
-    formatOf: () => 0,
     sendAsGuest: () => {},
   };
   const learner = { ...member.core.learner, membership: membershipOf([member.name, 'peer']) };
