@@ -29,7 +29,7 @@ for (const state of STATES.filter(({ isNew }) => !isNew)) {
   });
 }
 
-test('a member of 0.9 is reported as unsupported, until it runs 0.10 beside this release', async (t) => {
+test('a member of 0.7 is reported as unsupported, until it runs 0.10 beside this release', async (t) => {
   const cluster = await TestCluster.start(3);
   t.after(() => cluster.close());
   const [a, , c] = cluster.nodes;
@@ -39,9 +39,9 @@ test('a member of 0.9 is reported as unsupported, until it runs 0.10 beside this
     await c.start();
   };
   const run = (...words: string[]) => runRecorded([...words, '--endpoints', a.client]);
-  const unsupported = /nsupported release: c runs 0\.9\.0.*Upgrade c to 0\.10 or 0\.11/s;
+  const unsupported = /nsupported release: c runs 0\.7\.0.*Upgrade c to 0\.10 or 0\.11/s;
 
-  await restartWith('fbe3511c');
+  await restartWith('efeaf377');
   await a.complaint(unsupported);
   await shows(`http://${a.client}/`, unsupported);
   for (const command of [['status'], ['doctor', '--data', temporaryDirectory(t)]]) {
