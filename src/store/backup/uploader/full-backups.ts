@@ -119,13 +119,19 @@ export class FullBackups {
     const { folder, start } = tail.chain;
     const known = this.newest?.chainId === start.chainId ? this.newest : null;
     const found = await orDamage(readNewestManifest(tail));
-    this.newest = isDamage(found) ? null : found;
+    this.#setNewest(isDamage(found) ? null : found);
     this.#hasLaterChange = this.newest !== null && (await hasLaterChange(tail.chain, this.newest));
     if (isDamage(found)) this.#onLoss(found);
     if (found === null) {
       if (known !== null) this.#onLoss(folder.missing(folder.manifestPath(known.backup)));
       this.#options.onMissing(await restorableUntilMs(tail.chain));
     }
+    this.#context.changed.notify();
+  }
+
+  /** The uploader's status changes with `newest`, so its report must follow before the next request to the destination. */
+  #setNewest(manifest: Manifest | null): void {
+    this.newest = manifest;
     this.#context.changed.notify();
   }
 
@@ -153,7 +159,7 @@ export class FullBackups {
     if (isOther(this.#uploader.tail)) return;
     const object = await encodeObject(manifestV1, manifest);
     await uploadNew(this.#context, chain.folder.manifestPath(manifest.backup), object, this.#options.uploads, signal);
-    this.newest = manifest;
+    this.#setNewest(manifest);
     if (this.#hasLoss) this.#onRepaired();
     this.#options.onTaken(manifest);
     this.#hasLaterChange = await hasLaterChange(chain, manifest);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { eventually } from '../../../../test/support/until.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
@@ -311,6 +312,29 @@ test('after a restart, the lag counts from the last report while the destination
   await second.close();
   assert.deepEqual(report, { revision, isFailing: false, behindSinceMs: null });
 });
+
+for (const source of ['taken', 'found']) {
+  test(`the report keeps up with the status once a full backup is ${source}, also if a listing hangs`, async (t) => {
+    const { member, destination, follow } = await setUp(t);
+    const revision = await write(member, 'a');
+    if (source === 'found') await follow().close();
+    const listing = Promise.withResolvers<void>();
+    let report = null;
+    await using uploader = follow({ onReport: (next) => (report = next) });
+    const list = destination.list.bind(destination);
+    t.mock.method(destination, 'list', async (folder, signal) => {
+      if (folder.endsWith('/users') && uploader.status().lastFullBackupAtMs !== null) await listing.promise;
+      return list(folder, signal);
+    });
+    try {
+      while ((uploader.status().revision ?? 0) < revision) await setImmediate();
+      await setImmediate();
+      assert.equal(report.revision, revision);
+    } finally {
+      listing.resolve();
+    }
+  });
+}
 
 test('runs that end before their first failure pass the lag on, but only if something is left', async (t) => {
   const { member, destination, clock, follow } = await setUp(t);
