@@ -39,6 +39,18 @@ test('a copy of a change and its JSON have its cursor', async () => {
   assert.deepEqual(JSON.parse(JSON.stringify(change)), { key: 'a', keyBase64: 'YQ==', kv: kv.toJSON(), ...fields });
 });
 
+test("a change's cursor can be assigned, like its other fields", async () => {
+  await using store = await open(':memory:');
+  await store.put('a', '');
+  const [change] = await take(store.watch(ALL, { initial: true }), 1);
+  assert.deepEqual(structuredClone(change).cursor, change.cursor);
+  Object.assign(change, { cursor: 'mine' });
+  assert.deepEqual(
+    [change.cursor, { ...change }.cursor, JSON.parse(JSON.stringify(change)).cursor],
+    Array(3).fill('mine'),
+  );
+});
+
 test('stored cursors stay valid', async () => {
   await using store = await open(':memory:');
   await putAll(store, ['b', 'a', 'c']);
