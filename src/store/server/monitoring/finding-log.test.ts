@@ -54,3 +54,20 @@ test('each change of the CORRUPT alarms is logged at once', () => {
   assert.equal(check(1)[0], 'info corrupt: CORRUPT alarm cleared');
   assert.deepEqual(check(1, alarm('b')), ['error corrupt: b. Copy.']);
 });
+
+test('the state of the shards is fetched once before a problem is logged, and then every minute', () => {
+  const log = new FindingLog(() => {});
+  const countRefreshes = (times: number, ...findings: Finding[]): number => {
+    let refreshes = 0;
+    for (let count = 0; count < times; count += 1) {
+      log.check(findings);
+      if (log.isRefreshDue) refreshes += 1;
+    }
+    return refreshes;
+  };
+  assert.equal(countRefreshes(3, C_IS_DOWN) + countRefreshes(600), 0, 'a restart causes none');
+  assert.equal(countRefreshes(CHECKS_TO_LOG, C_IS_DOWN), 1);
+  assert.equal(countRefreshes(600, C_IS_DOWN), 10);
+  countRefreshes(CHECKS_TO_FORGET.problem);
+  assert.equal(countRefreshes(600), 0);
+});

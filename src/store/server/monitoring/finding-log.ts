@@ -5,6 +5,7 @@ import type { Finding } from '../../health/finding.ts';
 export const CHECKS_TO_LOG = 10;
 /** A finding is logged again only after this many checks without it, so that a figure near its threshold logs once. */
 export const CHECKS_TO_FORGET: Readonly<Record<Finding['level'], number>> = { problem: 60, note: 3_600 };
+const CHECKS_TO_REFRESH = { pending: CHECKS_TO_LOG / 2, logged: 60 } as const;
 
 const LOG_LEVELS = { problem: 'error', note: 'warn' } as const;
 
@@ -23,17 +24,23 @@ export class FindingLog {
   /** For each finding that is not logged yet, the number of checks in a row that have found it. */
   #pending = new Map<string, number>();
   #hadProblem = false;
+  #checks = 0;
 
   constructor(onLog: Log) {
     this.#onLog = onLog;
   }
 
-  /** Whether the next checks will log a finding if it lasts. */
-  get hasPending(): boolean {
-    return this.#pending.size > 0;
+  /**
+   * Whether to fetch the state of the shards, which a member knows only on demand: once before a finding is logged, and
+   * then every minute until the problems have ended. Each member of a cluster does so, and asks the same leader.
+   */
+  get isRefreshDue(): boolean {
+    if (this.#pending.values().some((checks) => checks === CHECKS_TO_REFRESH.pending)) return true;
+    return this.#hadProblem && this.#checks % CHECKS_TO_REFRESH.logged === 0;
   }
 
   check(findings: readonly Finding[]): void {
+    this.#checks += 1;
     const current = new Map(findings.map((finding) => [identify(finding), finding]));
     const pending = new Map<string, number>();
     for (const [id, finding] of current) {
