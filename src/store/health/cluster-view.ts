@@ -2,7 +2,7 @@
  * What is known of a cluster. `coterie status` asks every member. A page or a log has only the status of one member,
  * which knows less of its peers, and which believes that they are down when it is cut off itself.
  */
-import { diskOf, isQuarantinedMember, stallOf } from '../api/calls/member-warnings.ts';
+import { isQuarantinedMember } from '../api/calls/member-warnings.ts';
 import type { CertificateExpiry, MemberDisk, MemberStatus, Reachability, StalledDisk } from '../api/member-status.ts';
 import { type Suggestions, suggestionsAt } from './finding.ts';
 
@@ -52,8 +52,7 @@ export function viewOfAll(members: readonly MemberReport[], nowMs: number, sugge
 
 export function viewOfMember(status: MemberStatus, nowMs: number, monitored?: MonitoredMembers): ClusterView {
   const { name: observer, leader } = status;
-  const isSilent = (member: string): boolean =>
-    status.members.some(({ name, reachability }) => name === member && reachability === 'unreachable');
+  const silent = new Set(namesOf(status.members.filter(({ reachability }) => reachability === 'unreachable')));
   const listed = status.members.map(
     ({ id, name, clientAddress, peerAddress, learner, predecessor }): MemberReport => ({
       name: name || id.toString(16), // a member of etcd has no name until it has started
@@ -61,12 +60,12 @@ export function viewOfMember(status: MemberStatus, nowMs: number, monitored?: Mo
       peerAddress,
       learner,
       ...(predecessor && { predecessor }),
-      state: isSilent(name) ? 'silent' : stateOf(status, name),
+      state: silent.has(name) ? 'silent' : stateOf(status, name),
       status: name === observer ? status : null,
       lag: 0,
-      ...(!isSilent(name) && monitored?.get(name)),
+      ...(!silent.has(name) && monitored?.get(name)),
       // A leader steps down without a quorum, so following one that responds shows that there is one.
-      seesQuorum: name === observer && leader !== null && leader !== observer && !isSilent(leader),
+      seesQuorum: name === observer && leader !== null && leader !== observer && !silent.has(leader),
     }),
   );
   const own = listed.find(({ name }) => name === observer);
@@ -145,24 +144,33 @@ export function spareVoters(view: ClusterView): number {
   return failuresTolerated(view) - votersOf(view).filter(({ name }) => impaired.has(name)).length;
 }
 
-export function stalledDisks(view: ClusterView): StalledDisk[] {
-  return view.members.flatMap((member) => reported(member, view, stallOf) ?? []);
+export function stalledDisks({ members, statuses }: ClusterView): StalledDisk[] {
+  return reported(members, statuses, ({ stalledDisks = [] }) => stalledDisks);
 }
 
 /** Returns the disks that are low on space, of the members that serve. */
-export function lowDisks(view: ClusterView): MemberDisk[] {
-  const disks = view.members.filter(isServing).flatMap((member) => reported(member, view, diskOf) ?? []);
+export function lowDisks({ members, statuses }: ClusterView): MemberDisk[] {
+  const disks = reported(members.filter(isServing), statuses, ({ name, disk, otherDisks = [] }) =>
+    disk === undefined ? otherDisks : [{ member: name, freeBytes: disk.freeBytes, isLow: disk.isLow }, ...otherDisks],
+  );
   return disks.filter(({ isLow }) => isLow);
 }
 
-/** A member's own status is the latest. Its peers speak for a member that gave none. */
-function reported<Fact>(
-  { name, status }: MemberReport,
-  { statuses }: ClusterView,
-  read: (status: MemberStatus, member: string) => Fact | undefined,
-): Fact | undefined {
-  const reporters = status === null ? statuses : [status];
-  return reporters.map((reporter) => read(reporter, name)).find((fact) => fact !== undefined);
+/**
+ * Returns at most one fact for each member. A member's own status is the latest. Its peers speak for a member that gave
+ * none. Each status is read once, because its lists may be getters that visit every member.
+ */
+function reported<Fact extends { readonly member: string }>(
+  members: readonly MemberReport[],
+  statuses: readonly MemberStatus[],
+  read: (status: MemberStatus) => readonly Fact[],
+): Fact[] {
+  const reporters = new Set(namesOf(statuses));
+  const facts = statuses.flatMap((status) =>
+    read(status).filter(({ member }) => member === status.name || !reporters.has(member)),
+  );
+  const byMember = Map.groupBy(facts, ({ member }) => member);
+  return members.flatMap(({ name }) => byMember.get(name)?.[0] ?? []);
 }
 
 /** Returns the address through which a new member can join. */
