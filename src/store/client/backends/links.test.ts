@@ -77,6 +77,15 @@ test('a member below format 10 is not used until its cluster has been upgraded',
   assert.deepEqual([...state(), links.outdatedAt('a:1')], ['native', ['a'], false, null]);
 });
 
+test('a cluster counts as too old only after the first dial of each member has ended', async () => {
+  const { links, world } = openLinks(['a:1', 'b:1'], { leader: 'a', format: 9 });
+  world.dials[1].isSilent = true;
+  await world.run(200);
+  assert.equal(links.isOutdated, false, 'b may be recent, and must not be reported as down');
+  world.dials[1].close();
+  assert.equal(links.isOutdated, true);
+});
+
 test('a member that names its release is used whatever its format, unless that release is too old', async () => {
   for (const [release, reachable] of [
     ['0.11.0', ['a']],

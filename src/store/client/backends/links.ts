@@ -137,7 +137,7 @@ export interface LinksListener {
   onReplaced(): void;
   /** Called when a member rejects the login and no other member is reachable. */
   onRefused(code: StoreErrorCode): void;
-  /** Called when `isOutdated` has become true, and again with each heartbeat of such a member. */
+  /** Called with each heartbeat of a member that is too old, while `isOutdated` is true. */
   onOutdated(): void;
 }
 
@@ -210,10 +210,11 @@ export class Links {
 
   /**
    * Whether the only members that respond belong to a working cluster that is too old for this client. An old member
-   * without a leader does not count, because it may be the only one that an upgrade has left behind.
+   * without a leader does not count, because it may be the only one that an upgrade has left behind. Nor is the member
+   * that responds first enough: one that is joining reports the past formats of its cluster.
    */
   get isOutdated(): boolean {
-    if (this.#reachable.size > 0) return false;
+    if (this.#reachable.size > 0 || this.#links.values().some(isFirstAttempt)) return false;
     return this.#links.values().some(({ outdated, isLeaderless }) => outdated !== null && !isLeaderless);
   }
 
