@@ -68,6 +68,19 @@ test('a running member of 0.6 is refused by the others once they are upgraded', 
   }
 });
 
+test('a member that was started with this version too early returns to its cluster of 0.6 with 0.10', async (t) => {
+  const old = await unpackRelease(RELEASE_0_6.commit);
+  const cluster = await TestCluster.start(3, [], old.main);
+  t.after(() => cluster.close());
+  const [a, b] = cluster.nodes;
+  await restart(b, MAIN);
+  await b.complaint(/node "a" runs release 0\.6 or earlier/);
+  await restart(b, previous.main);
+  await a.stop(); // the next write needs the vote of b
+  await using store = old.connect(cluster.endpoints, OPTIONS);
+  await store.put('after', '');
+});
+
 /** Members a and b of a cluster of 0.5 run 0.10, and have written a key. Member c is down, so the format cannot rise. */
 async function unfinishedUpgrade(t: TestContext, fixture: string) {
   const data = await unpack(t, RELEASE_0_5.commit, fixture);
