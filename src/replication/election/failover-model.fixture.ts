@@ -42,8 +42,6 @@ interface Acceptor {
   readonly granted: number;
   readonly left: number;
   readonly voted: boolean;
-  /** An acceptor of an earlier release ignores the waiver. */
-  readonly isOld: boolean;
 }
 
 interface Term {
@@ -159,13 +157,12 @@ function* lead(state: State, term: Term, mistake: Mistake): Generator<State> {
 function heartbeat(state: State, term: Term, group: readonly Acceptor[], mistake: Mistake): State {
   const lease = term.ballot === 1 ? LONG : SHORT;
   const isRelied = !term.waives || mistake === '9: a leader relies on the lease that it has waived';
-  return at(within(state, term, { lease: isRelied ? lease : 0 }), group, ({ promised, granted, left, isOld }) => {
-    const isWaived = term.waives && !isOld;
+  return at(within(state, term, { lease: isRelied ? lease : 0 }), group, ({ promised, granted, left }) => {
     const endsEarlier =
       (term.wait === 0 && granted < term.ballot) ||
-      mistake === (isWaived ? '9: a waiver ends earlier grants' : '5: a shorter grant replaces a longer one');
+      mistake === (term.waives ? '9: a waiver ends earlier grants' : '5: a shorter grant replaces a longer one');
     const earlier = endsEarlier ? 0 : left;
-    const grant = isWaived ? { left: earlier } : { granted: term.ballot, left: Math.max(earlier, lease) };
+    const grant = term.waives ? { left: earlier } : { granted: term.ballot, left: Math.max(earlier, lease) };
     return { promised: Math.max(promised, term.ballot), ...grant };
   });
 }
@@ -189,18 +186,12 @@ function at(state: State, group: readonly Acceptor[], change: (acceptor: Accepto
   return { ...state, acceptors: acceptors.sort((a, b) => numberOf(a) - numberOf(b)) };
 }
 
-function numberOf({ promised, granted, left, voted, isOld }: Acceptor): number {
-  return (((promised * 4 + granted) * 4 + left) * 2 + Number(voted)) * 2 + Number(isOld);
+function numberOf({ promised, granted, left, voted }: Acceptor): number {
+  return ((promised * 4 + granted) * 4 + left) * 2 + Number(voted);
 }
 
-export function failover(mistake: Mistake, oldAcceptors = 0): Model<State, State> {
-  const acceptors = Array.from({ length: 3 }, (_, index) => ({
-    promised: 1,
-    granted: 0,
-    left: 0,
-    voted: false,
-    isOld: index >= 3 - oldAcceptors,
-  }));
+export function failover(mistake: Mistake): Model<State, State> {
+  const acceptors = Array.from({ length: 3 }, () => ({ promised: 1, granted: 0, left: 0, voted: false }));
   const hasher = new Hasher();
   const readers = (state: State) => state.terms.filter((term) => reads(state, term, mistake));
   return {
