@@ -72,7 +72,7 @@ export type MembershipChange =
   | { readonly type: 'promote'; readonly node: NodeId }
   | { readonly type: 'demote'; readonly node: NodeId }
   | { readonly type: 'remove'; readonly node: NodeId }
-  /** Raises the cluster's data format version to `format`. `node` has verified that all members support it. */
+  /** Raises the cluster's data format version to `format`. `node` has verified that every member that may run supports it. */
   | { readonly type: 'upgrade'; readonly node: NodeId; readonly format: number }
   | { readonly type: 'move'; readonly node: NodeId; readonly to: NodeAddresses }
   /** Adds a learner that shares the vote of `predecessor`. */

@@ -40,7 +40,7 @@ export interface MemberAddRequest {
   readonly name: string;
   /** Coterie extension: id of the member that the new member replaces. */
   readonly replaces: bigint;
-  /** Coterie extension: the instance of a service that will run the member. Ignored before format 10. New in 0.6. */
+  /** Coterie extension: the instance of a service that will run the member. New in 0.6. */
   readonly instance: string;
   /** Coterie extension: the new member shares the vote of `replaces` until one of the two stops. New in 0.6. */
   readonly isSuccessor: boolean;

@@ -102,9 +102,9 @@ export interface IncrementRequest {
   readonly type: 'increment';
   readonly key: Uint8Array;
   readonly by: bigint;
-  /** Refuses a result that a double cannot hold exactly. Needs format 7. */
+  /** Refuses a result that a double cannot hold exactly. */
   readonly safeInteger: boolean;
-  /** Refuses a missing key. Needs format 7. */
+  /** Refuses a missing key. */
   readonly mustExist: boolean;
 }
 export const IncrementRequest: Codec<IncrementRequest> = message(() => ({

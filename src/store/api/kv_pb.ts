@@ -62,10 +62,7 @@ export interface RangeRequest {
    */
   readonly workerCount?: number;
   readonly workerIndex?: number;
-  /**
-   * Replaces `worker_count` for a queue whose keys follow a prefix of `namespace_length` bytes. It is a field of its
-   * own, so that members of 0.5, which would hash the wrong part of each key, leave out no job.
-   */
+  /** Replaces `worker_count` for a queue whose keys follow a prefix of `namespace_length` bytes. */
   readonly namespaceWorkerCount?: number;
   readonly namespaceLength?: number;
 }
@@ -116,9 +113,9 @@ export interface PutRequest {
   readonly ignoreValue: boolean;
   readonly ignoreLease: boolean;
   /**
-   * Coterie extension, from format 10 on: adds `value`, a decimal integer, to the key's value. A missing key is created
-   * with `lease`, and an existing key keeps its lease. It counts only together with `ignore_value`, which makes a store
-   * without the extension refuse the request. A value that is no integer counts as 0, so compare the NUMBER first.
+   * Coterie extension: adds `value`, a decimal integer, to the key's value. A missing key is created with `lease`, and
+   * an existing key keeps its lease. It counts only together with `ignore_value`, which makes a store without the
+   * extension refuse the request. A value that is no integer counts as 0, so compare the NUMBER first.
    */
   readonly adds?: boolean;
 }

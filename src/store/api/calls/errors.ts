@@ -62,7 +62,7 @@ export class AnswerGoneError extends Error {
   readonly why: string;
 
   constructor(revision: number, why: string) {
-    // Older clients parse this message up to "do not repeat it", so that part must not change.
+    // `status-texts.ts` parses this message up to "do not repeat it", so that part must not change.
     super(
       `executed at revision ${revision}, but its answer is gone: ${why}; do not repeat it, and read the keys if you need their values`,
     );

@@ -61,7 +61,7 @@ export function loadCorruptAlarms(storage: Storage): readonly CorruptAlarm[] {
   return row === undefined ? [] : decodeRow(alarmsRowV8, ALARMS_ROW, row);
 }
 
-/** Stores no row without an alarm, so that the storage stays readable for members of format 7. */
+/** Stores no row without an alarm, as the replicas of every release do. */
 export function saveCorruptAlarms(storage: Storage, alarms: readonly CorruptAlarm[]): void {
   if (alarms.length === 0) storage.delete(ALARMS_ROW);
   else storage.set(ALARMS_ROW, encodeStored(alarmsRowV8, alarms));

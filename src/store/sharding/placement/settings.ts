@@ -26,7 +26,7 @@ export interface Settings {
   readonly movesMax: number;
   /**
    * Time for which two adjacent ranges must stay small and idle before they merge. 0 turns off automatic merges. Absent
-   * unless an operator has set it, because format 6 lacks the field. Default: 60,000.
+   * unless an operator has set it. Default: 60,000.
    */
   readonly mergeAfterMs?: number;
 }

@@ -7,8 +7,7 @@
  *
  * The real `admit` makes every decision, from the options of a real start. The model supplies the network and the
  * disks, and carries out the decisions as admission.ts and the host do. Left out: relays, call-backs, paused processes,
- * members of 0.5, copies that are given a production address, and the second for which a peer may not have saved what it
- * has seen.
+ * copies that are given a production address, and the second for which a peer may not have saved what it has seen.
  */
 import assert from 'node:assert/strict';
 import type { Model } from '../../../../exports/check.ts';
