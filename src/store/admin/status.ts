@@ -5,7 +5,7 @@ import type { ConnectOptions } from '../client/connection.ts';
 import { RefusedError, UnavailableError } from '../client/kv/errors.ts';
 import { Members } from '../client/members.ts';
 import { connect } from '../facade/connect.ts';
-import { isEtcd, type MemberReport, stateOf } from '../health/cluster-view.ts';
+import { isEtcd, type MemberReport, reportedName, stateOf } from '../health/cluster-view.ts';
 
 export const PROBE_TIMEOUT_MS = 3_000;
 
@@ -77,7 +77,9 @@ export async function clusterStatus(endpoints: readonly string[], options: Conne
   const behind = [...all].filter(([, status]) => status.revision < revision).map(([at]) => at);
   const responses = [...new Map([...all, ...(await probe(behind, options, true))])];
   const isForeign = ({ clusterId }: StoreStatus): boolean => clusterId !== newest.clusterId && clusterId !== 0n;
-  const members = newest.members.map(({ name, clientAddress, peerAddress, learner, predecessor }): MemberReport => {
+  const members = newest.members.map((member): MemberReport => {
+    const { clientAddress, peerAddress, learner, predecessor } = member;
+    const name = reportedName(member.name, member.id);
     const response = responses.find(([, status]) => status.name === name && !isForeign(status));
     const [address, status] = response ?? [clientAddress, null];
     const lag = status === null ? 0 : Math.max(0, revision - status.revision);

@@ -55,7 +55,7 @@ export function viewOfMember(status: MemberStatus, nowMs: number, monitored?: Mo
   const silent = new Set(namesOf(status.members.filter(({ reachability }) => reachability === 'unreachable')));
   const listed = status.members.map(
     ({ id, name, clientAddress, peerAddress, learner, predecessor }): MemberReport => ({
-      name: name || id.toString(16), // a member of etcd has no name until it has started
+      name: reportedName(name, id),
       address: clientAddress,
       peerAddress,
       learner,
@@ -72,6 +72,11 @@ export function viewOfMember(status: MemberStatus, nowMs: number, monitored?: Mo
   const unlisted = { name: observer, address: '', peerAddress: '', learner: true, state: stateOf(status), status };
   const members = own === undefined ? [...listed, { ...unlisted, lag: 0 }] : listed;
   return { members, statuses: [status], observer, nowMs, suggest: suggestionsAt(own?.address ?? '') };
+}
+
+/** A member of etcd has no name until it has started. */
+export function reportedName(name: string, id: bigint): string {
+  return name || id.toString(16);
 }
 
 /** Returns the state of a member that responds, as `status` has it. */
