@@ -34,7 +34,7 @@ test('every member reports a dead member, and the home page renders without a qu
   for (const url of [base, `http://${a.address}/`])
     await shows(
       url,
-      /✕ No response from b, c, and a sees no quorum.* Queues and crons were not checked: there is no leader/,
+      /✕ No response from b, c; a sees no quorum.* Queues and crons were not checked: there is no leader/,
     );
 });
 

@@ -58,9 +58,10 @@ export const STATES: readonly State[] = [
   {
     finding: 'problem noAnswer: no response from c; one more failure stops the store',
     stopped: ['c'],
-    remedyOfMember: /^Check c, and start what is down.\sThis is the view of a.* coterie status --endpoints \S+$/,
+    remedyOfMember:
+      /^Check whether c is running, and read its log.\sThis is the view of a.* coterie status --endpoints \S+$/,
   },
-  { finding: 'problem noQuorum: no response from b, c, and a sees no quorum', stopped: ['b', 'c'] },
+  { finding: 'problem noQuorum: no response from b, c; a sees no quorum', stopped: ['b', 'c'] },
   {
     finding: 'problem noLeader: no leader is known to a',
     fields: ({ name }) => name === 'a' && { leader: null, leaderId: 0n },

@@ -86,7 +86,7 @@ function lacksQuorum(view: ClusterView): boolean {
 function noQuorum(silent: readonly MemberReport[], { statuses }: ClusterView): Finding {
   const names = listNames(silent);
   const sees = `${listNames(statuses)} ${statuses.length === 1 ? 'sees' : 'see'}`;
-  const what = `no response from ${names}, and ${sees} no quorum: reads and writes fail there`;
+  const what = `no response from ${names}; ${sees} no quorum, and cannot serve reads or writes`;
   const remedy = `The others may have one. Check ${names} on their own machines, and start those that are down.`;
   return { ...problem('noQuorum', what, `${remedy}\n${LOST_QUORUM_ADVICE}`), members: namesOf(silent) };
 }
@@ -96,10 +96,14 @@ function membersDown(down: readonly MemberReport[], view: ClusterView): Finding 
   const { observer, suggest } = view;
   const names = listNames(down);
   const replace = suggest.join(joinAddress(view), down[0]?.name);
+  const check =
+    down.length === 1
+      ? `Check whether ${names} is running, and read its log.`
+      : `Check whether ${names} are running, and read their logs.`;
   const remedy = [
     observer === null
       ? `Restart ${names}, or check the log. To replace a lost member, run on the new machine:\n${replace}`
-      : `Check ${names}, and start what is down.\nThis is the view of ${observer}. To ask every member, run: ${suggest.client('status')}`,
+      : `${check}\nThis is the view of ${observer}. To ask every member, run: ${suggest.client('status')}`,
     ...(isSharded(view) ? [showGroups(view)] : []),
   ];
   const what = `no response from ${names}; ${describeMargin(view)}`;

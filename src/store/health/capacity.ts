@@ -17,17 +17,18 @@ export function* checkSpace({ members, statuses, suggest }: ClusterView): Genera
       'Otherwise add a node, free up disk space, or delete keys and compact.';
     yield { ...problem('noSpace', `writes are rejected in ${fullGroups}`, remedy), subject: 'groups' };
   }
-  const compact = suggest.client(`compact ${Math.max(...statuses.map(({ revision }) => revision))}`);
+  const compact = `Compact at the revision that status shows after the deletes: ${suggest.client('compact REVISION')}`;
   const used = Math.max(
     ...statuses.map(({ storageBytesInUse, quotaBytes }) => (quotaBytes ? storageBytesInUse / quotaBytes : 0)),
   );
-  if (statuses.some(({ isFull }) => isFull) && (used >= 1 || fullGroups === undefined)) {
+  // Above the quota, the next write raises the alarm.
+  if (used > 1 || (fullGroups === undefined && statuses.some(({ isFull }) => isFull))) {
     // An embedded store has no address, and no quota that could raise the alarm.
     const disarm = members.some(({ address }) => address !== '') ? `\nThen run: ${suggest.client('alarm disarm')}` : '';
-    const remedy = `Free up disk space, raise the quota, or delete keys and run: ${compact}${disarm}`;
+    const remedy = `Free up disk space, raise the quota, or delete keys and compact.\n${compact}${disarm}`;
     yield problem('noSpace', 'writes are rejected: the disks are full, or the quota is reached', remedy);
   } else if (used > QUOTA_SHARE_MAX) {
-    const remedy = `Raise the quota, or delete keys and run: ${compact}`;
+    const remedy = `Raise the quota, or delete keys and compact.\n${compact}`;
     yield note('nearQuota', `${Math.floor(100 * used)}% of the quota is used`, remedy);
   }
 }

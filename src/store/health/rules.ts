@@ -18,11 +18,12 @@ import { type Finding, problem } from './finding.ts';
 /** A rule reports nothing if the view lacks what it needs. */
 type Rule = (view: ClusterView) => Iterable<Finding>;
 
-/** The most severe come first. */
+/** The most severe come first, and a cause comes before its effects. */
 const RULES: readonly Rule[] = [
   checkCorruption,
   checkDamage,
   checkStalls,
+  checkReleases,
   checkReachability,
   checkLeader,
   checkLag,
@@ -31,7 +32,6 @@ const RULES: readonly Rule[] = [
   checkSpace,
   checkReplicaCounts,
   checkLeases,
-  checkReleases,
   checkDisks,
   checkCertificates,
   checkContinuousBackup,

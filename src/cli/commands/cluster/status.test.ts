@@ -43,10 +43,12 @@ test('status says what is wrong, with whom, and what to do', () => {
   assert.match(described({}, {}, {}, {}, null), /from e; 1 more may fail/);
   assert.match(
     described({ leader: null }, null, null, { learner: true }),
-    /from b, c, and a, d see no quorum.*The others may have one. Check b, c .*lost-quorum.md\n$/s,
+    /from b, c; a, d see no quorum.*The others may have one. Check b, c .*lost-quorum.md\n$/s,
   );
   assert.match(described({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
-  assert.match(described({ isFull: true, revision: 9 }), /writes are rejected.*compact 9/s);
+  assert.match(described({ isFull: true }), /writes are rejected.*after the deletes.*compact REVISION/s);
+  assert.match(described({ quotaBytes: 100, storageBytesInUse: 111 }), /^problem: writes are rejected/);
+  assert.match(described({}, {}, { version: '0.5.0', leader: null, lag: 500 }), /^problem: unsupported release/);
   assert.match(
     described({ damagedReplicas: [{ group: 2, isServing: false }] }, {}, {}),
     /^problem: a row on the disk of .*group 2.* is damaged.*member salvage/s,

@@ -77,7 +77,7 @@ export class FindingLog {
     if (this.#hasLogged(isProblem)) this.#hadProblem = true;
     else if (this.#hadProblem && !findings.some(isProblem)) {
       this.#hadProblem = false;
-      this.#onLog('finds no problem any more', { level: 'info', event: 'problemsEnded' });
+      this.#onLog('all problems have ended', { level: 'info', event: 'problemsEnded' });
     }
   }
 

@@ -123,7 +123,7 @@ test('page and metrics follow a cluster while it loses its leader, and then its 
     /elected in round.*\n.*elected in round/,
   );
   await other[Symbol.asyncDispose]();
-  await shows(here.address, /✕ No response from ., ., and . sees no quorum/);
+  await shows(here.address, /✕ No response from ., .; . sees no quorum/);
   const cancel = new AbortController();
   const write = here.member.call(put(Buffer.from('key'), Buffer.from('')), { ...LONG_TIMEOUT, signal: cancel.signal });
   await shows(metrics, /proposals_pending 1\n/);
