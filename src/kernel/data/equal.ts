@@ -6,7 +6,7 @@ import { kindOf, type ObjectKind } from './plain.ts';
  * - Numbers compare as with `Object.is`: NaN equals NaN, and 0 does not equal -0.
  * - Objects and class instances need the same prototype and the same fields, in any order. A field set to `undefined`
  *   differs from a missing field.
- * - Maps and sets need the same entries, in any order. Use `equalInOrder` to compare the order too.
+ * - Maps and sets need the same entries, in any order.
  * - Byte arrays compare by content, so a `Buffer` can equal a `Uint8Array`.
  */
 export function equal(a: unknown, b: unknown): boolean {

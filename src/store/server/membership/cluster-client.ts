@@ -1,4 +1,4 @@
-/** What a machine needs in order to join a cluster. `client/embedded/` supplies real sockets, and a simulation its own. */
+/** What a machine needs in order to join a cluster. `embedded/` supplies real sockets, and a simulation its own. */
 import type { MemberAddRequest, MemberListRequest } from '../../api/cluster_pb.ts';
 import type { MemberDescription, MemberStatus } from '../../api/member-status.ts';
 import type { Environment } from '../environment.ts';
