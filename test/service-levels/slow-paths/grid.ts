@@ -1,4 +1,4 @@
-/** Flow control should shed nothing that the store could serve without it. `MISSES` lists where it still does. */
+/** Flow control should shed nothing that the store could serve without it. `MISSES` and `MEANS` list where it still does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Cell, measure, measureWithoutWindow, WORKLOADS } from './measure.ts';
@@ -91,15 +91,27 @@ const MISSES = new Map([
   ['puts, syncs of 1500 ms, timeout 7000 ms, 200 a second, native', 28],
   ['puts, syncs of 1500 ms, timeout 7000 ms, 50 a second, grpc', 65],
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 92],
-  ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, native', 44],
-  ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 90],
   ['gets in a shard, round trips of 400 ms, timeout 1000 ms, 40 a second, grpc', 93],
   ['gets in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 70],
-  ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 58],
   ['transactions across shards, syncs of 400 ms, timeout 1000 ms, 120 a second, native', 34],
   ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 33],
   ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 120 a second, native', 11],
-  ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 58],
+]);
+
+const SEED_COUNT = 12;
+
+/**
+ * Further misses, in which the result depends on the seed by 20 points or more. One more message anywhere changes the
+ * run of a seed, so these are held to what 0.10 serves in the mean of the seeds from 1 to `SEED_COUNT`.
+ */
+const MEANS = new Map([
+  ['puts in a shard, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 83],
+  ['puts in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 37],
+  ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, native', 24],
+  ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 93],
+  ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 65],
+  ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 55],
+  ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 66],
 ]);
 
 interface GridCell extends Cell {
@@ -131,9 +143,15 @@ const SAMPLE = [
   'transactions across shards, syncs of 700 ms, timeout 7000 ms, 40 a second, native',
 ];
 
+async function meanPercent(cell: Cell, seedCount: number): Promise<number> {
+  let sum = 0;
+  for (let seed = 1; seed <= seedCount; seed += 1) sum += (await measure(cell, seed)).percent;
+  return Math.round(sum / seedCount);
+}
+
 async function judge(cell: GridCell): Promise<void> {
-  const { percent } = await measure(cell);
-  const knownPercent = MISSES.get(cell.title);
+  const percent = await meanPercent(cell, MEANS.has(cell.title) ? SEED_COUNT : 1);
+  const knownPercent = MEANS.get(cell.title) ?? MISSES.get(cell.title);
   const before = knownPercent ?? cell.releasedPercent;
   assert(percent >= before - BUDGET.pointsLostMax, `${percent}% were served, against ${before}% before`);
   if (percent >= BUDGET.percentMin || knownPercent !== undefined) return;

@@ -66,10 +66,10 @@ function setRoundTrip({ simulation }: Deployment, machines: readonly string[], m
   simulation.degrade(links, { extraMs: ms / 2, loss: 0 });
 }
 
-export function measure({ change, ms, timeoutMs, perSecond, workload, protocol }: Cell): Promise<Service> {
+export function measure({ change, ms, timeoutMs, perSecond, workload, protocol }: Cell, seed = 1): Promise<Service> {
   const { topology, call } = WORKLOADS[workload];
   const sync = { ...DEFAULT_DISK.sync };
-  return Regions.run({ topology, protocol, seed: 1, leader: 'a', links: null, disk: { sync } }, async (regions) => {
+  return Regions.run({ topology, protocol, seed, leader: 'a', links: null, disk: { sync } }, async (regions) => {
     const instance = regions.deployment.addInstance(timeoutMs);
     const store = protocol === 'native' ? instance.store : instance.connectOverGrpc(timeoutMs);
     let turn = 0;
