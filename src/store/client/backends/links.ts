@@ -183,7 +183,7 @@ export class Links {
     this.#clock = clock;
     this.choice = new MemberChoice(clock, {
       sendEcho: (to, sentAtMs) => this.send(to, ['echo', sentAtMs]),
-      isConnecting: () => this.#links.values().some(isFirstAttempt),
+      isConnecting: () => this.isConnecting,
       onChange: () => listener.onChange(),
     });
     this.#login = login;
@@ -208,13 +208,18 @@ export class Links {
       .map(({ at }) => at);
   }
 
+  /** Whether the first dial of an address is still waiting for a greeting. */
+  get isConnecting(): boolean {
+    return this.#links.values().some(isFirstAttempt);
+  }
+
   /**
    * Whether the only members that respond belong to a working cluster that is too old for this client. An old member
-   * without a leader does not count, because it may be the only one that an upgrade has left behind. Nor is the member
-   * that responds first enough: one that is joining reports the past formats of its cluster.
+   * without a leader does not count, because it may be the only one that an upgrade has left behind. The first
+   * greeting does not decide, because a joining member reports the past formats of its cluster.
    */
   get isOutdated(): boolean {
-    if (this.#reachable.size > 0 || this.#links.values().some(isFirstAttempt)) return false;
+    if (this.#reachable.size > 0 || this.isConnecting) return false;
     return this.#links.values().some(({ outdated, isLeaderless }) => outdated !== null && !isLeaderless);
   }
 

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { keepProcess } from '../../../runtimes/host/time.ts';
+import { localClock } from '../kv/clock.ts';
+import { NativeBackend } from './native.ts';
+
+/** Asks a client of the members a and b whether the cluster is too old. Member a greets first, with format 9. */
+async function askAfterOldGreeting(timeoutMs = 60_000) {
+  const listeners = new Map();
+  const dial = (at: string, listener) => {
+    listeners.set(at, listener);
+    return { backlogBytes: 0, send() {}, ping() {}, close() {} };
+  };
+  const greet = (name: string, format: number): void => {
+    const view = { clusterId: 1n, name, leader: 'b', round: 1, format, members: new Map() };
+    listeners.get(`${name}:1`).onMessages([['view', view]]);
+  };
+  const transport = { dial, randomBytes, afterInBackground: () => () => {} };
+  const grpc = { clock: localClock, login: null, state: {}, setAddresses() {}, async close() {} };
+  const backend = new NativeBackend({ addresses: ['a:1', 'b:1'], discover: false, transport }, grpc, timeoutMs);
+  const outdated = backend.findOutdated().finally(() => backend.close());
+  greet('a', 9);
+  await setImmediate();
+  return { outdated, greet, listeners };
+}
+
+test('an old greeting does not refuse a join if a later greeting is recent', async () => {
+  const { outdated, greet } = await askAfterOldGreeting();
+  greet('b', 11);
+  assert.equal(await outdated, null);
+});
+
+test('a join is refused once the other members have turned out old or unreachable', async () => {
+  for (const end of [({ greet }) => greet('b', 9), ({ listeners }) => listeners.get('b:1').onClosed(false)]) {
+    const asked = await askAfterOldGreeting();
+    end(asked);
+    assert.match(await Promise.race([asked.outdated, setImmediate('still waiting')]), /has not finished its upgrade/);
+  }
+});
+
+test('a join waits for a silent member no longer than the timeout', async (t) => {
+  t.after(keepProcess());
+  const { outdated } = await askAfterOldGreeting(50);
+  assert.match(await outdated, /has not finished its upgrade/);
+});
