@@ -46,5 +46,5 @@ export async function start(): Promise<void> {
   else void processInterrupted.then(exitSoon);
 
   // An open IPC channel to the parent would keep this process alive.
-  if (process.connected) process.disconnect();
+  if (process.connected) process.disconnect?.();
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EventQueue } from './event-queue.ts';
 
 test('events come out by time, and those of one time in the order they went in', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { exponential, logarithm } from './logarithm.ts';
 
 const ULPS = 8 * Number.EPSILON;

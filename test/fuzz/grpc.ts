@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Random } from '../../src/exports/kernel.ts';
 import { authService } from '../../src/store/api/auth_pb.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';

@@ -1,7 +1,7 @@
 /** Clients with real sessions use their numbers again for other requests, make outcomes up, and damage every layer. */
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encode, type Random } from '../../src/exports/kernel.ts';
 import { frameOf } from '../../src/runtimes/host/net/frame.ts';
 import { StoreRequest, StoreResponse } from '../../src/store/api/command_pb.ts';

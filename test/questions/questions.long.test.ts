@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readQuestion } from '../../examples/questions/read.ts';
 import { importModule } from '../../src/cli/modules/import-module.ts';
 import { ROOT } from '../support/paths.ts';

@@ -7,7 +7,7 @@
  */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compare, op, type Store } from '../../src/exports/coterie.ts';
 import { address, afterPrefix, type NodeId, processOf, Random } from '../../src/exports/kernel.ts';
 import { Replica, SECRET_SESSION_MIN } from '../../src/exports/protocols.ts';

@@ -90,7 +90,7 @@ async function run({
 function fail(error: Error): void {
   report({ type: 'failed', why: error.message, frames: userFrames(error) });
   process.exitCode = 1;
-  process.disconnect();
+  process.disconnect?.();
 }
 
 let running: Promise<Host> | null = null;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { clone } from './clone.ts';
 import { diff } from './diff.ts';
 import { equal, equalInOrder } from './equal.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromJson, type Json, toJson } from './json.ts';
 import { Ballot, plainData } from './plain.suite.ts';
 import { PlainDataError } from './plain.ts';

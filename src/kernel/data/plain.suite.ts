@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** A class whose state is plain data, like a part of a process. */
 export class Ballot {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Random } from '../random.ts';
 import { clone } from './clone.ts';
 import { SortedMap } from './sorted-map.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { KeyOrder } from '../data/sorted-map.ts';
 import { afterPrefix, MAX_KEY, type Storage, type View } from './storage.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { address } from '../address.ts';
 import { plainData } from '../data/plain.suite.ts';
 import type { Effect, Event } from '../process.ts';

@@ -1,7 +1,7 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Random } from '../../exports/kernel.ts';
 import { isLinearizableByDefinition, isLinearizableBySubsets, withoutHints } from './brute-force.fixture.ts';
 import { checkLinearizability } from './linearizability.ts';

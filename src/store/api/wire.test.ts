@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bytes as utf8 } from '../../../test/support/values.ts';
 import { WRAP_BYTES } from './codec.ts';
 import { StoreRequest } from './command_pb.ts';

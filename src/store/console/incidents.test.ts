@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createConsole } from '../../exports/console.ts';
 import { connect, open, type Store } from '../../exports/coterie.ts';
 import { printableLines } from '../../kernel/text/printable.ts';

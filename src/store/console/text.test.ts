@@ -1,7 +1,7 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { url } from './html.ts';
 import { block, escapeBytes, formatJson, inline, unescapeBytes, valueBlock } from './text.ts';
 

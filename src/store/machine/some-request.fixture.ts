@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bytes as utf8 } from '../../../test/support/values.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
 import { Compare, type Operation } from '../api/kv_pb.ts';

@@ -1,7 +1,7 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seedCount } from '../../../test/support/seeds.ts';
 import { clone, MemoryStorage, print } from '../../exports/kernel.ts';
 import type { StoreRequest } from '../api/command_pb.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Method } from '../../../src/store/api/codec.ts';
 import type { ResponseHeader } from '../../../src/store/api/header_pb.ts';
 import { kvService, RangeRequest } from '../../../src/store/api/kv_pb.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HistoryError } from '../history.ts';
 import { checkIsolation } from '../isolation/isolation.ts';
 import { checkLinearizability } from '../linearizability.ts';

@@ -117,8 +117,7 @@ function stripTypes(source: string, path: string): string {
   }
   // Node calls this function experimental, but strips the types of the files that it loads without a warning.
   return withoutWarnings(() => {
-    const mode = process.features.typescript === 'transform' ? 'transform' : 'strip';
-    const stripped = Module.stripTypeScriptTypes(source, { mode, sourceUrl: pathToFileURL(path).href });
+    const stripped = Module.stripTypeScriptTypes(source, { sourceUrl: pathToFileURL(path).href });
     // Only syntax errors need the URL. With this comment, V8 would ignore `lineOffset`.
     return stripped.replace(/\n{0,2}\/\/# sourceURL=.*$/, '');
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { Permission, PermissionType } from '../../api/auth_pb.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';

@@ -1,7 +1,7 @@
 /** Random calls of a collection, compared with a `Map`, inside and outside transactions and namespaces. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 import { seedCount } from '../../../../test/support/seeds.ts';
 import { open } from '../../../exports/coterie.ts';

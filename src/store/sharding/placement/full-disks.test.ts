@@ -1,7 +1,7 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { put } from '../../machine/requests.ts';

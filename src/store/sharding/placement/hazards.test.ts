@@ -1,7 +1,7 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seedCount } from '../../../../test/support/seeds.ts';
 import { address, type Event, type Message, step } from '../../../exports/kernel.ts';
 import { DEFAULT_TIMING, NO_BALLOT } from '../../../exports/protocols.ts';

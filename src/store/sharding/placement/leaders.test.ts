@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { without } from '../../../replication/membership/membership.ts';
 import { LEASES } from '../../api/shard.ts';
 import { planLeaderTransfers } from './leaders.ts';

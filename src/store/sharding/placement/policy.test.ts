@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type ClusterView, Layout } from './layout.ts';
 import { planLeaderTransfers } from './leaders.ts';
 import type { GroupView, NodeView } from './messages.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { address, MemoryStorage } from '../../../exports/kernel.ts';
 import { reloadGroup, STATE_ROW, saveGroup } from '../formats/state.ts';
 import { GroupMachine } from '../shard/machine.ts';

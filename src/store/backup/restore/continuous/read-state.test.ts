@@ -1,7 +1,7 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seedCount } from '../../../../../test/support/seeds.ts';
 import { noUsers } from '../../../machine/auth/users.ts';
 import { takeOver } from '../../continuous/ownership.ts';

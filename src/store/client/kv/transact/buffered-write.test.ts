@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { open } from '../../../../exports/coterie.ts';
 import { ANY_JSON } from '../../../recipes/collection/indexes/catalog.ts';
 import { op } from '../operations.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { AsyncResource } from 'node:async_hooks';
 import { after, beforeEach, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 import { withoutIndexedValues } from '../../../api/index-keys.ts';
 import { EmbeddedBackend } from '../../../embedded/member/embedded.ts';

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { MemberAddRequest } from '../../../api/cluster_pb.ts';
 import { KeyValue, PutRequest, RangeResponse, TxnRequest } from '../../../api/kv_pb.ts';
