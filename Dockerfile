@@ -1,5 +1,5 @@
 # docs/operations/install.md says how to run it. `npm run release` builds images with the same settings without Docker.
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY . .
 RUN npm ci --ignore-scripts && npm pack --silent && tar xzf coterie-*.tgz && chmod +x package/bin/coterie.cjs
@@ -7,7 +7,7 @@ RUN cp package-lock.json package/ && cd package && npm ci --omit=dev --ignore-sc
 # The optional peer that --aws-credentials needs, in the locked version.
 RUN cd package && peer=@aws-sdk/credential-provider-node && npm install --no-save --save-prod --omit=dev --ignore-scripts "$peer@$(node -p "require('./package.json').devDependencies['$peer']")"
 
-FROM node:24-slim AS base
+FROM node:26-slim AS base
 COPY --from=build /build/package /opt/coterie
 RUN ln -s /opt/coterie/bin/coterie.cjs /usr/local/bin/coterie
 

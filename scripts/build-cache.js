@@ -1,4 +1,4 @@
-/** Keeps one build of each version of the sources, for tests and benchmarks. Like build.js, it also runs on Node 20. */
+/** Keeps one build of each version of the sources, for tests and benchmarks. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';

@@ -6,7 +6,6 @@
  *   - a facade for each module that is imported by its address, which re-exports from the library. So a user's protocol,
  *     also one that is embedded in an old link, extends the same `Process` class that the page knows.
  * Rollup does the bundling because it keeps the names of classes, which traces store and the source panel looks up.
- * This file is plain JavaScript for Node 20, like the rest of the build.
  */
 import { readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';

@@ -1,5 +1,5 @@
-// npm's `prepare` step, on whatever Node the machine has. It builds when another project installs this one from a git
-// URL, because npm does not run `prepack` then. npm 10 and 11 also run it for a linked directory, but npm 12 blocks it
+// npm's `prepare` step. It builds when another project installs this one from a git
+// URL, because npm does not run `prepack` then. npm 11 also runs it for a linked directory, but npm 12 blocks it
 // there, so that directory needs `npm run build` first. Installing the checkout's own dependencies builds nothing: the
 // checkout runs from its sources, and the build tools may be omitted.
 import { spawnSync } from 'node:child_process';

@@ -34,7 +34,7 @@ jobs:
     timeout-minutes: 90
     # .ci/run needs root, and Debian 12's packages of etcd and Chromium.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Tests create user, pid and network namespaces and mount small disks, which Docker forbids by default.
       options: --init --privileged
     steps:
@@ -46,13 +46,23 @@ jobs:
         with:
           init-shell: none
           generate-run-shell: false
-      # The tests of the course and of the manual's clients need Go too. .ci/run installs their JDK and Maven.
+      # The tests of the course and of the manual's clients need Go, Python, a JDK and Maven too.
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           # The first job to end would save the cache, and only this one fills it.
           cache: ${{ matrix.part == 'conformance' }}
           cache-dependency-path: test/conformance/go.sum
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: "3.10.3"
       - name: Check that the container may create namespaces
         run: unshare --map-root-user --net --mount --pid --fork --mount-proc true
       - run: .ci/run "$PART"
@@ -75,7 +85,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: npm start "--" --help
       - run: npm run test:smoke
       - run: npm test
@@ -86,7 +96,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 45
     container:
-      image: node:24-alpine
+      image: node:26-alpine
       options: --init
     steps:
       - run: apk add --no-cache bash coreutils git

@@ -12,7 +12,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 330
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Tests create namespaces, which Docker forbids by default.
       options: --init --privileged
     steps:
@@ -25,8 +25,18 @@ jobs:
           generate-run-shell: false
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache-dependency-path: test/conformance/go.sum
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: "3.10.3"
       - name: Install the same tools as CI
         run: .ci/run --install-only
       - run: npm run hunt

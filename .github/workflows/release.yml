@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # mmdebstrap and the tests mount file systems and create namespaces, which Docker forbids by default.
       options: --init --privileged
     steps:

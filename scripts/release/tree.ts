@@ -2,19 +2,20 @@
  * Assembles the directory that the archive, the Debian package and the images all contain: the files of the npm
  * package, its locked dependencies, Node as `libexec/node`, and the launcher `bin/coterie`.
  */
-import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { thirdPartyLicenses } from './licenses.ts';
 import { packedFiles } from './packed-files.ts';
 import { install, ROOT, run } from './shared.ts';
 
-/** The Node that package.json pins, on which the tests run. */
-const NODE = join(ROOT, `node_modules/node/node_modules/node-linux-${process.arch}`);
+/** Its package.json and lock file pin the Node that a release includes. */
+const NODE_PROJECT = join(import.meta.dirname, 'node');
+const NODE = join(NODE_PROJECT, `node_modules/node-linux-${process.arch}`);
 /** The optional peer that `--aws-credentials` needs. The user of a release has no npm with which to add it. */
 const AWS_PEER = '@aws-sdk/credential-provider-node';
 
 export function assembleTree(tree: string): void {
-  if (!existsSync(NODE)) throw new Error(`${NODE} is missing: run 'npm rebuild node --ignore-scripts=false'`);
+  run('npm', ['ci', '--prefix', NODE_PROJECT, '--include=optional', '--ignore-scripts', '--no-audit'], NODE_PROJECT);
 
   // `npm pack` itself would leave a `dist` in the checkout, which would then run in place of the sources.
   for (const path of packedFiles()) cpSync(join(ROOT, path), join(tree, path));

@@ -8,13 +8,8 @@ const OLDEST_VERSION = `${engines.node.replace('>=', '')}.0`;
 const OLDEST_NODE = join(ROOT, '.tmp/oldest-node/node_modules/node/bin/node');
 const skipOldest = skipUnless(existsSync(OLDEST_NODE), `needs Node ${OLDEST_VERSION}: .ci/run --install-only`);
 
-const NEWEST_VERSION = '26.15.1';
-const NEWEST_NODE = join(ROOT, '.tmp/newest-node/node_modules/node/bin/node');
-const skipNewest = skipUnless(existsSync(NEWEST_NODE), `needs Node ${NEWEST_VERSION}: .ci/run --install-only`);
-
-/** The oldest and the newest supported version of Node, and the one that runs the tests. */
+/** The oldest supported version of Node, and the one that runs the tests. */
 export const NODES: readonly { name: string; node: string; skip: string | false }[] = [
   { name: `Node ${OLDEST_VERSION}`, node: OLDEST_NODE, skip: skipOldest },
   { name: `Node ${process.versions.node}`, node: process.execPath, skip: false },
-  { name: `Node ${NEWEST_VERSION}`, node: NEWEST_NODE, skip: skipNewest },
 ];

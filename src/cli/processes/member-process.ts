@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import type { Log } from '../../runtimes/host/log.ts';
 import { DrainedError } from '../../store/server/membership/admission/errors.ts';
 import { MemoryGovernor } from '../../store/server/memory/governor.ts';
-import { NodeProcessMemory, shrinkHeapAtStart } from '../../store/server/memory/process-memory.ts';
+import { HAS_HEAP_FLAGS, NodeProcessMemory, shrinkHeapAtStart } from '../../store/server/memory/process-memory.ts';
 import { realEnvironment } from '../../store/server/real-environment.ts';
 import type { Server } from '../../store/server/start.ts';
 import { EXIT } from '../command.ts';
@@ -20,17 +20,13 @@ const DRAINED =
   'is drained: its replicas have moved to other nodes, and it was removed from its cluster. Move its data directory aside';
 
 /**
- * Large values live in buffers outside V8's heap. By default, Node 24 runs a full garbage collection for every 64 MB of
- * such external memory. The first flag avoids that by counting external memory towards V8's overall memory limit instead.
- * Other Node versions may not have the flags. Call this after the imports: once a flag has changed, V8 rejects the code
- * that other processes have put into the compile cache.
+ * Large values live in buffers outside V8's heap. By default, V8 runs a full garbage collection for every 64 MB of such
+ * external memory. The flag avoids that by counting external memory towards V8's overall memory limit instead.
+ * Call this after the imports: once a flag has changed, V8 rejects the code that other processes have put into the
+ * compile cache.
  */
 export function tuneGarbageCollector(): void {
-  if (process.version.startsWith('v24.')) {
-    setFlagsFromString('--external-memory-accounted-in-global-limit');
-    // After V8's start, this only sets how many MB of new buffers cause a minor collection: twice this, instead of 64.
-    setFlagsFromString('--scavenger-max-new-space-capacity-mb=8');
-  }
+  if (HAS_HEAP_FLAGS) setFlagsFromString('--external-memory-accounted-in-global-limit');
   // V8 discards all compiled code that uses buffers when the first one is detached, which the first flush would do.
   new ArrayBuffer(0).transfer();
   shrinkHeapAtStart();

@@ -38,7 +38,7 @@ const PARTS: readonly ((replacements: Replacements) => void)[] = [
 const replacements = new Replacements();
 let userCount = 0;
 
-const TESTED_VERSIONS = [22, 24, 26];
+const TESTED_VERSIONS = [26];
 
 function checkPlatform(): void {
   if (!(process.getBuiltinModule('node:fs') instanceof Object)) {
@@ -48,7 +48,7 @@ function checkPlatform(): void {
   }
   if (TESTED_VERSIONS.includes(Number.parseInt(process.versions.node, 10))) return;
   warnProcessOnce(
-    `simulate() has not been tested on Node ${process.versions.node}, so runs may fail or not repeat: use one of Node ${TESTED_VERSIONS.join(', ')}`,
+    `simulate() has not been tested on Node ${process.versions.node}, so runs may fail or not repeat: use Node ${TESTED_VERSIONS.join(' or ')}`,
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * Fails an `open()` early if the process is nearly out of file descriptors. Later failures can outlast the shortage: Node 22
- * remembers a failed `import()`, and a worker thread that cannot start leaks descriptors.
+ * Fails an `open()` early if the process is nearly out of file descriptors. Later failures can outlast the shortage:
+ * a worker thread that cannot start leaks descriptors.
  */
 
 import { devNull } from 'node:os';

@@ -81,7 +81,7 @@ function covers(rule: string, file: string, project: string): boolean {
   return new RegExp(`${start}${pattern}(?:/|$)`).test(relativeWithSlashes(project, file));
 }
 
-/** `path.matchesGlob` skips names that start with a dot, and prints a warning on Node 22.18. */
+/** `path.matchesGlob` skips names that start with a dot. */
 function globToRegExpSource(glob: string): string {
   return glob.replace(GLOB_TOKEN, (token) => {
     if (token === '**/') return '(?:.*/)?';

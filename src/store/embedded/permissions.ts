@@ -37,11 +37,10 @@ function scopesOf({ path }: DataPath, kind: OpenedKind): Scope[] {
       return ['fs.read', 'addon', 'worker'];
     case 'embedded':
       return ['fs.read', 'fs.write', 'addon', 'worker'];
-    case 'shared': {
-      const sockets: Scope[] = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['net'] : [];
-      const hasOwner = findPrivateSocket(path) !== null;
-      return hasOwner ? ['fs.read', 'fs.write', ...sockets] : ['fs.read', 'fs.write', 'addon', 'worker', ...sockets];
-    }
+    case 'shared':
+      return findPrivateSocket(path) === null
+        ? ['fs.read', 'fs.write', 'addon', 'worker', 'net']
+        : ['fs.read', 'fs.write', 'net'];
     default:
       return kind satisfies never;
   }

@@ -330,7 +330,7 @@ test('the handler works in a bundle', async (t) => {
   const outfile = join(directory, 'app.cjs');
   const { build } = await import('esbuild');
   const stdin = { contents, resolveDir: fileURLToPath(new URL('.', INDEX)) };
-  await build({ stdin, outfile, bundle: true, minify: true, platform: 'node', target: 'node22', logLevel: 'silent' });
+  await build({ stdin, outfile, bundle: true, minify: true, platform: 'node', target: 'node26', logLevel: 'silent' });
   assert.match((await promisify(execFile)(process.execPath, [outfile])).stdout, /greeting.*hello/);
 });
 

@@ -12,8 +12,8 @@ test("the program of the README runs in a checkout as it stands, with the README
   const { program, shown, file, inCheckout } = await readmeExample();
   // A stand-in for this checkout, in which a reader may have saved the same file, and have a store.
   const cwd = temporaryDirectory(t);
-  cpSync(join(ROOT, 'package.json'), join(cwd, 'package.json'));
-  cpSync(join(ROOT, 'scripts/ensure-installed.js'), join(cwd, 'scripts/ensure-installed.js'));
+  for (const path of ['package.json', 'scripts/ensure-installed.js', 'bin/check-node.cjs'])
+    cpSync(join(ROOT, path), join(cwd, path));
   writeFileSync(join(cwd, 'package-lock.json'), '{ "packages": {} }'); // so that nothing is installed through the link
   for (const folder of ['src', 'node_modules']) symlinkSync(join(ROOT, folder), join(cwd, folder), 'junction');
   writeFileSync(join(cwd, file), program);

@@ -3,13 +3,12 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { sample } from '../../support/seeds.ts';
-import { MACHINE, STRICTEST, TOOLCHAINS } from './toolchains.ts';
+import { TOOLCHAINS } from './toolchains.ts';
 import { shell, Workspace } from './workspace.ts';
 
 const workspace = new Workspace();
 
-for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST || each === MACHINE)) {
+for (const toolchain of TOOLCHAINS) {
   const { name, path, skip } = toolchain;
 
   describe(`on ${name}`, { skip }, () => {
@@ -29,13 +28,3 @@ for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST || each 
     });
   });
 }
-
-// node-version.long.test.ts has the short form, with a stand-in for npm.
-test("with ignore-scripts, the advice of 'npm start' works", { skip: STRICTEST.skip }, async () => {
-  const clone = await workspace.freshClone();
-  const run = (line: string) => shell(line, clone, STRICTEST.path, { npm_config_ignore_scripts: 'true' });
-  const { stderr } = await run('npm start -- --help').then(assert.fail, (failure) => failure);
-  assert.match(stderr, /needs Node 24\.3 or later, and this is Node 22\./);
-  await run(/^ {2}(npm .*)/m.exec(stderr)?.[1] ?? assert.fail(stderr));
-  assert.match(await run('npm start -- --help'), /--client/);
-});

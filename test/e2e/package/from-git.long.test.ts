@@ -4,8 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { sample } from '../../support/seeds.ts';
-import { MACHINE, STRICTEST, TOOLCHAINS, USUAL } from './toolchains.ts';
+import { TOOLCHAINS, USUAL } from './toolchains.ts';
 import {
   assertExampleRuns,
   blockWith,
@@ -25,7 +24,7 @@ before(async () => {
   packed = await pathsInTarball((await workspace.followReadme(USUAL)).tarball);
 });
 
-for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST || each === MACHINE)) {
+for (const toolchain of TOOLCHAINS) {
   const { name, path, skip } = toolchain;
 
   test(`an installation from git, with the manual's setting, survives 'npm ci' on ${name}`, { skip }, async () => {

@@ -1,6 +1,6 @@
 // Guard: every round of CI includes this file.
 /**
- * Installs the package from a tarball as the README says, with npm 12 on Node 22, and runs it on each supported Node.
+ * Installs the package from a tarball as the README says, with npm 12, and runs it on each supported Node.
  * The other toolchains and ways to install have their own files in this folder, which rotate.
  */
 import assert from 'node:assert/strict';

@@ -1,4 +1,4 @@
-/** The pairs of Node and npm with which users install the package or work in a checkout. `.ci/run` installs them. */
+/** The versions of npm with which users install the package or work in a checkout. `.ci/run` installs them. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '../../support/paths.ts';
@@ -13,24 +13,18 @@ export interface Toolchain {
   readonly skip: string | false;
 }
 
-const binOf = (name: string): string => join(ROOT, '.tmp', name, 'node_modules/.bin');
+/** npm comes first, because Node's directory may hold the npm that is bundled with it. */
+const NPM_12_PATH = [join(ROOT, '.tmp/npm-12/node_modules/.bin'), dirname(process.execPath)];
 
-function toolchain(nodeName: string, nodeDirectory: string, npmMajor: number): Toolchain {
-  const name = `${nodeName} with npm ${npmMajor}`;
-  // npm comes first, because Node's directory may hold the npm that is bundled with it.
-  const path = [binOf(`npm-${npmMajor}`), nodeDirectory];
-  return { name, npmMajor, path, skip: skipUnless(path.every(existsSync), `needs ${name}: .ci/run --install-only`) };
-}
-
-/** npm 12 refuses git URLs and blocks install scripts, and Node 22 cannot run a checkout's sources. */
-export const STRICTEST: Toolchain = toolchain('Node 22', binOf('node-22'), 12);
+/** npm 12 refuses git URLs and blocks install scripts. */
+export const STRICTEST: Toolchain = {
+  name: 'npm 12',
+  npmMajor: 12,
+  path: NPM_12_PATH,
+  skip: skipUnless(NPM_12_PATH.every(existsSync), 'needs npm 12: .ci/run --install-only'),
+};
 export const MACHINE: Toolchain = { name: "the machine's Node and npm", npmMajor: null, path: [], skip: false };
 /** Installs the package for the tests of the package itself, which also run without npm 12. */
 export const USUAL: Toolchain = STRICTEST.skip ? MACHINE : STRICTEST;
 
-export const TOOLCHAINS: readonly Toolchain[] = [
-  STRICTEST,
-  toolchain('Node 24', dirname(process.execPath), 12),
-  toolchain('Node 22', binOf('node-22'), 10),
-  MACHINE,
-];
+export const TOOLCHAINS: readonly Toolchain[] = [STRICTEST, MACHINE];

@@ -67,7 +67,6 @@ export class RealIoDetector implements Disposable {
 
   [Symbol.dispose](): void {
     this.#hook.disable();
-    this.#scope.disable(); // Node 22 retains every storage that is enabled, and copies each into every promise
   }
 }
 

@@ -19,8 +19,8 @@ import { type ModuleRequest, withHelpers } from './rewrite.ts';
 const ALIASED_BUILT_IN = /^(?:console|cluster|path)$|\//;
 const IMPORTABLE_EXTENSION = /^(?:\.[cm]?[jt]s|\.json|)$/;
 const DATA_URL = /^data:(?:(?:text|application)\/javascript|(application\/json))[^,]*?(;base64)?,(.*)$/s;
-/** Since Node 23.1, the namespace of a CommonJS module has this export too. */
-const WHOLE_EXPORTS = Number.parseInt(process.versions.node, 10) >= 23 ? ['default', 'module.exports'] : ['default'];
+/** The names under which a CommonJS module exports its whole `module.exports`. */
+const WHOLE_EXPORTS = ['default', 'module.exports'];
 
 export class Registry {
   readonly program: Program;

@@ -117,10 +117,4 @@ function replaceHooks(replacements: Replacements): void {
       return stop;
     });
   }
-  // Node 22 retains every storage that is enabled, and copies each into every promise.
-  replacements.construct(asyncHooks, 'AsyncLocalStorage', (program, real) => {
-    const storage = real() as AsyncLocalStorage<unknown>;
-    if (program.file !== null) program.onEnd(() => storage.disable());
-    return storage;
-  });
 }

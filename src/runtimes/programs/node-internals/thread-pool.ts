@@ -51,7 +51,7 @@ export function orderNativeCompletions(replacements: Replacements): void {
   replaceNativeClasses(replacements);
 }
 
-/** Node 26 reads, writes and copies whole files in one job. For an older version, this returns an empty object. */
+/** A later Node 26 reads, writes and copies whole files in one job. For an earlier one, this returns an empty object. */
 export function jobPrototype(name: string): Request {
   return Object(binding[name]).prototype ?? {};
 }

@@ -7,7 +7,6 @@ import { cancelDelayedImmediate } from '../node-internals/immediates.ts';
 import { adoptTimers } from '../node-internals/timeouts.ts';
 import { currentProgram, type Program } from '../program.ts';
 import type { Replacements } from '../replacements.ts';
-import { replaceArrayFromAsync } from './array-from-async.ts';
 import { clockOf } from './clock.ts';
 import { hideFakeTimers, showToPrograms } from './fake-timers.ts';
 import { replaceUserTiming } from './user-timing.ts';
@@ -24,7 +23,6 @@ const BOOT_US = 60_000_000;
 export function replaceTime(replacements: Replacements): void {
   hideFakeTimers(replacements);
   replaceTimers(replacements);
-  replaceArrayFromAsync(replacements);
   const SimulatedDate = replaceDate(replacements, RealDate, replaceTimeZone(replacements, RealDate));
   if (Date === RealDate) replacements.value(globalThis, 'Date', SimulatedDate);
   else showToPrograms(replacements, globalThis, 'Date', SimulatedDate);

@@ -15,7 +15,7 @@ const HEAP_GROWTH_PERCENT = 75;
 /** Shrinking a larger heap would block the event loop for long enough to cause an election. */
 const SHRUNK_HEAP_BYTES_MAX = 64 * 2 ** 20;
 /** V8 prints an error for a flag that it lacks, and later versions may lack these. */
-const HAS_HEAP_FLAGS = Number.parseInt(process.versions.node, 10) <= 24;
+export const HAS_HEAP_FLAGS: boolean = Number.parseInt(process.versions.node, 10) <= 26;
 
 type Collector = (options?: { type: 'major' | 'minor'; execution?: 'sync'; flavor?: 'last-resort' }) => void;
 

@@ -256,7 +256,7 @@ export class StreamHandle extends Handle {
     this.updateKeepAlive();
   }
 
-  /** Node 26 passes no request, and gets one back if the write has to wait. */
+  /** A later Node 26 passes no request, and gets one back if the write has to wait. */
   #write(request: Request | null, parts: readonly Uint8Array[]): number | Request {
     const bytes = concatBytes(parts);
     const connection = this.#connection;
