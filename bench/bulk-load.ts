@@ -165,7 +165,7 @@ async function settle(shards: Shards): Promise<{ overview: Overview; settledAfte
   const beganAtMs = performance.now();
   let overview = await shards.show();
   let changedAtMs = beganAtMs;
-  for (let quietPolls = 0; quietPolls < QUIET_POLLS; ) {
+  for (let quietPolls = 0; quietPolls < QUIET_POLLS;) {
     if (changedAtMs - beganAtMs > settleMs) return { overview, settledAfterMs: null };
     await delay(POLL_MS, undefined, { signal: stopping.signal });
     await requireFreeSpace(DISK_RESERVE_BYTES);

@@ -32,7 +32,7 @@ async function writeForever(endpoints: string[]): Promise<never> {
     isAsked = true;
   });
   process.on('disconnect', () => process.exit());
-  for (let slowestMs = 0; ; ) {
+  for (let slowestMs = 0; ;) {
     const isLast: boolean = isAsked;
     const startedAtMs = performance.now();
     await store.put('other', '');

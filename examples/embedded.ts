@@ -10,7 +10,7 @@ const directory = process.argv[2] ?? './.coterie-data/example';
 await using store = await open(directory, { keepHistory: '1h' });
 
 // A counter that is safe with concurrent writers: read, then compare-and-swap, and retry on conflict.
-for (let counted = false; !counted; ) {
+for (let counted = false; !counted;) {
   const seen = await store.get('runs');
   const { succeeded } = await store
     .txn()

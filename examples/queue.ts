@@ -35,7 +35,7 @@ await using _worker = mail.work(send, {
 });
 await over.promise;
 
-for (let found = 0; found === 0; ) {
+for (let found = 0; found === 0;) {
   for await (const { value, attempts, error } of mail.list('failed')) {
     console.log(`failed after ${attempts} attempts: ${value.to}: ${error}`);
     found += 1;

@@ -31,7 +31,7 @@ export function send(message: WorkerMessage): void {
   // The runner reads with `readline`, which also ends a line at these two characters.
   const line = JSON.stringify(message).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029');
   const bytes = Buffer.from(`${line}\n`);
-  for (let written = 0; written < bytes.length; ) written += writeSync(RESULTS_FD, bytes, written);
+  for (let written = 0; written < bytes.length;) written += writeSync(RESULTS_FD, bytes, written);
 }
 
 export default async function report(events: AsyncIterable<TestEvent>): Promise<void> {

@@ -535,7 +535,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
    * no repair is possible. Work that only reads uses `RowRepair.tryRead` within `step`, and keeps the state valid.
    */
   protected withSoundRows(step: () => void, afterwards: () => void = () => undefined): void {
-    for (let next = step; ; ) {
+    for (let next = step; ;) {
       try {
         return next();
       } catch (error) {

@@ -66,7 +66,7 @@ describe('an unchanged program under random faults', { skip: lacksPackages }, ()
       await start('client', program('ws-client.js'));
       await healed();
       const echoes = (): number => output('client').filter(({ text }) => text === 'echoed').length;
-      for (const goal = echoes() + 4; echoes() < goal; ) await sleep(1_000);
+      for (const goal = echoes() + 4; echoes() < goal;) await sleep(1_000);
       errors += output('client').length - echoes();
     });
     assert.ok(errors > 0, 'no fault has hit a connection');

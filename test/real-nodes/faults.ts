@@ -83,7 +83,7 @@ export const FAULTS: Readonly<Record<string, Step>> = {
     log(`fill the disk of ${node.name}`);
     node.mayExit = true; // a node stops when a write to its disk fails
     try {
-      for (const chunk = Buffer.alloc(8 << 20); ; ) await appendFile(ballast, chunk);
+      for (const chunk = Buffer.alloc(8 << 20); ;) await appendFile(ballast, chunk);
     } catch (error) {
       if (!(error instanceof Error && 'code' in error && error.code === 'ENOSPC')) throw error;
     }

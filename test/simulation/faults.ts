@@ -39,7 +39,7 @@ export async function runWithFaults(
       requests.exempt = clock;
       const injectFaults = async (durationMs: number, otherFaults = []): Promise<void> => {
         requests.share = random.pick([0.01, 0.03, 0.1]);
-        for (const endMs = clock.now() + durationMs; clock.now() < endMs; ) {
+        for (const endMs = clock.now() + durationMs; clock.now() < endMs;) {
           await deployment.sleep(random.between(100, 1_000));
           await random.pick([crash, isolate, ...otherFaults])(deployment, random);
         }

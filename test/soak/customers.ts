@@ -34,7 +34,7 @@ export class Customers {
     const { attempts } = await this.#request(`/orders/${id}`, put);
     assert.partialDeepStrictEqual((await this.#request(`/orders/${id}`)).json, body);
     const listed = [];
-    for (let cursor = ''; cursor !== null; ) {
+    for (let cursor = ''; cursor !== null;) {
       const { json } = await this.#request(`/customers/${body.customer}/orders?cursor=${cursor}`);
       listed.push(...json.orders);
       cursor = json.cursor;

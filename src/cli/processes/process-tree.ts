@@ -53,7 +53,7 @@ export async function endProcessTree(tree: ProcessTree, graceMs: number = KILL_G
   };
   signalAll('SIGTERM');
   const killAtMs = performance.now() + graceMs;
-  for (let kills = 0; members.length > 0 && kills < KILL_WAIT_MS / POLL_MS; ) {
+  for (let kills = 0; members.length > 0 && kills < KILL_WAIT_MS / POLL_MS;) {
     members = findMembers(tree, await listProcesses(POLL_MS), members);
     if (performance.now() < killAtMs) continue;
     signalAll('SIGKILL');

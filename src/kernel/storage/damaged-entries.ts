@@ -5,7 +5,7 @@ export type UnverifiedEntry = readonly [key: string, value: Uint8Array, damage?:
 
 /** Like `View.entries`, but continues past damaged rows. For work that needs only their keys and sizes. */
 export function* entriesWithDamage(view: View, from: string, to: string): Generator<UnverifiedEntry> {
-  for (let last: string | null = null; ; ) {
+  for (let last: string | null = null; ;) {
     const next = (): string => (last === null ? from : `${last}\0`);
     try {
       for (const entry of view.entries(next(), to)) {

@@ -33,7 +33,7 @@ export function shrink(found: FailedRun, rerun: (plan: RunPlan) => Run): FailedR
     omitted: new Set([...plan.omitted, ...ids]),
   });
 
-  for (let size = Number.POSITIVE_INFINITY; sizeOf(smallest) < size; ) {
+  for (let size = Number.POSITIVE_INFINITY; sizeOf(smallest) < size;) {
     size = sizeOf(smallest);
     const { started, unstarted } = partsOf(smallest);
     const base = omitting(unstarted, smallest.plan);

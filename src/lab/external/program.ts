@@ -21,14 +21,7 @@ export interface Program {
  * - `nondeterministic`: it gave different replies to the same event.
  */
 export type ProgramErrorCode =
-  | 'spawn'
-  | 'exited'
-  | 'timeout'
-  | 'flood'
-  | 'garbage'
-  | 'invalidReply'
-  | 'threw'
-  | 'nondeterministic';
+  'spawn' | 'exited' | 'timeout' | 'flood' | 'garbage' | 'invalidReply' | 'threw' | 'nondeterministic';
 
 /** The program of an external node failed in a step. */
 export class ProgramError extends Error {

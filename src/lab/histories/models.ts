@@ -10,8 +10,7 @@ export type RegisterInput = { readonly type: 'read' } | { readonly type: 'write'
 
 /** An operation of the `casRegister` model. */
 export type CasRegisterInput =
-  | RegisterInput
-  | { readonly type: 'compareAndSet'; readonly expected: Value; readonly value: Value };
+  RegisterInput | { readonly type: 'compareAndSet'; readonly expected: Value; readonly value: Value };
 
 /** A register with `read`, `write` and `compareAndSet`, which returns whether it succeeded. Starts as null. */
 export const casRegister: SequentialModel<Value, CasRegisterInput, Value> = deterministic({

@@ -98,7 +98,7 @@ export class Search<S, I, O> {
    */
   run(budget: number = Number.POSITIVE_INFINITY): SearchResult<S> {
     let choices = this.#choices ?? this.#choicesAfterReads();
-    for (let placements = 0; this.#pending.completed > 0; ) {
+    for (let placements = 0; this.#pending.completed > 0;) {
       const choice = choices.shift();
       if (choice === undefined) {
         const last = this.#forks.pop();
@@ -149,7 +149,7 @@ export class Search<S, I, O> {
 
   #linearizeWhatChangesNothing(): void {
     const pending = this.#pending;
-    for (let operation = pending.first; operation !== pending.end; ) {
+    for (let operation = pending.first; operation !== pending.end;) {
       const isFree = this.#changesNothing[operation] === true && this.#isLegal(this.#state, operation);
       // Only operations invoked before the earliest remaining completion may be linearized next. Linearizing the
       // operation with that completion can admit more of them, so the scan then restarts.

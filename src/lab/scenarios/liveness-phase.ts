@@ -55,7 +55,7 @@ export function runLivenessPhase(
 ): string | null {
   const endMs = simulation.nowMs + phase.withinMs;
   faults.heal(({ nodes: [, receiver] }) => receiver !== undefined && phase.reachableNodes.includes(receiver));
-  for (let healthy: readonly NodeId[] = []; ; ) {
+  for (let healthy: readonly NodeId[] = []; ;) {
     const before = healthy;
     healthy = phase.healthyNodes(simulation, before);
     faults.heal(

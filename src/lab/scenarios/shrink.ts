@@ -43,7 +43,7 @@ export function* shrink<D>(
   let runs = 0;
   let steps = 0;
   const search = searchFrom(trial, () => smallest);
-  for (let next = search.next(); !next.done && runs < RUNS_MAX && steps < STEPS_MAX; ) {
+  for (let next = search.next(); !next.done && runs < RUNS_MAX && steps < STEPS_MAX;) {
     const outcome = trial.run(next.value);
     runs += 1;
     steps += outcome.statistics.steps;

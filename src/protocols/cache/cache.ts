@@ -31,8 +31,7 @@ export type Update =
   | { readonly type: 'operation'; readonly add: number };
 
 type OriginRecord =
-  | { readonly type: 'lease'; readonly holder: Address }
-  | { readonly type: 'write'; readonly version: number };
+  { readonly type: 'lease'; readonly holder: Address } | { readonly type: 'write'; readonly version: number };
 
 /** A cache uses only this share of a term, so that its lease ends first even if its clock is slower than the origin's. */
 const USABLE_SHARE = 0.9;

@@ -39,7 +39,7 @@ function oneOrderedRing(world: World): string | null {
   }
   // Repeatedly following all pointers leaves only the nodes on cycles. One ordered ring is exactly one turn long.
   let onCycles = new Set(bestSuccessors.keys());
-  for (let size = -1; size !== onCycles.size; ) {
+  for (let size = -1; size !== onCycles.size;) {
     size = onCycles.size;
     const next = new Set<Node>();
     for (const [node, best] of bestSuccessors) if (onCycles.has(node)) next.add(best);

@@ -23,5 +23,4 @@ export type Reply =
 
 /** Clients also talk to each other, outside the database, as people do by phone. */
 export type Conversation =
-  | { readonly type: 'go ahead'; readonly id: number }
-  | { readonly type: 'heard'; readonly id: number };
+  { readonly type: 'go ahead'; readonly id: number } | { readonly type: 'heard'; readonly id: number };

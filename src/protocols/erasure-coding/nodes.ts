@@ -71,7 +71,7 @@ function requireOneTextPerFile(operations: readonly Operation[]): void {
 function requireNoDeadlock(clients: Clients): void {
   const queues = Object.values(clients).map((operations) => [...operations]);
   const stored = new Set<string>();
-  for (let hasProgressed = true; hasProgressed; ) {
+  for (let hasProgressed = true; hasProgressed;) {
     hasProgressed = false;
     for (const queue of queues) {
       const [next] = queue;

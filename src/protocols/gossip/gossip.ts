@@ -6,8 +6,7 @@ import { requireCount } from '../bounds.ts';
 type Counts = ReadonlyMap<Address, number>;
 
 export type Message =
-  | { readonly type: 'push'; readonly counts: Counts }
-  | { readonly type: 'pull'; readonly counts: Counts | null };
+  { readonly type: 'push'; readonly counts: Counts } | { readonly type: 'pull'; readonly counts: Counts | null };
 
 /** Whether the initiator of an exchange sends its state, requests its partner's state, or does both. */
 export type Style = 'push' | 'pull' | 'both';

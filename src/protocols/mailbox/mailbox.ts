@@ -39,7 +39,7 @@ export class Mailbox extends Process<Message> {
   override onMessage(from: Address, message: Message): void {
     if (message.type === 'put') this.putting.push({ from, letter: message.letter });
     if (message.type === 'take') this.taking.push(from);
-    for (let hasMoved = true; hasMoved; ) hasMoved = this.store() || this.deliver();
+    for (let hasMoved = true; hasMoved;) hasMoved = this.store() || this.deliver();
   }
 
   protected hasRoom(): boolean {

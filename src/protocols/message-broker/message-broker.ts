@@ -31,8 +31,7 @@ type Message =
   | ({ readonly type: 'ack'; readonly queue: string } & MessageId);
 
 type BrokerRecord =
-  | { readonly type: 'message'; readonly message: Published }
-  | { readonly type: 'ack'; readonly queue: string };
+  { readonly type: 'message'; readonly message: Published } | { readonly type: 'ack'; readonly queue: string };
 
 /** A plain number is a message of the default publisher. */
 type ConsumerRecord = number | MessageId;

@@ -16,15 +16,10 @@ type Token =
   | { readonly type: 'coordinator'; readonly visited: readonly Address[]; readonly leader: Address };
 
 type Message =
-  | Token
-  | { readonly type: 'ack'; readonly token: Token }
-  | { readonly type: 'ping' }
-  | { readonly type: 'pong' };
+  Token | { readonly type: 'ack'; readonly token: Token } | { readonly type: 'ping' } | { readonly type: 'pong' };
 
 type Timer =
-  | 'monitor'
-  | 'leader timeout'
-  | { readonly type: 'ack timeout'; readonly to: Address; readonly token: Token };
+  'monitor' | 'leader timeout' | { readonly type: 'ack timeout'; readonly to: Address; readonly token: Token };
 
 const MONITOR_INTERVAL_MS = [100, 200] as const;
 export const REPLY_TIMEOUT_MS = 21;

@@ -3,8 +3,7 @@ import type { Receipt, Row, Transaction, Versions } from './transaction.ts';
 
 /** Keys are put into partitions by a number made of each key, or by where they lie in the order of keys. */
 export type Partitioning =
-  | { readonly type: 'fixed'; readonly count: number }
-  | { readonly type: 'ranges'; readonly from: readonly string[] };
+  { readonly type: 'fixed'; readonly count: number } | { readonly type: 'ranges'; readonly from: readonly string[] };
 
 export function partitionOf(key: string, partitioning: Partitioning): number {
   if (partitioning.type === 'ranges') return partitioning.from.findLastIndex((from) => from <= key);

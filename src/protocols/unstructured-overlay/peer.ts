@@ -21,8 +21,7 @@ export interface Search {
 }
 
 export type SearchResult =
-  | { readonly type: 'found'; readonly holder: Address; readonly hops: number }
-  | { readonly type: 'given up' };
+  { readonly type: 'found'; readonly holder: Address; readonly hops: number } | { readonly type: 'given up' };
 
 /** Identifies a search among those of all peers, and of all their boots. */
 export interface SearchId {

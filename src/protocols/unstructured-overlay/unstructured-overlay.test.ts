@@ -33,7 +33,7 @@ function search(contactsOf, { origin = '0', holders = [], random = new Random(1)
     return effects.filter(({ type }) => type === 'send').map(({ to, message }) => ({ from: self, to, message }));
   };
   const queriesByHop = [];
-  for (let inFlight = sent(origin, { type: 'start' }); inFlight.length > 0; ) {
+  for (let inFlight = sent(origin, { type: 'start' }); inFlight.length > 0;) {
     const queries = inFlight.filter(({ message }) => message.type !== 'hit');
     if (queries.length > 0) queriesByHop.push(queries.length);
     inFlight = inFlight.flatMap(({ from, to, message }) => sent(to, { type: 'message', from, message }));

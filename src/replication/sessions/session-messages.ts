@@ -63,13 +63,4 @@ export type CallOutcome =
   | { readonly type: 'unknownOutcome'; readonly id: number };
 
 export type SessionClientMessage =
-  | PaxosMessage
-  | Call
-  | Query
-  | Question
-  | Cancel
-  | GiveUp
-  | RestartTimeouts
-  | Blocked
-  | Reachable
-  | LeaderFound;
+  PaxosMessage | Call | Query | Question | Cancel | GiveUp | RestartTimeouts | Blocked | Reachable | LeaderFound;

@@ -78,7 +78,7 @@ export function pathTo<E extends DirectedEdge>(
 
 function tracePath<E extends DirectedEdge>(reachedBy: ReadonlyMap<number, E>, from: number, to: number): E[] {
   const path: E[] = [];
-  for (let node = to; node !== from; ) {
+  for (let node = to; node !== from;) {
     const edge = reachedBy.get(node) as E;
     path.push(edge);
     node = edge.from;

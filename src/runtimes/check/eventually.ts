@@ -137,7 +137,7 @@ class LassoSearch<S, A> implements DirectedGraph<Edge> {
 
   #stem(entry: number): number[] {
     const stem = [entry];
-    for (let state = entry; this.#parents[state] !== state; ) {
+    for (let state = entry; this.#parents[state] !== state;) {
       state = this.#parents[state] as number;
       stem.push(state);
     }

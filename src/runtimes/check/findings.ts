@@ -16,8 +16,7 @@ import { shorten } from './shorten.ts';
 const BOUNDS: readonly Cut['by'][] = ['bound', 'depth', 'states', 'prune'];
 
 type PropertyFailure =
-  | { readonly property: string; readonly reason: string }
-  | { readonly property: string; readonly error: unknown };
+  { readonly property: string; readonly reason: string } | { readonly property: string; readonly error: unknown };
 
 /**
  * Checks properties during a search and collects the results. Each property is checked until its first violation. Each

@@ -150,7 +150,7 @@ export class Dispatcher {
     const paced = this.#paced;
     let lane = paced.nextLane;
     if (lane === null) return;
-    for (let startMs = performance.now(); lane !== null; ) {
+    for (let startMs = performance.now(); lane !== null;) {
       // What a timer has sent leaves at once. A write must not leave with it, ahead of the batch of earlier reads.
       if (lane === 'call' && this.#hasHandledTimer) this.#endSlice();
       paced.move(lane, this.#queue);

@@ -31,7 +31,7 @@ export function* fewerFaults<F extends Fault | AimedFault = Fault>(faults: reado
 export function* fewer<T>(items: readonly T[]): Minimisation<readonly T[]> {
   let smallest = items;
   for (let size = items.length; size >= 1; size = Math.floor(size / 2)) {
-    for (let from = 0; from < smallest.length; ) {
+    for (let from = 0; from < smallest.length;) {
       const without = smallest.filter((_, index) => index < from || index >= from + size);
       if (yield without) smallest = without;
       else from += size;

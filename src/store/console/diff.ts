@@ -70,7 +70,7 @@ function findHunks(before: readonly string[], after: readonly string[]): Hunk[] 
         old[i] === current[j] ? common(i + 1, j + 1) + 1 : Math.max(common(i + 1, j), common(i, j + 1));
   const hunks: Hunk[] = [];
   let hunk: Hunk | null = null;
-  for (let [i, j] = [0, 0]; i < old.length || j < current.length; ) {
+  for (let [i, j] = [0, 0]; i < old.length || j < current.length;) {
     const [removed, added] = [old[i], current[j]];
     if (removed === added) {
       [context, hunk, i, j] = [removed, null, i + 1, j + 1];

@@ -91,7 +91,7 @@ export async function readSome<Item, Result>(
   keyValueOf: (result: Result) => Pick<KeyValue, 'key' | 'value'> | null,
 ): Promise<Result[]> {
   const results: Result[] = [];
-  for (let bytes = 0; results.length < items.length && bytes < VALUE_BYTES_MAX; ) {
+  for (let bytes = 0; results.length < items.length && bytes < VALUE_BYTES_MAX;) {
     await yieldIfDue(store);
     for (const result of await read(items.slice(results.length, results.length + VALUES_PER_BATCH))) {
       const kv = keyValueOf(result);

@@ -11,8 +11,7 @@ import { refusalOf } from './key-write.ts';
 import { inline } from './text.ts';
 
 type Target =
-  | { readonly kv: KeyValue; readonly indexes: KeyIndexes }
-  | { readonly status: number; readonly refusal: string };
+  { readonly kv: KeyValue; readonly indexes: KeyIndexes } | { readonly status: number; readonly refusal: string };
 
 interface Failure {
   readonly status: number;

@@ -21,7 +21,7 @@ export const PAGE_BYTES: number = 128 * 1024;
  */
 export function* statePages(view: () => View, prefixes: readonly string[] = [ROWS, METADATA]): Generator<Page> {
   for (const prefix of prefixes) {
-    for (let from = prefix; ; ) {
+    for (let from = prefix; ;) {
       const page = takePage(untilDiskWait(view().entries(from, afterPrefix(prefix))));
       const last = page.at(-1);
       if (last === undefined) break;

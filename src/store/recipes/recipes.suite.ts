@@ -101,7 +101,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
       await store.put('limiter/mail/old/0000000000000000-written-by-0.3', '1');
       assert.equal((await hourly(1).take('old')).allowed, false);
       assert.equal((await hourly(1).take()).allowed, true);
-      for (let taken = 0; taken < 3; ) if ((await burst.take()).allowed) taken += 1;
+      for (let taken = 0; taken < 3;) if ((await burst.take()).allowed) taken += 1;
       assert.equal((await hourly(1).take()).allowed, false);
       assert.deepEqual(await hourly(2).take(), { allowed: true, remaining: 0, retryAfterMs: 0 });
     });

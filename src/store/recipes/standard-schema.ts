@@ -16,5 +16,4 @@ export interface StandardSchema<Input, Output> {
 
 /** The validated value, or the reasons why the input is invalid. */
 export type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };

@@ -22,7 +22,7 @@ test('a gRPC write that crosses the GOAWAY of a graceful shutdown is executed', 
   await store.get('key');
   far.cork();
   const written = store.put('key', 'in transit');
-  for (let sent = ''; !sent.includes('in transit'); ) sent += await once(near, 'data');
+  for (let sent = ''; !sent.includes('in transit');) sent += await once(near, 'data');
   const closed = server.close();
   far.uncork();
   assert.equal((await written).revision, 2);

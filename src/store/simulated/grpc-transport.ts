@@ -36,8 +36,7 @@ export type ClientFrame =
   | { readonly type: 'ping' };
 
 export type ServerFrame =
-  | { readonly type: 'response'; readonly id: number; readonly response: CallResponse }
-  | { readonly type: 'pong' };
+  { readonly type: 'response'; readonly id: number; readonly response: CallResponse } | { readonly type: 'pong' };
 
 const CANCELLED = new Failure(status.CANCELLED, 'the client cancelled the call');
 

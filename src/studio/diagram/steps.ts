@@ -67,7 +67,7 @@ export function drawSteps(
   for (const [lane, rows] of chart.rows.entries()) {
     const y = frame.laneY[lane] ?? 0;
     const end = lowerBound(rows, last);
-    for (let index = lowerBound(rows, first); index < end; ) {
+    for (let index = lowerBound(rows, first); index < end;) {
       const row = rows[index] ?? 0;
       const x = frame.left + ((places[row] ?? 0) - from) * frame.scale;
       let relation = relations[row] ?? 0;

@@ -174,7 +174,7 @@ export class Branches implements Run {
     const { isTimed, model } = this.system;
     const ahead = (node: NodeId): number => scene.replay.clockMs(node) - scene.replay.nowMs;
     let count = this.branch.trace.steps[at - 1]?.at ?? 0;
-    for (let state = from; state !== null; ) {
+    for (let state = from; state !== null;) {
       const next = scheduler.next(model.actions(state), isTimed ? ahead : null);
       if (next === null) return;
       count += 1;

@@ -76,7 +76,7 @@ function bodyAfter(code: string, from: number): number | null {
 
 export function statementsIn(code: string, { start, end }: Span): Statement[] {
   const statements: Statement[] = [];
-  for (let at = skipSpace(code, start); at < end; ) {
+  for (let at = skipSpace(code, start); at < end;) {
     const statement = statementAt(code, at, end);
     statements.push(statement);
     at = skipSpace(code, statement.end);
@@ -106,7 +106,7 @@ function statementAt(code: string, start: number, limit: number): Statement {
 
 function clausesIn(code: string, { start, end }: Span): Clause[] {
   const clauses: { labels: (Span | null)[]; body: Statement[]; start: number; end: number }[] = [];
-  for (let at = skipSpace(code, start); at < end; ) {
+  for (let at = skipSpace(code, start); at < end;) {
     const [label] = matchAt(/case\b[^:]*:|default\s*:/y, code, at) ?? [];
     let clause = clauses.at(-1);
     if (clause === undefined || (label !== undefined && clause.body.length > 0)) {

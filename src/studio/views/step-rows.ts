@@ -28,7 +28,7 @@ export function foldedRows({ timeline }: Pick<Run, 'timeline'>, unfolded: Readon
   for (const step of messages.sentIn) if (step >= 0) isLocal[step] = 0;
   const rows: StepRow[] = [];
   const started = startupLength(timeline);
-  for (let row = 0; row < count; ) {
+  for (let row = 0; row < count;) {
     let end = row === 0 && started > 0 ? started : row + 1;
     while (end > started && isLocal[row] === 1 && end < count && isLocal[end] === 1 && lane[end] === lane[row])
       end += 1;

@@ -45,7 +45,7 @@ const writers = Array.from({ length: WRITERS }, async () => {
 });
 
 async function moreWrites(count: number, isDone = () => false): Promise<void> {
-  for (const target = acknowledged + count; acknowledged < target && !isDone(); ) await sleep(1);
+  for (const target = acknowledged + count; acknowledged < target && !isDone();) await sleep(1);
 }
 
 async function stopWriting(): Promise<void> {

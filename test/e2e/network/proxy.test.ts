@@ -120,7 +120,7 @@ for (const [answer, problem] of [
     const backend = connectBackend([REMOTE], { timeoutMs: 500 });
     t.after(() => backend.close());
     // A busy machine may need several attempts to get as far as the problem.
-    for (let message = ''; !message.includes(problem); ) {
+    for (let message = ''; !message.includes(problem);) {
       ({ message } = await backend.status(undefined).catch((error) => error));
       assert.ok(message.includes(`the proxy http://${proxy.address} (https_proxy)`), message);
       assert.doesNotMatch(message, /cret/);

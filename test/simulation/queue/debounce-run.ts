@@ -145,7 +145,7 @@ class Run {
     const history = this.#history;
     const insist = <R>(call: () => Promise<R>): Promise<R> => retryTransient(store.clock, undefined, call);
     const waitUntilEmpty = async (what: string, rest: () => Promise<string[]> | string[]): Promise<void> => {
-      for (const endMs = store.clock.now() + 2 * stuckMs(this.#plan); (await rest()).length > 0; ) {
+      for (const endMs = store.clock.now() + 2 * stuckMs(this.#plan); (await rest()).length > 0;) {
         assert.ok(store.clock.now() < endMs, `${what}: ${await rest()}`);
         await store.clock.wait(500);
       }

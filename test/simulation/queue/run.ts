@@ -114,7 +114,7 @@ async function run(scenario: Scenario, calm: AbortController): Promise<void> {
   const settle = async (describeRest: () => string[]): Promise<void> => {
     const countSteps = (): number => [...history.jobs.values()].reduce((sum, { steps }) => sum + steps.length, 0);
     await catchUp();
-    for (let idleMs = 0; describeRest().length > 0; ) {
+    for (let idleMs = 0; describeRest().length > 0;) {
       assert.ok(idleMs < stuckMs(plan), `stuck: ${describeRest().join('\n')}`);
       const before = countSteps();
       await store.clock.wait(500);

@@ -64,7 +64,7 @@ export class Writer {
 
   async #retry<R>(attempt: () => Promise<R | null>): Promise<R | null> {
     const { time } = this.#world;
-    for (const deadlineMs = time.simulation.nowMs + RECOVERY_MS_MAX; time.simulation.nowMs < deadlineMs; ) {
+    for (const deadlineMs = time.simulation.nowMs + RECOVERY_MS_MAX; time.simulation.nowMs < deadlineMs;) {
       const result = await attempt();
       if (result !== null) return result;
       await time.sleep(100);

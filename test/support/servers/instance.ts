@@ -12,7 +12,7 @@ process.on('message', async (told: { readonly computeMs?: number }) => {
     process.disconnect();
     return;
   }
-  for (const endMs = performance.now() + told.computeMs; performance.now() < endMs; );
+  for (const endMs = performance.now() + told.computeMs; performance.now() < endMs;);
   await store.put('computed', 'all');
   process.send?.('computed');
 });

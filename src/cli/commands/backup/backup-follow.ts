@@ -157,7 +157,7 @@ async function untilRestorable(uploader: Uploader, signal: AbortSignal): Promise
 
 /** Resolves once the signal has aborted. */
 async function reportRecoveries(uploader: Uploader, signal: AbortSignal, report: () => unknown): Promise<void> {
-  for (let wasFailing = false; !signal.aborted; ) {
+  for (let wasFailing = false; !signal.aborted;) {
     await sleep(RECOVERY_POLL_MS, signal).catch(() => {});
     const isFailing = uploader.status().error !== null;
     if (wasFailing && !isFailing) report();

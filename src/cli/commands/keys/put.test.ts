@@ -29,7 +29,7 @@ test('--stdin works with the other flags, and --hex applies only to the key', as
 test('a value that is missing, empty on stdin, given twice or endless leaves the key as it was', async () => {
   await store.put('config', 'kept');
   async function* endless() {
-    for (const chunk = Buffer.alloc(2 ** 20); ; ) yield chunk;
+    for (const chunk = Buffer.alloc(2 ** 20); ;) yield chunk;
   }
   for (const [line, terminal, expected] of [
     ['put config', stdin('new'), /VALUE is missing.* --stdin$/m],

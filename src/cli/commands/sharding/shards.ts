@@ -232,7 +232,7 @@ Example:
       if (transfer === undefined) throw new CommandFailure(describeNothingToCancel(overview, group));
       const { type, at, sources } = transfer;
       // The store may restart a blocked split or merge with another new group just as the request arrives.
-      for (let next: typeof transfer | undefined = transfer; next?.at === at; ) {
+      for (let next: typeof transfer | undefined = transfer; next?.at === at;) {
         await store.change({ type: 'cancel', group: next.target });
         next = findTransfer(await store.show(), sources[0] ?? group);
       }

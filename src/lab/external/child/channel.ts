@@ -88,7 +88,7 @@ class PipeChannel implements Channel {
       return;
     }
     const bytes = Buffer.from(text);
-    for (let written = 0; written < bytes.length; ) {
+    for (let written = 0; written < bytes.length;) {
       try {
         written += writeSync(this.#pipes.writer, bytes, written);
       } catch (error) {

@@ -125,7 +125,7 @@ function checkCausalMemory(
   const bySession = observationsBySession(accesses);
   for (const observations of bySession) {
     graph.discardFromRound(base);
-    for (let isNew = true; isNew; ) {
+    for (let isNew = true; isNew;) {
       if (shouldStop?.() === true) return { model, verdict: 'unknown', reason: 'the check reached its time limit' };
       if (!graph.close()) {
         const cycle = graph.cycle() ?? [];

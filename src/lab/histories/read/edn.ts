@@ -97,7 +97,7 @@ class EdnReader {
   /** Returns the lookahead token and scans the next one. */
   #take(): string {
     const taken = this.#next;
-    for (this.#next = ''; this.#next === '' && this.#at < this.#text.length; ) {
+    for (this.#next = ''; this.#next === '' && this.#at < this.#text.length;) {
       this.#nextLine = this.#line;
       TOKEN.lastIndex = this.#at;
       const match = this.#text[this.#at] === '"' ? stringAt(this.#text, this.#at) : TOKEN.exec(this.#text);

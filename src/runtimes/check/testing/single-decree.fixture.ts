@@ -21,8 +21,7 @@ export type PaxosMessage =
   | { readonly type: 'accepted'; readonly ballot: number }; // 2b
 
 type PaxosRecord =
-  | { readonly type: 'promised'; readonly ballot: number }
-  | { readonly type: 'accepted'; readonly proposal: Proposal };
+  { readonly type: 'promised'; readonly ballot: number } | { readonly type: 'accepted'; readonly proposal: Proposal };
 
 /** The bug to inject into the acceptors. */
 export type Mistake = 'none' | 'forgets promise' | 'answers early';

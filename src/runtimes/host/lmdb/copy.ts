@@ -124,7 +124,7 @@ class PageCopy {
     const [first, count] = [wordAt(leaf, valueAt), wordAt(leaf, valueAt + OVERFLOW_REFERENCE.countAt)];
     setWord(leaf, valueAt, this.#appendFirstPage(this.#readFirstPage(first)));
     // The other pages of a value have no header.
-    for (let copied = 1; copied < count; ) {
+    for (let copied = 1; copied < count;) {
       const space = this.#allocate(count - copied);
       this.#read(first + copied, space);
       copied += space.length / this.#snapshot.pageBytes;
@@ -169,7 +169,7 @@ class PageCopy {
   }
 
   #write(bytes: Buffer, page: number): void {
-    for (let from = 0; from < bytes.length; )
+    for (let from = 0; from < bytes.length;)
       from += writeSync(this.#copy, bytes, from, bytes.length - from, page * this.#snapshot.pageBytes + from);
   }
 }

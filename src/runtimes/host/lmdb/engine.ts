@@ -153,7 +153,7 @@ export class LmdbEngine implements StorageEngine {
   }
 
   *storages(): Iterable<string> {
-    for (let number = 0; ; ) {
+    for (let number = 0; ;) {
       const [key] = this.#database(SHARED).getKeys({ start: prefixOf(number + 1), limit: 1 });
       if (key === undefined) return;
       number = Buffer.from(key, 'latin1').readUInt32BE();

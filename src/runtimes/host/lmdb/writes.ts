@@ -49,7 +49,7 @@ export function unpackWrites(slice: Uint8Array): ChecksummedWrite[] {
   const { buffer, byteOffset, length } = slice;
   const numbers = new DataView(buffer, byteOffset, length);
   const part = (from: number, to: number): Uint8Array => new Uint8Array(buffer, byteOffset + from, to - from);
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const keyAt = at + HEAD_BYTES;
     const valueAt = keyAt + numbers.getUint16(at, true);
     const valueBytes = numbers.getUint32(at + 2, true);

@@ -70,7 +70,7 @@ export class FrameReader {
       yield checked(chunk, chunk.subarray(FRAME_HEAD_BYTES));
       return;
     }
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#payload === null) {
         const copied = chunk.copy(this.#head, this.#headBytes, at);
         at += copied;

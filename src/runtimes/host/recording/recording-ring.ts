@@ -146,7 +146,7 @@ export class RecordingRing {
     const { parts, length } = sealFrame(payload);
     if (this.#descriptor === null || file === undefined || !this.#freeSpace(length)) return false;
     for (const part of parts) {
-      for (let at = 0; at < part.length; ) {
+      for (let at = 0; at < part.length;) {
         const written = writeSync(this.#descriptor, part, at);
         at += written;
         file.bytes += written;
@@ -305,7 +305,7 @@ async function* readValues(path: string, onComplete?: () => void): AsyncIterable
       unreadBytes += chunk.length;
       for (const frame of reader.read(chunk, () => FRAME_BYTES_MAX)) {
         unreadBytes -= FRAME_HEAD_BYTES + frame.length;
-        for (let at = 0; at < frame.length; ) {
+        for (let at = 0; at < frame.length;) {
           const end = at + LENGTH_BYTES + frame.readUInt32LE(at);
           yield decode(frame.subarray(at + LENGTH_BYTES, end));
           at = end;

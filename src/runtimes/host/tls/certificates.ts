@@ -167,7 +167,7 @@ function readPemFile(path: string): Buffer {
   const descriptor = openSync(path, 'r');
   try {
     const chunks: Buffer[] = [];
-    for (let total = 0; total <= PEM_BYTES_MAX; ) {
+    for (let total = 0; total <= PEM_BYTES_MAX;) {
       const chunk = Buffer.allocUnsafe(READ_BYTES);
       const bytes = readSync(descriptor, chunk);
       if (bytes === 0) return Buffer.concat(chunks);

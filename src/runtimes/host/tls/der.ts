@@ -12,7 +12,7 @@ export interface DerValue {
 /** Parses the consecutive DER values in `bytes`, without descending into them. Throws for malformed input. */
 export function readValues(bytes: Buffer): DerValue[] {
   const values: DerValue[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes.readUInt8(at + 1);
     const lengthBytes = first < LONG_LENGTH ? 0 : first - LONG_LENGTH;
     const start = at + 2 + lengthBytes;

@@ -24,7 +24,7 @@ export function findExpiry(identity: Identity | null, trust: Trust | null, polic
   // A renewed authority can be listed beside its old certificate, so prefer the one that lasts longest.
   const authorities = [...intermediates, ...(trust?.ca ?? []).map(parse)].sort((a, b) => endOf(b) - endOf(a));
   const chain = new Set<X509Certificate>();
-  for (let link = own; link !== undefined; ) {
+  for (let link = own; link !== undefined;) {
     const issued = link;
     const issuer = authorities.find((each) => issued.checkIssued(each) && issued.verify(each.publicKey));
     if (issuer === undefined || chain.has(issuer)) break;

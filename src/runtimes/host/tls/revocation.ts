@@ -47,7 +47,7 @@ export class RevocationChecker {
    */
   check([leaf, ...sent]: readonly X509Certificate[]): RevocationFailure | null {
     const unused = new Set([...this.#authorities, ...sent.filter(({ ca }) => ca)]);
-    for (let link = leaf; link !== undefined; ) {
+    for (let link = leaf; link !== undefined;) {
       const certificate = link;
       const { issuer, serialNumber } = identify(certificate);
       const lists = this.#lists.filter((list) => list.issuer === issuer);

@@ -191,7 +191,7 @@ export function joinRecords(records: readonly (readonly Uint8Array[])[]): Uint8A
 export function splitRecords(joined: Uint8Array): Uint8Array[] {
   const view = new DataView(joined.buffer, joined.byteOffset, joined.length);
   const parts: Uint8Array[] = [];
-  for (let at = 0; at < joined.length; ) {
+  for (let at = 0; at < joined.length;) {
     const end = at + 4 + view.getUint32(at, true);
     parts.push(joined.subarray(at + 4, end));
     at = end;

@@ -218,7 +218,7 @@ class Recovery {
   }
 
   #readBatches(header: SegmentHeader, bytes: Buffer): End {
-    for (let at = SEGMENT_HEADER_BYTES; ; ) {
+    for (let at = SEGMENT_HEADER_BYTES; ;) {
       const head = this.#decoders.decodeBatchHead(bytes, at, header.salt);
       if (typeof head === 'string') return { type: 'broken', at, damage: { at, found: head } };
       this.#nextSequence ??= head.sequence;

@@ -121,7 +121,7 @@ export class TcpConnection {
   /** Removes `count` of the readable bytes, and returns them in a buffer of their own. */
   read(count: number): Uint8Array<ArrayBuffer> {
     const bytes = new Uint8Array(count);
-    for (let filled = 0; filled < count; ) {
+    for (let filled = 0; filled < count;) {
       const first = this.#readable.shift();
       if (first === undefined) throw new RangeError(`cannot read ${count} bytes: only ${filled} have arrived`);
       const part = first.subarray(0, count - filled);

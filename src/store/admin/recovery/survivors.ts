@@ -37,7 +37,7 @@ export class SurvivorConnections implements Survivors, AsyncDisposable {
   async discover(endpoints: readonly string[]): Promise<NodeState[]> {
     const tried = new Set<string>();
     const failures: string[] = [];
-    for (let addresses = endpoints; addresses.length > 0; ) {
+    for (let addresses = endpoints; addresses.length > 0;) {
       for (const address of addresses) tried.add(address);
       const inspections = addresses.map(async (address) => {
         const result = await this.#inspect(address);

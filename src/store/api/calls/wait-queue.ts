@@ -132,7 +132,7 @@ export async function waitToAcquire(
 async function scanWaiters(store: WaitQueueStore, queue: KeyRange, keysOnly: boolean): Promise<KeyValue[]> {
   const waiters: KeyValue[] = [];
   const size = new PageSize();
-  for (let key = queue.key; ; ) {
+  for (let key = queue.key; ;) {
     const page = RangeRequest.of({ key, end: queue.end, keysOnly, limit: size.keys, uncounted: true });
     const { found, more } = await store.commit(TxnRequest.of({ success: [page] }));
     waiters.push(...found.filter((kv) => isWaiter(kv, queue.key.length)));

@@ -71,7 +71,7 @@ export class BucketDestination implements Destination {
     const prefix = this.#settings.prefix + (folder === '' ? '' : `${folder}/`);
     const firstPage = `?list-type=2&delimiter=%2F&prefix=${uriEncode(prefix)}`;
     const names = new Set<string>();
-    for (let resource = firstPage; ; ) {
+    for (let resource = firstPage; ;) {
       const response = await this.#send({ method: 'GET', resource, action }, signal);
       const page = parseListing(response, prefix);
       if (page === null) throw this.#refusal(action, response);

@@ -61,7 +61,7 @@ export async function repeatBackups(
   signal: AbortSignal,
   onFailed: (why: string) => void,
 ): Promise<void> {
-  for (let dueMs = performance.now() + everyMs; !signal.aborted; ) {
+  for (let dueMs = performance.now() + everyMs; !signal.aborted;) {
     try {
       await sleep(dueMs - performance.now(), signal);
       dueMs = performance.now() + everyMs;

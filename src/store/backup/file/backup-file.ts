@@ -277,7 +277,7 @@ export async function* readFrames(
 ): AsyncGenerator<{ readonly page: Page; readonly at: number; readonly next: number }> {
   await using handle = await open(file);
   const source = { handle, what: `"${file}"`, end: bytes - CHECKSUM_BYTES };
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const length = await lengthAt(source, at);
     if (length === 0) return;
     const next = at + LENGTH_BYTES + length;

@@ -219,7 +219,7 @@ export class Uploader {
 
   async #monitor(intervalMs: number, signal: AbortSignal): Promise<never> {
     const { changed, destination } = this.#context;
-    for (let checks = 0; ; ) {
+    for (let checks = 0; ;) {
       await changed.pause(PROBE_INTERVAL_MS, signal);
       const lagMs = this.#backlog.measureLagMs();
       checks = lagMs < intervalMs + LAG_MS_TO_WARN ? 0 : checks + 1;

@@ -196,7 +196,7 @@ describe('the remote store, without a server', () => {
     await server.close();
     await using store = connect(server.address);
     let again: Promise<EtcdServer> | null = null;
-    for (const deadline = Date.now() + PATIENCE_MS; ; ) {
+    for (const deadline = Date.now() + PATIENCE_MS; ;) {
       try {
         await store.put('k', 'v');
         break;

@@ -67,7 +67,7 @@ export class OwnerEndpoint implements Endpoint {
 
   async *snapshot(signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const deadlineMs = localClock.now() + TAKEOVER_MS_MAX;
-    for (let hasBegun = false; !hasBegun; ) {
+    for (let hasBegun = false; !hasBegun;) {
       const to = await this.#require(signal);
       try {
         for await (const chunk of to.grpc.snapshot(signal, '')) {

@@ -18,7 +18,7 @@ function write(versions: Versions, key: string, modRevision: number): void {
 /** Reads in steps of `rowsPerStep`, as a watch does. Returns the wanted rows, and the number of all rows read. */
 function read(versions: Versions, span: Span, from: string, to: string, rowsPerStep: number) {
   const found = { wanted: [], rowsRead: 0 };
-  for (let next = from; next !== undefined; ) {
+  for (let next = from; next !== undefined;) {
     const rows = firstOf(versions.rowsIn(span, next, to), rowsPerStep + 1);
     for (const [at, , kv] of rows.slice(0, rowsPerStep)) if (kv !== null) found.wanted.push(at);
     found.rowsRead += rows.length;

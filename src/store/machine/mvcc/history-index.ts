@@ -67,7 +67,7 @@ export class HistoryIndex {
 
   /** Yields the rows of a span with `from <= storage key < to` in order, and any other rows that it had to read. */
   *rows(storage: View, span: Span, from: string, to: string): Generator<ScannedRow> {
-    for (let next = from; next < to; ) {
+    for (let next = from; next < to;) {
       const block = this.blocks[this.indexOf(next)];
       if (block !== undefined && block.from <= next) {
         yield* this.readBlock(block, storage, span, next, to);

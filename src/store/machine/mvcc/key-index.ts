@@ -122,7 +122,7 @@ export class KeyIndex {
 
   /** Yields all versions, including tombstones, of `key` and of the keys above it. */
   *versionsFrom(key: string): Generator<Version> {
-    for (let next: Position | null = { key, modRevision: -1 }; next !== null; ) {
+    for (let next: Position | null = { key, modRevision: -1 }; next !== null;) {
       const { leaf, end } = this.leafFor(next.key, next.modRevision);
       for (const version of leaf.items) if (version.key >= key) yield version;
       next = end;
@@ -137,7 +137,7 @@ export class KeyIndex {
   }
 
   private *scan(span: Span, revision: number, backward: boolean): Iterable<Version> {
-    for (let rest: Span | null = span; rest !== null; ) {
+    for (let rest: Span | null = span; rest !== null;) {
       const found: Version[] = [];
       rest = this.findSome(rest, revision, backward, found);
       yield* found;
@@ -211,7 +211,7 @@ export class KeyIndex {
     const isLast = end === null || end.key >= to;
     const behind = isLast ? after(leaf, to, -1) : leaf.items.length;
     const { items, keys } = leaf;
-    for (let at = (items[0]?.key ?? '') >= from ? 0 : after(leaf, from, -1); at < behind; ) {
+    for (let at = (items[0]?.key ?? '') >= from ? 0 : after(leaf, from, -1); at < behind;) {
       const next = keys.endOfKey(at, items);
       const version = items[lastThrough(items, at, next, revision)] as Version;
       if (isVisible(version, revision)) found.push(version);

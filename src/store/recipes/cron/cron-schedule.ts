@@ -109,7 +109,7 @@ export class CronSchedule implements CompletionPolicy {
    */
   async keepScheduled(first: DueTime | null, signal: AbortSignal): Promise<void> {
     const { clock } = this.#store;
-    for (let pending = first; pending !== null; ) {
+    for (let pending = first; pending !== null;) {
       const dueMs = await this.#untilDeleted(pending, signal);
       if (this.#nextTime(Math.max(dueMs, this.#nowMs())) === null) return;
       await clock.wait(RECREATE_PAUSE_MS, signal);

@@ -68,7 +68,7 @@ export async function commitEach(
   const results: OperationResult[] = [];
   const size = new BatchSize(operations.length);
   let refusal: unknown = null;
-  for (let rest = operations; rest.length > 0; ) {
+  for (let rest = operations; rest.length > 0;) {
     const count = countFitting(rest, size.items, bytesOf, 2 * LIMITS.batchBytes);
     try {
       const { results: own, revision } = await store.commit({ success: rest.slice(0, count) }, options);

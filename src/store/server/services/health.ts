@@ -63,7 +63,7 @@ export class HealthService {
     signal.addEventListener('abort', wake);
     this.#stopPolling ??= this.#member.environment.repeat(WATCH_INTERVAL_MS, () => this.#poll());
     try {
-      for (let sent: ServingStatus | null = null; !signal.aborted; ) {
+      for (let sent: ServingStatus | null = null; !signal.aborted;) {
         // The protocol keeps a watch on an unknown service open, in case the service appears later.
         const current: ServingStatus = SERVICES.has(service) ? this.#polledStatus : 'serviceUnknown';
         if (current !== sent) {

@@ -37,8 +37,7 @@ import type { SimulatedDirectory } from './directory.ts';
 
 /** What a member sends to the port of another. `closed` stands for the end of their connection. */
 export type PeerMessage =
-  | { readonly type: 'message'; readonly to: Address; readonly message: Message }
-  | { readonly type: 'closed' };
+  { readonly type: 'message'; readonly to: Address; readonly message: Message } | { readonly type: 'closed' };
 
 /** The program that opens a store, and its machine. */
 export interface Opener {

@@ -52,10 +52,7 @@ export interface UnansweredCall {
 
 /** What a transport must do with one call. */
 export type TrackedCall =
-  | DeliveredCall
-  | { readonly request: Exclude<Delivery, 'deliver'> }
-  | LateCall
-  | UnansweredCall;
+  DeliveredCall | { readonly request: Exclude<Delivery, 'deliver'> } | LateCall | UnansweredCall;
 
 /** Announces a call of one machine, just before it is sent. */
 export type TrackCall = (describe: () => CallDescription) => TrackedCall;

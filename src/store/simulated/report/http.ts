@@ -136,7 +136,7 @@ function readBody(bytes: Buffer, { headers, end: start }: Head, defaultLength: n
 
 function readChunks(bytes: Buffer, from: number): Body {
   const parts: { start: number; end: number }[] = [];
-  for (let at = from; at < bytes.length; ) {
+  for (let at = from; at < bytes.length;) {
     const lineEnd = bytes.indexOf('\r\n', at);
     const size = Number.parseInt(bytes.toString('latin1', at, lineEnd), 16);
     if (!(size >= 0)) break;

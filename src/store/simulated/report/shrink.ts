@@ -55,7 +55,7 @@ class Search implements Shrunk {
     if (await this.#try([])) return;
     await this.#dropUnstarted();
     for (const group of this.#groupedBy(({ type }) => type)) if (await this.#try(group)) break;
-    for (let before: Faults = []; before !== this.#faults; ) {
+    for (let before: Faults = []; before !== this.#faults;) {
       before = this.#faults;
       await this.#drive(fewer(this.#groupedBy(({ type }) => type)), (groups) => this.#inOrder(groups.flat()));
       const byMachine = this.#groupedBy((fault) => machinesOf(fault).toSorted().join());

@@ -143,7 +143,7 @@ async function collectionsBelow(reader: Reader, namespace: string, start: string
   const root = namespace + INDEXES_PREFIX;
   const keys = { prefix: root + encodeURIComponent(start) };
   const found: IndexedCollection[] = [];
-  for (let from: Bytes = keys.prefix; ; ) {
+  for (let from: Bytes = keys.prefix; ;) {
     const kvs = await firstKeys(reader, { ...keys, from }, definitionKeys(start).length);
     if (kvs[0] === undefined) return found;
     const { key } = kvs[0];

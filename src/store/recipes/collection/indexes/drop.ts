@@ -26,7 +26,7 @@ export async function dropIndex(
 
 async function deleteKeys(store: KeyValueStore, index: IndexLayout, { signal }: CallOptions): Promise<void> {
   await store.delete(index.progressKey, { signal });
-  for (let from: Bytes = index.rowPrefix; ; ) {
+  for (let from: Bytes = index.rowPrefix; ;) {
     const last = await lastKeyRead(store, { prefix: index.rowPrefix, from }, { limit: ROWS_PER_DELETE, signal });
     if (last === null) return;
     await store.delete({ from, to: successor(last) }, { signal });

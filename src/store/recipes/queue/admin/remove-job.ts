@@ -91,7 +91,7 @@ export async function cancelUnclaimed(
 ): Promise<number> {
   const size = new BatchSize(jobs.length);
   let cancelled = 0;
-  for (let first = 0; first < jobs.length; ) {
+  for (let first = 0; first < jobs.length;) {
     const batch = jobs.slice(first, first + size.items);
     try {
       cancelled += await cancelTogether(store, keys, outcomes, batch, sharesOutcome, options);

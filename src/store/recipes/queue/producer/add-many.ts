@@ -36,7 +36,7 @@ export async function addMany(
   /** The ids that the store has decided, by the group of the debounce key. */
   const debouncedIds = new Map<string | undefined, string | undefined>();
   let isSizeChecked = false;
-  for (let first = 0; first < jobs.length; ) {
+  for (let first = 0; first < jobs.length;) {
     const next = jobs.slice(first, first + size.items);
     const operations = next.map(({ txn }) => op.txn(txn()));
     const batch = next.slice(0, countFitting(operations, size.items, bytesOf, BATCH_BYTES_MAX));

@@ -117,7 +117,7 @@ export class JobResults {
         else await untilAborted(new Promise<void>((resolve) => Object.assign(subscription, { wake: resolve })), signal);
       }
     };
-    for (let job = await read(0); ; ) {
+    for (let job = await read(0); ;) {
       if (job.type === 'removed') return job.outcome;
       if (job.type === 'missing') throw notFound(id);
       if (job.type === 'queued') {

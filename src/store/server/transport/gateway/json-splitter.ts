@@ -37,7 +37,7 @@ export class JsonSplitter {
    * @throws RequestError  if a value exceeds a limit
    */
   *split(chunk: Buffer): Generator<Buffer> {
-    for (let start = 0; start < chunk.length; ) {
+    for (let start = 0; start < chunk.length;) {
       if (this.#pendingBytes === 0 && isWhitespace(chunk[start])) {
         start += 1;
         continue;

@@ -19,7 +19,7 @@ const encode = (route, json) => fromJson(Buffer.from(json), routes.get(route).re
 
 function render(chunks, type) {
   const pieces = [];
-  for (const generator = toJson(chunks, type); ; ) {
+  for (const generator = toJson(chunks, type); ;) {
     const { value, done } = generator.next();
     pieces.push(value);
     if (done) return pieces;

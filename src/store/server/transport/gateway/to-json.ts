@@ -105,7 +105,7 @@ class ChunkReader {
     const first = this.#take(length);
     if (first.length === length) return first;
     const parts = [first];
-    for (let missing = length - first.length; missing > 0; ) {
+    for (let missing = length - first.length; missing > 0;) {
       this.#nextChunk();
       const part = this.#take(missing);
       parts.push(part);

@@ -208,7 +208,7 @@ export class GrpcCall extends CallRecord implements Call, StreamListener {
   }
 
   onData(bytes: Buffer): void {
-    for (let at = 0; this.#stream.isOpen; ) {
+    for (let at = 0; this.#stream.isOpen;) {
       while (this.#prefixBytes < MESSAGE_PREFIX_BYTES) {
         if (at === bytes.length) return;
         const byte = bytes[at] ?? 0;

@@ -113,7 +113,7 @@ export class DeadShardPhase {
 
   *#requireProgress(dead: GroupId, healedAtMs: number): Progress {
     const { simulation } = this.#calls;
-    for (const untilMs = simulation.nowMs + SETTLE_MS; simulation.nowMs < untilMs; ) yield 'the phase did not begin';
+    for (const untilMs = simulation.nowMs + SETTLE_MS; simulation.nowMs < untilMs;) yield 'the phase did not begin';
     const narrowedMs = this.#outage.diedAtMs - NARROWING_MS;
     const blocked = new Blocked(simulation, dead, (grantedAtMs) =>
       this.#maps.since(Math.max(grantedAtMs, narrowedMs < healedAtMs ? 0 : narrowedMs)),

@@ -48,7 +48,7 @@ export class Prober {
 
   /** Runs the probes concurrently until all have succeeded. */
   *complete(probes: readonly Probe[]): Progress {
-    for (let running = probes.map((probe) => this.#retry(probe)); ; ) {
+    for (let running = probes.map((probe) => this.#retry(probe)); ;) {
       const steps = running.map((progress) => progress.next());
       running = running.filter((_, index) => !steps[index]?.done);
       const missing = steps.find(({ done }) => !done)?.value;
@@ -60,7 +60,7 @@ export class Prober {
   /** Stays with one node while it is a member, so that a healthy node cannot hide one that is stuck. */
   *#retry(probe: Probe): Progress {
     const { name, accepts = ({ type }) => type !== 'refused' } = probe;
-    for (let node: NodeId | null = null; ; ) {
+    for (let node: NodeId | null = null; ;) {
       if (node === null || !this.members.includes(node)) node = this.#random.pick(this.members);
       const poll =
         probe.principal === undefined ? this.#asClient(probe, node) : this.#asUser(probe, probe.principal, node);

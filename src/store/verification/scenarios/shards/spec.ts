@@ -167,11 +167,7 @@ function some(is: (replica: GroupReplica) => boolean): Goal {
 
 /** The goals that outside-clients.ts defines. */
 type OutsideGoal =
-  | 'watch event'
-  | 'permission revoked'
-  | 'dead shard'
-  | 'transaction in doubt'
-  | 'transfer while in doubt';
+  'watch event' | 'permission revoked' | 'dead shard' | 'transaction in doubt' | 'transfer while in doubt';
 
 export const GOALS: Readonly<Record<Exclude<ShardCoverageGoal, OutsideGoal>, Goal>> = {
   grown: (world) => mapIn(world).shards.length > 0,

@@ -34,12 +34,7 @@ type Attempt = {
   ticks: number;
 };
 export type TransactionMessage =
-  | Call<DataRequest>
-  | Prepare
-  | Vote
-  | Decision
-  | { type: 'ended'; id: Id; from: string }
-  | { type: 'tick'; id: Id };
+  Call<DataRequest> | Prepare | Vote | Decision | { type: 'ended'; id: Id; from: string } | { type: 'tick'; id: Id };
 
 export type Data = {
   configuration: Configuration;

@@ -2,9 +2,7 @@ import type { Call, Configuration, Poll, Return } from './common.ts';
 import type { Service } from './replica.ts';
 
 export type AdminRequest =
-  | { type: 'query' }
-  | { type: 'join' | 'leave'; group: string }
-  | { type: 'move'; shard: number; group: string };
+  { type: 'query' } | { type: 'join' | 'leave'; group: string } | { type: 'move'; shard: number; group: string };
 type Data = { history: Configuration[]; replies: Record<string, Return> };
 
 /** Gives the larger shares to the groups that have the most shards, and moves only what exceeds a share. */

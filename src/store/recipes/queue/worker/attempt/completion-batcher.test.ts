@@ -119,7 +119,7 @@ test('a subscriber can resume after each message that the completions have publi
     );
     await topic.publish('end');
     const values = [];
-    for (let after = 0; values.at(-1) !== 'end'; ) {
+    for (let after = 0; values.at(-1) !== 'end';) {
       for await (const { value, revision } of topic.subscribe({ after })) {
         values.push(value);
         after = revision;

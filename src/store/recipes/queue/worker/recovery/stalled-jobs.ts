@@ -66,7 +66,7 @@ export async function requeueStalledJobs(
 /** Returns the name of a worker that has active jobs but no key. It reads at most a page of each live worker's jobs. */
 async function findDeadWorker(store: KeyValueStore, keys: JobKeys): Promise<string | null> {
   for (const { prefix } of keys.stateRanges('active')) {
-    for (let from: Bytes | null = prefix; from !== null; ) {
+    for (let from: Bytes | null = prefix; from !== null;) {
       const page = firstKeys({ from, to: prefixEnd(toKey(prefix)) }, LIMITS.pageKeys, { keysOnly: true });
       const { results } = await store.commit({
         success: [page, op.get({ prefix: keys.worker() }, { keysOnly: true })],
