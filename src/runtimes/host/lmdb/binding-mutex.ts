@@ -2,7 +2,7 @@
  * Keeps a thread from deadlocking if Node terminates it inside a write transaction.
  *
  * lmdb-js locks a mutex of its own for the length of a transaction, and locks it again when the thread ends
- * (`EnvWrap::cleanupStrayTxns` in 3.5.9). So a thread that is terminated in between waits for itself, and its process can
+ * (`EnvWrap::cleanupStrayTxns` in 3.5.12). So a thread that is terminated in between waits for itself, and its process can
  * never exit. The exit gates avoid that, except in a worker thread of the application.
  *
  * Only there, the mutex is never locked. It serves lmdb-js's asynchronous writes, which we do not use, and LMDB's own
@@ -43,7 +43,7 @@ interface NativeAddon {
  * Before you raise this, read the new source: `EnvWrap` and `TxnTracked` in src/lmdb-js.h, `beginTxn`, `commitTxn`,
  * `abortTxn` and `cleanupStrayTxns` in src/env.cpp, and where open.js assigns `path`.
  */
-export const REVIEWED_LMDB_VERSION = '3.5.9';
+export const REVIEWED_LMDB_VERSION = '3.5.12';
 
 const CAN_AVOID_MUTEX = process.platform === 'linux' && process.arch.includes('64');
 

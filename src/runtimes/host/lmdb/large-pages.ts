@@ -1,5 +1,5 @@
 /**
- * Works around a bug in LMDB's page splits (ITS#9806), whose fix lmdb 3.5.9 lacks. It affects files with pages above
+ * Works around a bug in LMDB's page splits (ITS#9806), whose fix lmdb 3.5.12 lacks. It affects files with pages above
  * 4 kB, which releases up to 0.6 created on systems with such pages. A file keeps its page size for good.
  *
  * To insert a row into a full page of 32 or more rows, LMDB gives each half the same number of rows. If the half that
