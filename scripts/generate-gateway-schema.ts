@@ -70,15 +70,18 @@ ${enums.map((type) => entry(type.name, valueNames(type))).join('\n')}
 }
 
 function routeRows(method: protobuf.Method): string[] {
-  const rule: HttpRule = method.parsedOptions.find((option: object) => '(google.api.http)' in option)[
-    '(google.api.http)'
-  ];
+  const rule = method.parsedOptions?.map((option) => option['(google.api.http)']).find(isHttpRule);
+  if (rule === undefined) throw new Error(`${method.name} has no google.api.http option with a POST route`);
   const streams = method.requestStream ? ['bidi'] : method.responseStream ? ['serverStream'] : [];
   const path = `/${method.parent?.fullName.slice(1)}/${method.name}`;
   return [rule, ...(rule.additional_bindings ? [rule.additional_bindings] : [])].map(({ post }) => {
     const cells = [post.replace('/v3/', ''), path, method.requestType, method.responseType, ...streams];
     return `  ${list(cells.map(quote), 0)},`;
   });
+}
+
+function isHttpRule(value: unknown): value is HttpRule {
+  return typeof value === 'object' && value !== null && 'post' in value;
 }
 
 function fieldRows({ name, fieldsArray, oneofsArray }: protobuf.Type): string[] {
