@@ -93,7 +93,7 @@ describe('a handler that stops when its signal aborts', () => {
       // The agreement allows one try, which a busy machine may miss.
       while ((await client.call('hello', NOTHING).catch(() => null)) === null);
       let isStarted = false;
-      started.promise.then(() => {
+      void started.promise.then(() => {
         isStarted = true;
         cancel.abort();
       });

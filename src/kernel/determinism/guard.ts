@@ -46,7 +46,7 @@ function leave(wasGuarding: boolean): NondeterminismError | null {
 
 /** An async handler fails when it resumes outside its step. That must not end the program as an unhandled rejection. */
 export function ignoreRejection(promise: PromiseLike<unknown>): void {
-  unguarded(() => promise.then(undefined, () => {}));
+  void unguarded(() => promise.then(undefined, () => {}));
 }
 
 /** Runs code that may use the real clock, such as a deadline check, from inside `guarded`. */
