@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { EventQueue } from './event-queue.ts';
 
-test('events come out by time, and those of one time in the order they went in', () => {
-  fc.assert(
+test('events come out by time, and those of one time in the order they went in', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(20), { freq: 3 }), { maxLength: 300 }), (commands) => {
       const queue = new EventQueue<{ readonly at: number; readonly order: number }>();
       const model: { readonly at: number; readonly order: number }[] = [];

@@ -5,8 +5,8 @@ import { exponential, logarithm } from './logarithm.ts';
 
 const ULPS = 8 * Number.EPSILON;
 
-test('a logarithm is that of Math, but for the last bits', () => {
-  fc.assert(
+test('a logarithm is that of Math, but for the last bits', async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 1e-300, max: 1e300, noNaN: true }), (x) => {
       const expected = Math.log(x);
       assert.ok(Math.abs(logarithm(x) - expected) <= ULPS * Math.max(Math.abs(expected), 0.5), `${x}: ${logarithm(x)}`);
@@ -16,8 +16,8 @@ test('a logarithm is that of Math, but for the last bits', () => {
   assert.throws(() => logarithm(0), /positive number: got 0/);
 });
 
-test('an exponential is that of Math, but for the last bits', () => {
-  fc.assert(
+test('an exponential is that of Math, but for the last bits', async () => {
+  await fc.assert(
     fc.property(fc.double({ min: -40, max: 40, noNaN: true }), (x) => {
       const expected = Math.exp(x);
       // The rounding of x itself counts for as much as x is long.

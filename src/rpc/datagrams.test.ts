@@ -11,9 +11,9 @@ for (const [name, seal] of [
   ['a key', sealBy(new Uint8Array(32).fill(7))],
 ] as const) {
   describe(`with ${name}`, () => {
-    test('a message arrives as it was sent, its fragments in any order and doubled', () => {
+    test('a message arrives as it was sent, its fragments in any order and doubled', async () => {
       const bytes = fc.uint8Array({ minLength: 1, maxLength: 5_000 });
-      fc.assert(
+      await fc.assert(
         fc.property(bytes, fc.infiniteStream(fc.nat()), (message, keys) => {
           const reassembler = new Reassembler(seal);
           const datagrams = cut(encode([message]), seal);

@@ -71,7 +71,7 @@ export async function fuzzGrpc(random: Random, saw: (outcome: string) => void): 
     await member.call(put(KEY, KEY));
     for (const { socket } of [bystander, ...callers]) listener.accept(socket as Socket);
     await bystander.send(GREETING, begin(1, callHeaders(kvService.put.path)));
-    for (const caller of callers) for (const piece of cut(random, conversation(random))) await caller.send(piece);
+    for (const caller of callers) for (const piece of cut(random, await conversation(random))) await caller.send(piece);
     await bystander.send(frame(DATA, END_STREAM, 1, message(kvService.put.request.encode(put(KEY, KEY)))));
     while (outcomesOf(bystander).length === 0) await bystander.send();
     assert.deepEqual(outcomesOf(bystander), ['status 0'], 'who keeps the rules is served');
@@ -100,13 +100,13 @@ export function outcomesOf({ frames, closeReason }: RawCaller): string[] {
   return outcomes;
 }
 
-function conversation(random: Random): Buffer {
+async function conversation(random: Random): Promise<Buffer> {
   const rate = random.pick([0, 0.01, 0.1]);
   const damage = (bytes: Buffer): Buffer => (random.chance(rate) ? mutate(random, bytes) : bytes);
   const sent = [GREETING];
   const calls: Buffer[][] = [];
   for (let id = 1; id < 16; id += 2) {
-    const [headers = EMPTY, ...rest] = call(random, id, damage);
+    const [headers = EMPTY, ...rest] = await call(random, id, damage);
     sent.push(headers);
     calls.push(rest);
     while (random.chance(0.7)) sent.push(random.pick(calls).shift() ?? EMPTY);
@@ -115,8 +115,8 @@ function conversation(random: Random): Buffer {
   return Buffer.concat([...sent, ...calls.flat()].map(damage));
 }
 
-function call(random: Random, id: number, damage: (bytes: Buffer) => Buffer): Buffer[] {
-  const { path, bytes } = request(random);
+async function call(random: Random, id: number, damage: (bytes: Buffer) => Buffer): Promise<Buffer[]> {
+  const { path, bytes } = await request(random);
   const isCompressed = random.chance(0.1);
   const headers = callHeaders(random.chance(0.3) ? random.pick(PATHS) : path, {
     'grpc-encoding': random.pick(['gzip', 'gzip', 'deflate', 'constructor']),
@@ -135,8 +135,8 @@ function call(random: Random, id: number, damage: (bytes: Buffer) => Buffer): Bu
   return [Buffer.concat(blocks), ...data, random.chance(0.9) ? frame(DATA, END_STREAM, id, EMPTY) : EMPTY];
 }
 
-function request(random: Random): { readonly path: string; readonly bytes: Uint8Array } {
-  const [drawn] = fc.sample(REQUESTS, { seed: random.integer(2 ** 31), numRuns: 1 });
+async function request(random: Random): Promise<{ readonly path: string; readonly bytes: Uint8Array }> {
+  const [drawn] = await fc.sample(REQUESTS, { seed: random.integer(2 ** 31), numRuns: 1 });
   if (drawn === undefined || random.chance(0.1)) {
     const { path, request: codec } = watchService.watch;
     return { path, bytes: codec.encode(WatchCreate.of({ key: KEY, watchId: BigInt(random.integer(3)) })) };

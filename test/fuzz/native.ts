@@ -40,7 +40,7 @@ const POINTED = [
 export async function fuzzNative(random: Random, saw: (outcome: string) => void): Promise<void> {
   const member = await startMember({ name: 'a', directory: null, cluster: null, onFailed: assert.ifError });
   const listener = createMemberServer(member);
-  const drawn = fc.sample(REQUESTS, { seed: random.integer(2 ** 31), numRuns: 40 });
+  const drawn = await fc.sample(REQUESTS, { seed: random.integer(2 ** 31), numRuns: 40 });
   const request = (): StoreRequest => random.pick(random.chance(0.3) ? POINTED : drawn);
   try {
     await member.call(put(KEY, KEY));

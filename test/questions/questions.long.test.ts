@@ -192,7 +192,7 @@ const semantics = fc.constantFrom(
   { semantics: 'exactlyOnce', deadline: true },
 );
 
-test('what the checker finds is what the contract of the semantics promises, of any small program', () => {
+test('what the checker finds is what the contract of the semantics promises, of any small program', async () => {
   const questions = fc.record({
     semantics,
     initially: fc.constantFrom({}, { k: 5 }),
@@ -205,7 +205,7 @@ test('what the checker finds is what the contract of the semantics promises, of 
     }),
     network: fc.record({ duplicates: fc.boolean(), deliveriesMax: fc.constantFrom(1, 2) }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(questions, ({ semantics, program, ...rest }) => {
       const question = readQuestion({ ...rest, ...semantics, program: [...program, { get: 'k' }] });
       assert.ok(question.asks !== 'generals');
@@ -218,7 +218,7 @@ test('what the checker finds is what the contract of the semantics promises, of 
   );
 });
 
-test("the answers are those of Coterie's own client and server of request-reply, where those have the semantics", () => {
+test("the answers are those of Coterie's own client and server of request-reply, where those have the semantics", async () => {
   const unfiltered = fc.record({
     semantics: fc.constantFrom('maybe', 'atLeastOnce'),
     program: fc.array(
@@ -231,7 +231,7 @@ test("the answers are those of Coterie's own client and server of request-reply,
     acknowledges: fc.constant(true),
     program: fc.array(call, { minLength: 1, maxLength: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(unfiltered, filtered), fc.constantFrom(0, 1), ({ program, ...written }, crashes) => {
       const server = { store: 'memory', incarnations: true, crashes };
       const question = readQuestion({ ...written, program: [...program, { get: 'k' }], server });

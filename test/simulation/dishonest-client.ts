@@ -70,11 +70,11 @@ class DishonestClient {
   /** A sequence number above all that the client has used. */
   #top = 1;
 
-  constructor(simulation: Simulation, seed: number) {
+  constructor(simulation: Simulation, seed: number, requests: readonly StoreRequest[]) {
     this.#simulation = simulation;
     this.#incarnation = new Incarnation(NAME, 1, simulation, () => {});
     this.#random = new Random(`${seed}/${NAME}`);
-    this.#requests = fc.sample(someRequest(), { seed, numRuns: 200 });
+    this.#requests = requests;
     simulation.add(
       NAME,
       hostingNode(() => this.#incarnation),
@@ -227,7 +227,8 @@ function nextMapChange(simulation: Simulation, bounds: Bounds): MapChange | null
  * Runs one seed. Call `prepareMembers` first.
  * @param bounds  how to shard the store while the clients run, or null to keep a single group
  */
-export function simulateDishonestClient(seed: number, bounds: Bounds | null): Promise<void> {
+export async function simulateDishonestClient(seed: number, bounds: Bounds | null): Promise<void> {
+  const requests = await fc.sample(someRequest(), { seed, numRuns: 200 });
   return simulate(
     { seed, faultsUntilMs: FAULTS_UNTIL_MS, shrink: false },
     async ({ store, connect, healed, simulation }) => {
@@ -246,7 +247,7 @@ export function simulateDishonestClient(seed: number, bounds: Bounds | null): Pr
           return false;
         }
       };
-      const dishonest = new DishonestClient(simulation, seed);
+      const dishonest = new DishonestClient(simulation, seed, requests);
       const honest = ['one', 'two'].map(async (name, index) => {
         const [client, random] = [connect(name), new Random(`${seed}/${name}`)];
         for (let count = 1; !dishonest.isStopped; count += 1) {

@@ -25,7 +25,7 @@ test('the lines and their numbers are the same in every encoding, with every lin
   const lines = ['{"key":"a long enough first line"}', '', 'é 😀 \u2028 上', ' \t', 'last'];
   const choices = [fc.constantFrom(...ENCODINGS), fc.constantFrom('\n', '\r\n', '\r')] as const;
   await fc.assert(
-    fc.asyncProperty(...choices, fc.boolean(), fc.integer({ min: 1, max: 9 }), async (encode, end, isEnded, size) => {
+    fc.property(...choices, fc.boolean(), fc.integer({ min: 1, max: 9 }), async (encode, end, isEnded, size) => {
       // The blank lines make the file longer than the sample that shows its encoding.
       const text = lines.join(end).replace(end, end.repeat(601)) + (isEnded ? end : '');
       assert.deepEqual(await linesOf(cut(encode(text), size)), [

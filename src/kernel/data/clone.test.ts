@@ -6,12 +6,12 @@ import { clone } from './clone.ts';
 import { Ballot, processState } from './plain.suite.ts';
 import { PlainDataError } from './plain.ts';
 
-test('a clone is deeply equal to its original, prototypes included', () => {
-  fc.assert(fc.property(processState, (value) => assert.deepStrictEqual(clone(value), value)));
+test('a clone is deeply equal to its original, prototypes included', async () => {
+  await fc.assert(fc.property(processState, (value) => assert.deepStrictEqual(clone(value), value)));
 });
 
-test('a clone shares no object with its original', () => {
-  fc.assert(
+test('a clone shares no object with its original', async () => {
+  await fc.assert(
     fc.property(processState, (value) => {
       const originals = objectsIn(value);
       for (const object of objectsIn(clone(value))) assert.ok(!originals.has(object));

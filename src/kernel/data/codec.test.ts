@@ -7,8 +7,8 @@ import { encode, encodeParts } from './encode.ts';
 import { Ballot, plainData } from './plain.suite.ts';
 import { PlainDataError } from './plain.ts';
 
-test('plain data comes back from bytes as it was, order of insertion included', () => {
-  fc.assert(
+test('plain data comes back from bytes as it was, order of insertion included', async () => {
+  await fc.assert(
     fc.property(plainData, (value) => {
       const bytes = encode(value);
       const result = decode(bytes);
@@ -101,8 +101,8 @@ function failureOf(bytes: Uint8Array): CodecError | null {
   }
 }
 
-test('bytes that were cut off anywhere are refused as truncated', () => {
-  fc.assert(
+test('bytes that were cut off anywhere are refused as truncated', async () => {
+  await fc.assert(
     fc.property(plainData, (value) => {
       const bytes = encode(value);
       for (let length = 0; length < bytes.length; length += 1) {
@@ -146,10 +146,10 @@ test('bytes that are no value are refused, each with its code and offset', () =>
   }
 });
 
-test('random bytes are decoded or refused, and touch no prototype', () => {
+test('random bytes are decoded or refused, and touch no prototype', async () => {
   const tag = fc.constantFrom(0x81, 0x91, 0xa2, 0xb1, 0xc4, 0xc5, 0xc6, 0xc7, 0xc8, 0xc9, 0xca, 0xcb, 0xcc, 0xcd, 0xce);
   const byte = fc.oneof(tag, fc.nat(255), fc.nat(4));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(byte, { maxLength: 30 }), (bytes) => {
       const input = new Uint8Array(bytes);
       if (failureOf(input) === null) assert.deepEqual(decode(encode(decode(input))), decode(input));

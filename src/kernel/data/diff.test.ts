@@ -49,8 +49,8 @@ test('keys of a map that are objects are matched by what they hold', () => {
   assert.deepEqual(diff(before, after), [{ path: 'get({slot: 1})', before: 'x', after: 'y' }]);
 });
 
-test('there is no difference exactly if the values are equal', () => {
-  fc.assert(
+test('there is no difference exactly if the values are equal', async () => {
+  await fc.assert(
     fc.property(processState, processState, (a, b) => assert.equal(diff(a, b).length === 0, equal(a, b))),
     { numRuns: 500 },
   );

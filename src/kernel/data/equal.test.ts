@@ -20,8 +20,8 @@ function reordered(value: unknown): unknown {
   return result;
 }
 
-test('equality ignores the order of insertion into maps, sets and objects, and hashes agree with it', () => {
-  fc.assert(
+test('equality ignores the order of insertion into maps, sets and objects, and hashes agree with it', async () => {
+  await fc.assert(
     fc.property(processState, (value) => {
       const other = reordered(clone(value));
       assert.ok(equal(value, other));
@@ -31,8 +31,8 @@ test('equality ignores the order of insertion into maps, sets and objects, and h
   );
 });
 
-test('of two values, equality says what the deep comparison of Node says', () => {
-  fc.assert(
+test('of two values, equality says what the deep comparison of Node says', async () => {
+  await fc.assert(
     fc.property(processState, processState, (a, b) => {
       assert.equal(equal(a, b), isDeepStrictEqual(a, b));
       if (!equal(a, b)) assert.notDeepEqual(hash(a), hash(b));
@@ -127,8 +127,8 @@ test('the hash is the same in every run', () => {
   assert.equal(hashHex({ type: 'accept', ballot: 7, votes: new Map([['a', [1.5, null]]]) }), 'f9a86b4789ce9306');
 });
 
-test('the three forms of a hash agree', () => {
-  fc.assert(
+test('the three forms of a hash agree', async () => {
+  await fc.assert(
     fc.property(processState, (value) => {
       const words = new Uint32Array(3);
       hashInto(value, words, 1);
@@ -184,7 +184,7 @@ test('every bit of the hash depends on every bit of a number', () => {
   }
 });
 
-test('equalInOrder distinguishes insertion orders, and hashInOrder agrees with it', () => {
+test('equalInOrder distinguishes insertion orders, and hashInOrder agrees with it', async () => {
   const pairs: readonly (readonly [unknown, unknown])[] = [
     [new Set([1, 2]), new Set([2, 1])],
     [
@@ -207,7 +207,7 @@ test('equalInOrder distinguishes insertion orders, and hashInOrder agrees with i
     assert.ok(!equalInOrder(a, b));
     assert.notDeepEqual(hashInOrder(a), hashInOrder(b));
   }
-  fc.assert(
+  await fc.assert(
     fc.property(processState, processState, (value, other) => {
       assert.ok(equalInOrder(value, clone(value)));
       assert.deepEqual(hashInOrder(value), hashInOrder(clone(value)));

@@ -5,8 +5,8 @@ import { fromJson, type Json, toJson } from './json.ts';
 import { Ballot, plainData } from './plain.suite.ts';
 import { PlainDataError } from './plain.ts';
 
-test('plain data comes back from JSON text as it was', () => {
-  fc.assert(
+test('plain data comes back from JSON text as it was', async () => {
+  await fc.assert(
     fc.property(plainData, (value) => {
       assert.deepStrictEqual(fromJson(JSON.parse(JSON.stringify(toJson(value))) as Json), value);
     }),

@@ -19,8 +19,8 @@ test('data is printed the way a program would write it', () => {
   for (const [value, expected] of cases) assert.equal(print(value), expected);
 });
 
-test('whatever is printed takes one line', () => {
-  fc.assert(fc.property(processState, (value) => assert.ok(!print(value).includes('\n'))));
+test('whatever is printed takes one line', async () => {
+  await fc.assert(fc.property(processState, (value) => assert.ok(!print(value).includes('\n'))));
 });
 
 test('a value that contains itself is cut off', () => {

@@ -43,8 +43,8 @@ function assertSame(map: SortedMap<number>, oracle: Oracle, from: string, to: st
 const key = fc.oneof(fc.nat(400).map(String), fc.string({ maxLength: 3 }));
 const run = fc.record({ remove: fc.boolean(), keys: fc.array(key, { maxLength: 150 }) });
 
-test('any run of operations leaves what a sorted array would hold', () => {
-  fc.assert(
+test('any run of operations leaves what a sorted array would hold', async () => {
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 8 }), key, key, (runs, from, to) => {
       const map = new SortedMap<number>();
       const oracle = new Oracle();

@@ -63,8 +63,8 @@ const step: fc.Arbitrary<TraceStep> = fc.oneof(
   fc.record({ at, type: fc.constant('note'), text: fc.string({ unit: 'binary', maxLength: 9 }) }, plain),
 );
 
-test('a trace comes back from text as it was, one line a step', () => {
-  fc.assert(
+test('a trace comes back from text as it was, one line a step', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 5 }), (steps) => {
       const trace: Trace = { header, steps };
       const text = formatTrace(trace);

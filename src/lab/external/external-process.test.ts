@@ -110,9 +110,9 @@ test('the original text of a message does not undo its corruption', () => {
   assert.match(node.lines[1] ?? '', /"body":{"type":"x","n":2}/);
 });
 
-test('the parser agrees with JSON.parse', () => {
+test('the parser agrees with JSON.parse', async () => {
   const isComparable = (text: string): boolean => !/\d{16}|__proto__/.test(text);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json({ stringUnit: 'binary' }).filter(isComparable), (text) => {
       assert.deepEqual(new ParsedJson(text).value, JSON.parse(text));
     }),

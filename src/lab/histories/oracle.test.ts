@@ -32,7 +32,7 @@ function agrees<S, I>(
   inputs: readonly I[],
   outputs: readonly unknown[],
 ): void {
-  test(`${name}: the verdict is that of the definition, on small random histories`, () => {
+  test(`${name}: the verdict is that of the definition, on small random histories`, async () => {
     const verdicts = { true: 0, false: 0 };
     const operation = fc.record({
       client: fc.constant('c'),
@@ -41,7 +41,7 @@ function agrees<S, I>(
       input: fc.constantFrom(...inputs),
       output: fc.constantFrom(...outputs),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { minLength: 1, maxLength: 5 }), (drawn) => {
         const history = drawn.map(({ length, invokeAt, ...rest }) => ({
           ...rest,

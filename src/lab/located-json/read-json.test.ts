@@ -20,14 +20,14 @@ function refused(cases: readonly (readonly [text: string, message: string])[]): 
   for (const [text, message] of cases) assert.throws(() => read(text), { message }, text.slice(0, 80));
 }
 
-test('JSON is read as JSON.parse reads it', () => {
+test('JSON is read as JSON.parse reads it', async () => {
   const numbers = fc.oneof(fc.maxSafeInteger(), fc.double({ min: -1e15, max: 1e15, noNaN: true }));
   const scalars = fc.oneof(numbers, fc.string({ unit: 'binary' }), fc.boolean(), fc.constant(null));
   const names = fc.oneof(fc.string(), fc.constant('__proto__'));
   const { value: values } = fc.letrec<{ value: unknown }>((tie) => ({
     value: fc.oneof({ maxDepth: 3 }, scalars, fc.array(tie('value')), fc.dictionary(names, tie('value'))),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.constantFrom(undefined, 2), (value, indent) => {
       const text = JSON.stringify(value, null, indent);
       assert.deepEqual(read(text).value, JSON.parse(text));
@@ -35,7 +35,7 @@ test('JSON is read as JSON.parse reads it', () => {
   );
 });
 
-test('what JSON.parse refuses is refused at a place in the text, trailing commas apart', () => {
+test('what JSON.parse refuses is refused at a place in the text, trailing commas apart', async () => {
   const pieces = [
     '{',
     '}',
@@ -56,7 +56,7 @@ test('what JSON.parse refuses is refused at a place in the text, trailing commas
     '.5',
   ];
   const more = ['true', 'nul', "'c'", 'NaN', '+1', '\ufeff', '\u00a0', '\u2028', '\f', '\n', '\r\n', ' ', '/', '"'];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...pieces, ...more), { maxLength: 12 }), (chosen) => {
       const text = `[1,${chosen.join('')}`;
       if (text.includes('//') || isJson(text.replace(/,(?=\s*[\]}])/g, ''))) return;

@@ -18,13 +18,13 @@ function createQueue() {
   };
 }
 
-test("each client's items leave in order, whatever their sizes and whichever are dropped", () => {
+test("each client's items leave in order, whatever their sizes and whichever are dropped", async () => {
   const steps = fc.oneof(
     fc.record({ client: fc.constantFrom('a', 'b', 'c'), bytes: fc.constantFrom(1, 10, 1_000) }),
     fc.record({ dropped: fc.nat(30) }),
     fc.constant('serve'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(steps, { size: 'medium' }), (chosen) => {
       const { queue, push, serve } = createQueue();
       const serveAndCheck = () => {

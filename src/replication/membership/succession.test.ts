@@ -40,7 +40,7 @@ function assertValidPairs(membership: Membership): void {
   }
 }
 
-test('the pairs stay valid through any changes', () => {
+test('the pairs stay valid through any changes', async () => {
   const property = fc.property(fc.array(anyChange, { maxLength: 80, size: 'max' }), (changes) => {
     let membership = membershipOf(['a', 'b']);
     for (const change of changes) {
@@ -50,7 +50,7 @@ test('the pairs stay valid through any changes', () => {
       membership = after;
     }
   });
-  fc.assert(property, { numRuns: seedCount(300, 20_000) });
+  await fc.assert(property, { numRuns: seedCount(300, 20_000) });
 });
 
 const UNPAIRED: Membership = { ...membershipOf(['a']), learners: ['b'], addresses: new Map([['b', to]]) };

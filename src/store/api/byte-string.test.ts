@@ -10,8 +10,8 @@ test('bytes come back from their string, however many', () => {
   }
 });
 
-test('strings are in the order of their bytes, and so says the comparison', () => {
-  fc.assert(
+test('strings are in the order of their bytes, and so says the comparison', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 6 }), fc.uint8Array({ maxLength: 6 }), (a, b) => {
       const order = Math.sign(compareBytes(a, b));
       assert.equal(order, Math.sign(Buffer.compare(a, b)));

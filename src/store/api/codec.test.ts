@@ -69,7 +69,7 @@ for (const file of readdirSync(proto)) {
   const name = file.replace('.proto', '');
   const codecs: Readonly<Record<string, Codec<unknown>>> = await import(`./${name}_pb.ts`);
   const types = Object.entries(codecs).filter(([, codec]) => 'encode' in codec);
-  test(`what protobufjs writes of ${name}.proto we read, and what we write of it protobufjs reads as the same`, () => {
+  test(`what protobufjs writes of ${name}.proto we read, and what we write of it protobufjs reads as the same`, async () => {
     assert.ok(types.length > 0);
     for (const [typeName, codec] of types) {
       const type = root.lookupType(typeName);
@@ -78,7 +78,7 @@ for (const file of readdirSync(proto)) {
         const ours = codec.encode(codec.decode(theirs));
         assert.deepEqual(type.toObject(type.decode(ours), AS_STRINGS), type.toObject(type.decode(theirs), AS_STRINGS));
       };
-      fc.assert(fc.property(plainOf(type), agrees), { numRuns: 40 });
+      await fc.assert(fc.property(plainOf(type), agrees), { numRuns: 40 });
     }
   });
 }

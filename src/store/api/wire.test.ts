@@ -12,13 +12,13 @@ import { NESTING_MAX, WireError } from './wire.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
-test('any bytes are a message or a WireError, and nothing else', () => {
+test('any bytes are a message or a WireError, and nothing else', async () => {
   const codecs = [RangeRequest, StoreRequest, ResponseHeader, HealthRequest, Empty, WatchCreate];
   const anything = fc.uint8Array({ maxLength: 64 });
   const tagged = fc
     .array(fc.tuple(fc.integer({ min: 0, max: 15 }), fc.integer({ min: 0, max: 7 }), fc.uint8Array({ maxLength: 12 })))
     .map((fields) => Buffer.concat(fields.map(([id, type, rest]) => Buffer.from([id * 8 + type, ...rest]))));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(anything, tagged), fc.constantFrom(...codecs), (bytes, { decode }) => {
       try {
         decode(bytes);

@@ -117,14 +117,14 @@ test('a user is told what their roles hide, and is offered only their own action
   await using _term = await ada.elect('write', { value: 'a role for only the prefix is enough' });
 });
 
-test('a value that is saved unchanged keeps its bytes', () => {
+test('a value that is saved unchanged keeps its bytes', async () => {
   const pieces = fc.oneof(
     fc.uint8Array({ maxLength: 2 }),
     fc
       .constantFrom('a', '\n', '\r\n', '\r', '\t', '\\n', '\\', '\ufeff', '\u202e', '👩‍💻')
       .map((text) => Buffer.from(text)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pieces, { maxLength: 5 }), (parts) => {
       const value = Buffer.concat(parts);
       const { text, style } = toEditable(value) ?? assert.fail();

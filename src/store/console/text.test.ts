@@ -11,8 +11,8 @@ const pieces = fc.oneof(
   fc.constantFrom('\\', '\\x41', '\\n', '\r\n', '\ufeff', '\u{e0041}', '\u202e', '+').map((text) => Buffer.from(text)),
 );
 
-test('any bytes survive a URL', () => {
-  fc.assert(
+test('any bytes survive a URL', async () => {
+  await fc.assert(
     fc.property(fc.array(pieces), (parts) => {
       const bytes = Buffer.concat(parts);
       const given = new URL(url('key', { key: escapeBytes(bytes) }), 'http://console').searchParams.get('key');
@@ -32,7 +32,7 @@ test('long text is cut between characters', () => {
   assert.match(block('€'.repeat(1_000), 7).markup, />\n€€<\/pre>.*3\.0 kB more/);
 });
 
-test('JSON is indented, and nothing but its white space changes', () => {
+test('JSON is indented, and nothing but its white space changes', async () => {
   const format = (text: string): string => Buffer.from(formatJson(Buffer.from(text))).toString();
   assert.equal(
     format('{"a":12345678901234567890,"a":[ ],"1":[1.0,"\\u0041\\",{ "]}'),
@@ -40,7 +40,7 @@ test('JSON is indented, and nothing but its white space changes', () => {
   );
   for (const text of ['{"a":1', '[1] [2]', '\ufeff[1]', ' 1 ', '['.repeat(5_000) + ']'.repeat(5_000)])
     assert.equal(format(text), text);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue({ maxDepth: 2 })), (value) => {
       assert.equal(format(JSON.stringify(value)), JSON.stringify(value, null, 2));
     }),

@@ -80,8 +80,8 @@ class PartlyMachine extends StoreMachine {
   }
 }
 
-test('the machine answers as its specification does, whatever happens to its memory', () => {
-  fc.assert(
+test('the machine answers as its specification does, whatever happens to its memory', async () => {
+  await fc.assert(
     fc.property(someHistory, (history) => {
       const specification = new StoreSpecification();
       let machine = new PartlyMachine(new RottingStorage());
@@ -98,8 +98,8 @@ test('the machine answers as its specification does, whatever happens to its mem
   );
 });
 
-test('machines that execute the same commands hold the same rows, whatever happens to the memory of one', () => {
-  fc.assert(
+test('machines that execute the same commands hold the same rows, whatever happens to the memory of one', async () => {
+  await fc.assert(
     fc.property(someHistory, (history) => {
       const undisturbed = new PartlyMachine(new RottingStorage());
       let disturbed = new PartlyMachine(new RottingStorage());
@@ -115,7 +115,7 @@ test('machines that execute the same commands hold the same rows, whatever happe
   );
 });
 
-test('nobody sees a part of a transaction, and a copy of the machine goes on with it', () => {
+test('nobody sees a part of a transaction, and a copy of the machine goes on with it', async () => {
   const isMissing = Compare.of({ key: bytes(A), target: 'create' });
   const questions = [
     range(EVERYTHING.key, everything),
@@ -123,7 +123,7 @@ test('nobody sees a part of a transaction, and a copy of the machine goes on wit
     txn([isMissing], []),
   ];
   let parts = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(aRequest, { maxLength: 40, size: 'max' }), (requests) => {
       let machine = new PartlyMachine(new RottingStorage());
       const answers = () => questions.map((question) => read(machine, question));
@@ -142,22 +142,22 @@ test('nobody sees a part of a transaction, and a copy of the machine goes on wit
   assert.ok(parts > RUNS / 8, `there were ${parts} parts`);
 });
 
-test('a rebuilt response equals the first one unless its history is compacted, whatever was executed since', () => {
-  assertAnswersLast(PartlyMachine);
+test('a rebuilt response equals the first one unless its history is compacted, whatever was executed since', async () => {
+  await assertAnswersLast(PartlyMachine);
   class Forgetful extends PartlyMachine {
     override answer(command: Uint8Array, [revision = 0, ...did]: Outcome): StoreResult | Unfinished {
       return super.answer(command, [revision < 0 ? revision : this.versions.revision, ...did]);
     }
   }
-  assert.throws(
-    () => assertAnswersLast(Forgetful),
+  await assert.rejects(
+    assertAnswersLast(Forgetful),
     /Property failed/,
     'one that answers from the present state is found',
   );
 });
 
-function assertAnswersLast(Machine: typeof StoreMachine): void {
-  fc.assert(
+async function assertAnswersLast(Machine: typeof StoreMachine): Promise<void> {
+  await fc.assert(
     fc.property(fc.array(aRequest, { maxLength: 40, size: 'max' }), (requests) => {
       const machine = new Machine(new MemoryStorage());
       const told = requests.map((request) => {
@@ -175,15 +175,15 @@ function assertAnswersLast(Machine: typeof StoreMachine): void {
   );
 }
 
-test('a request is the same after its way through the log', () => {
-  fc.assert(
+test('a request is the same after its way through the log', async () => {
+  await fc.assert(
     fc.property(aRequest, (request) => {
       assert.deepEqual(StoreRequest.decode(StoreRequest.encode(request)), request);
     }),
   );
 });
 
-test('no bytes in the log make the machine throw, and what it refuses changes nothing', () => {
+test('no bytes in the log make the machine throw, and what it refuses changes nothing', async () => {
   const command = fc.oneof(
     fc.uint8Array({ maxLength: 40 }),
     fc.tuple(aRequest, fc.nat(), fc.nat(255)).map(([request, place, byte]) => {
@@ -192,7 +192,7 @@ test('no bytes in the log make the machine throw, and what it refuses changes no
       return encoded;
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 20 }), (commands) => {
       const machine = new PartlyMachine(new RottingStorage());
       for (const one of commands) {

@@ -23,14 +23,15 @@ function among<Request extends StoreRequest>(seen: readonly number[], request: R
   return { ...request, revision: request.revision > 38 ? FUTURE : (seen.at(-request.revision) ?? 1) };
 }
 
-function compareWithOneGroup(
+async function compareWithOneGroup(
   seed: number,
   changes: Readonly<Record<number, (cluster: SimulatedCluster) => void>>,
-): void {
+): Promise<void> {
   const cluster = new SimulatedCluster({ seed, network: { loss: 0.002, duplication: 0.05 }, paranoid: seed === 1 });
   const one = new StoreMachine(new MemoryStorage());
   const seen: number[] = [];
-  for (const [at, drawn] of fc.sample(someRequest(), { seed, numRuns: 300 }).entries()) {
+  const requests = await fc.sample(someRequest(), { seed, numRuns: 300 });
+  for (const [at, drawn] of requests.entries()) {
     changes[at]?.(cluster);
     const request = among(seen, drawn);
     const response = cluster.call(request, 'abc'[at % 3]);
@@ -49,9 +50,9 @@ function compareWithOneGroup(
   }
 }
 
-test('a store that is sharded and split answers every request as one group would at the same revisions', () => {
+test('a store that is sharded and split answers every request as one group would at the same revisions', async () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    compareWithOneGroup(seed, {
+    await compareWithOneGroup(seed, {
       40: (cluster) => cluster.grow(['b']),
       120: (cluster) => cluster.split('a\0'),
       170: (cluster) => cluster.split('\xff\x01'),
@@ -60,6 +61,6 @@ test('a store that is sharded and split answers every request as one group would
   }
 });
 
-test('so does a store of hashed partitions', () => {
-  for (let seed = 1; seed <= SEEDS; seed += 1) compareWithOneGroup(seed, { 40: (cluster) => cluster.grow(3) });
+test('so does a store of hashed partitions', async () => {
+  for (let seed = 1; seed <= SEEDS; seed += 1) await compareWithOneGroup(seed, { 40: (cluster) => cluster.grow(3) });
 });

@@ -81,7 +81,10 @@ describe('a real etcd', { skip: isEtcdMissing }, () => {
     const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
     for (let batch = 0; batch < BATCHES; batch += 1) {
       const { revision } = await ours.call(kvService.range, RangeRequest.of({ key: Buffer.from('a') }));
-      const requests = fc.sample(someEtcdRequest(Math.max(0, revision - 25)), { numRuns: 20, seed: seed + batch });
+      const requests = await fc.sample(someEtcdRequest(Math.max(0, revision - 25)), {
+        numRuns: 20,
+        seed: seed + batch,
+      });
       for (const request of requests) {
         if (!crashesEtcd(operationsIn(request))) await agree(request, `SEED=${seed}, batch ${batch}`);
       }

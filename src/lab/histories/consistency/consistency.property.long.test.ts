@@ -68,9 +68,9 @@ const MODELS = {
 } as const;
 
 for (const [model, { size, runs }] of Object.entries(MODELS) as [ConsistencyModel, { size: number; runs: number }][]) {
-  test(`${model}: the verdict is that of the definition, on small random histories`, () => {
+  test(`${model}: the verdict is that of the definition, on small random histories`, async () => {
     const verdicts = { holds: 0, violated: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 3, maxLength: size }), (steps) => {
         const history = historyOf(steps);
         const expected = holdsByDefinition(history, model) ? 'holds' : 'violated';
@@ -89,8 +89,8 @@ for (const [model, { size, runs }] of Object.entries(MODELS) as [ConsistencyMode
   });
 }
 
-test('sequential: interleavings lead to the same verdict', () => {
-  fc.assert(
+test('sequential: interleavings lead to the same verdict', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 3, maxLength: 6 }), (steps) => {
       const history = historyOf(steps);
       const expected = holdsByDefinition(history, 'sequential') ? 'holds' : 'violated';

@@ -227,7 +227,7 @@ test('times in nanoseconds since 1970 are told apart, and count from the first',
   );
 });
 
-test('operations that are written are read again as they were', () => {
+test('operations that are written are read again as they were', async () => {
   const operation = fc.record({
     client: fc.string(),
     invokeAt: fc.integer({ min: 0, max: 50 }),
@@ -235,7 +235,7 @@ test('operations that are written are read again as they were', () => {
     input: fc.record({ type: fc.string(), value: fc.jsonValue() }),
     output: fc.constantFrom(null, 1, 'x', undefined),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { minLength: 1, maxLength: 5 }), (operations) => {
       const sorted = operations.sort((a, b) => a.invokeAt - b.invokeAt);
       const known = sorted.map((one) => (one.completeAt === null ? { ...one, output: undefined } : one));

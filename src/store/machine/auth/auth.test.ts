@@ -93,11 +93,11 @@ test('every key of a request is authorized: in compares, in both branches, at an
   }
 });
 
-test('a range is allowed just if some permission allows each of its keys', () => {
+test('a range is allowed just if some permission allows each of its keys', async () => {
   const span = fc.tuple(fc.integer({ min: 1, max: 8 }), fc.integer({ min: 1, max: 4 }));
   const keysOf = ([from, count]: [number, number]) => ({ key: Uint8Array.of(from), end: Uint8Array.of(from + count) });
   const each = ([from, count]: [number, number]) => Array.from({ length: count }, (_, at) => from + at);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.constantFrom(...PermissionType), span)), span, (granted, asked) => {
       const rights = mergePermissions(granted.map(([type, keys]) => ({ type, ...keysOf(keys) })));
       const readable = granted.flatMap(([type, keys]) => (type === 'write' ? [] : each(keys)));

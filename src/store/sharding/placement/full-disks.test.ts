@@ -141,7 +141,7 @@ for (const freeBytes of [3e9, 1e9]) {
   });
 }
 
-test('on any disks, the moves come to an end, and fill no disk', () => {
+test('on any disks, the moves come to an end, and fill no disk', async () => {
   const capacities = fc.array(fc.option(fc.integer({ min: 100, max: 3_000 })), { minLength: 5, maxLength: 7 });
   const group = fc.record({
     replicas: fc.shuffledSubarray([...'01234'], { minLength: 3, maxLength: 3 }),
@@ -159,7 +159,7 @@ test('on any disks, the moves come to an end, and fill no disk', () => {
         assert(!isLowOnSpace || before.nodes[at].isLowOnSpace);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });
 
 test('a move off a filling disk counts as a drain, so that it is never abandoned', () => {

@@ -133,7 +133,7 @@ test('late plans and changes of members do nothing, moves leave no names behind,
   assert(second.lastSequence >= first.lastSequence && second.reader.nextReadIndexId >= first.reader.nextReadIndexId);
 });
 
-test('nothing is lost, and every move ends, though nodes crash and moves are diverted at any moment', () => {
+test('nothing is lost, and every move ends, though nodes crash and moves are diverted at any moment', async () => {
   const nodes = ['a', 'b', 'c', 'd', 'e'];
   for (let seed = Number(process.env['FIRST'] ?? 1); seed <= seedCount(1, 4); seed += 1) {
     const cluster = new PlacedCluster(
@@ -145,7 +145,8 @@ test('nothing is lost, and every move ends, though nodes crash and moves are div
     const { simulation } = cluster.growBy({ movesMax: seed % 2, deadMs: 700 });
     const some = (minLength: number) => fc.shuffledSubarray(nodes, { minLength, maxLength: 3 });
     const turns = fc.tuple(some(1), some(0), fc.nat(600), fc.nat(1_500));
-    for (const [at, [to, crashed, upMs, downMs]] of fc.sample(turns, { seed, numRuns: 10, unbiased: true }).entries()) {
+    const drawn = await fc.sample(turns, { seed, numRuns: 10, unbiased: true });
+    for (const [at, [to, crashed, upMs, downMs]] of drawn.entries()) {
       cluster.put(`k${at}`);
       cluster.wish(at === 5 ? { type: 'split', at: 'k7' } : { type: 'move', group: 2, to });
       cluster.wait(upMs);

@@ -104,7 +104,7 @@ test('a chain does not leave the leader domain', () => {
   assert.deepEqual(transfersIn({ ...view, nodes }), {});
 });
 
-test('from any layout transfers come to an end, and loads that waver a little keep none going', () => {
+test('from any layout transfers come to an end, and loads that waver a little keep none going', async () => {
   const group = fc.tuple(fc.shuffledSubarray([...'abcdefgh'], { minLength: 3, maxLength: 3 }), fc.nat(3_000));
   const holds = fc.property(fc.array(group, { maxLength: 16, size: 'max' }), (groups) => {
     const view = viewOf(groups.map(([replicas]) => replicas.join('')));
@@ -115,7 +115,7 @@ test('from any layout transfers come to an end, and loads that waver a little ke
       if (round >= 10) assert.deepEqual(transfers, {});
     }
   });
-  fc.assert(holds, { seed: 1, numRuns: 40 });
+  await fc.assert(holds, { seed: 1, numRuns: 40 });
 });
 
 test('a search for light nodes that no chain reaches does not visit every node again from each other node', (t) => {

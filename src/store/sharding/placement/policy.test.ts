@@ -119,7 +119,7 @@ test('a new node takes its share, and nothing else moves', () => {
   }
 });
 
-test('from any layout moves come to an end with all domains used, and loads that waver a little keep none going', () => {
+test('from any layout moves come to an end with all domains used, and loads that waver a little keep none going', async () => {
   const nodes = 'a1 a2 a3 b1 b2 c1 c2 d1';
   const group = fc.tuple(fc.shuffledSubarray(nodes.split(' '), { minLength: 1, maxLength: 5 }), fc.nat(20_000));
   const holds = fc.property(fc.array(group, { maxLength: 20 }), (groups) => {
@@ -136,7 +136,7 @@ test('from any layout moves come to an end with all domains used, and loads that
       assert.deepEqual([replicas.length, new Set(replicas.map(([domain]) => domain)).size], [3, 3]);
     assert.deepEqual(under(after, 0).reasons, []);
   });
-  fc.assert(holds, { seed: 1 });
+  await fc.assert(holds, { seed: 1 });
 });
 
 test('leaders spread by their load', () => {

@@ -30,7 +30,7 @@ function createGroup() {
   return { storage, group: new GroupMachine(storage, 2, address('a', 'router')) };
 }
 
-test('conflicts are those that a scan of all prepared attempts finds, also after a reload', () => {
+test('conflicts are those that a scan of all prepared attempts finds, also after a reload', async () => {
   const name = fc.constantFrom(...'abcdef'); // a key may equal the name of a holder
   const range = fc.record({ single: fc.constant(false), from: name, to: name });
   const span = fc.oneof({ arbitrary: name.map(singleKeySpan), weight: 6 }, range);
@@ -64,7 +64,7 @@ test('conflicts are those that a scan of all prepared attempts finds, also after
     for (const id of participant.prepared.keys()) participant.commit(id, 0);
     assert.deepEqual([participant.lockCounts.size, participant.sharedCounts.size], [0, 0]);
   });
-  fc.assert(holds, { seed: 1, numRuns: 300 });
+  await fc.assert(holds, { seed: 1, numRuns: 300 });
 });
 
 test('a request that only shares a lock with the prepared attempts does not scan them', (t) => {

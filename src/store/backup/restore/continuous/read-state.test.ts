@@ -71,7 +71,7 @@ async function twoBackups({ recordsUsers = true } = {}) {
 test('every revision and every time of a random chain gives the store as it was, with the same id', async () => {
   const changes = fc.dictionary(fc.constantFrom('a', 'a\0', 'ab', 'b', 'é'), fc.option(fc.string()), { minKeys: 1 });
   const step = fc.record({ changes, skips: fc.nat(2), next: fc.constantFrom('wait', 'upload', 'split', 'backUp') });
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 12 }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 12 }), async (steps) => {
     const destination = new MemoryDestination();
     const writer = await ChainWriter.start(destination);
     await writer.backUp();

@@ -43,7 +43,7 @@ async function requestsOf(work) {
   return requests;
 }
 
-test('encoded tuples sort as their values do', () => {
+test('encoded tuples sort as their values do', async () => {
   const text = fc.string({ unit: fc.constantFrom('\0', '\x01', '\x02', 'a', '/', '\uffff', '😀'), maxLength: 3 });
   const tuple = fc.tuple(text, fc.boolean(), fc.oneof(fc.double({ noNaN: true }), fc.constantFrom(0, -0)));
   const byBytes = (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b));
@@ -54,7 +54,7 @@ test('encoded tuples sort as their values do', () => {
       assert.equal(byBytes(left, right), orders.find((order) => order !== 0) ?? 0);
     }
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
 test('the stored keys and the cursor keep their format', async () => {

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { formatEntryLine, isSameJson, parseEntryLine, toLineText } from './entry-line.ts';
 
-test('any key and any JSON text survive a line', () => {
+test('any key and any JSON text survive a line', async () => {
   const keys = fc.oneof(fc.string({ unit: 'binary' }), fc.uint8Array());
   const texts = fc.oneof(
     fc.json({ stringUnit: 'binary' }),
     fc.constant('{"b": 1.0, "2": 9007199254740993, "1": "\\u00e9\\\\"}'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(keys, texts, fc.option(fc.nat()), (key, text, expiresAtMs) => {
       const line = formatEntryLine({ key, text, expiresAtMs });
       assert.match(line, /^[^\r\n]+\n$/);

@@ -60,9 +60,11 @@ test("every route has a method in proto/store, with each of etcd's fields under 
   }
 });
 
-test('a 64-bit integer keeps every digit, as a number or a string', () => {
+test('a 64-bit integer keeps every digit, as a number or a string', async () => {
   const lease = (text) => PutRequest.decode(encode('kv/put', `{"lease": ${text}}`)).lease;
-  fc.assert(fc.property(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), (id) => lease(id) === id && lease(`"${id}"`) === id));
+  await fc.assert(
+    fc.property(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), (id) => lease(id) === id && lease(`"${id}"`) === id),
+  );
   assert.deepEqual(['1e3', '"1E+3"', '1000.0', '10000e-1'].map(lease), [1000n, 1000n, 1000n, 1000n]);
   assert.equal(lease('9.007199254740993e15'), 9_007_199_254_740_993n);
   for (const text of [
@@ -80,9 +82,9 @@ test('a 64-bit integer keeps every digit, as a number or a string', () => {
   assert.throws(() => encode('cluster/member/remove', '{"ID":-1}'), /"ID" must be an integer from 0 to .* \(got -1\)/);
 });
 
-test('bytes are standard or URL-safe base64, with or without padding', () => {
+test('bytes are standard or URL-safe base64, with or without padding', async () => {
   const value = (text) => PutRequest.decode(encode('kv/put', JSON.stringify({ value: text }))).value;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.constantFrom('base64', 'base64url'), fc.boolean(), (bytes, alphabet, isPadded) => {
       const digits = Buffer.from(bytes).toString(alphabet).replaceAll('=', '');
       assert.deepEqual(value(isPadded ? digits.padEnd(Math.ceil(digits.length / 4) * 4, '=') : digits), bytes);
@@ -107,7 +109,7 @@ test('an invalid request names the field, and shows what it got', () => {
     assert.throws(() => encode('kv/txn', json), { message });
 });
 
-test('any JSON becomes a message or a RequestError', () => {
+test('any JSON becomes a message or a RequestError', async () => {
   const key = fc.constantFrom(
     'compare',
     'success',
@@ -119,7 +121,7 @@ test('any JSON becomes a message or a RequestError', () => {
     '__proto__',
   );
   const anything = fc.anything({ key, maxDepth: 5 }).map((value) => JSON.stringify(value) ?? '');
-  fc.assert(
+  await fc.assert(
     fc.property(anything, (json) => {
       try {
         encode('kv/txn', json);
@@ -140,12 +142,12 @@ test("Coterie's own fields are neither accepted nor shown", () => {
   ]);
 });
 
-test('a response is the same wherever its chunks end, and a large one comes in pieces', () => {
+test('a response is the same wherever its chunks end, and a large one comes in pieces', async () => {
   const { response } = routes.get('kv/range');
   const kv = KeyValue.of({ key: Buffer.from('a'), value: Buffer.alloc(300), lease: -(2n ** 63n), version: 2 ** 50 });
   const expected = { key: 'YQ==', version: '1125899906842624', value: 'A'.repeat(400), lease: '-9223372036854775808' };
   const encoded = RangeResponse.encode(RangeResponse.of({ kvs: [kv, kv], count: 2 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(), { size: 'large' }), (offsets) => {
       const json = render(cut(encoded, offsets), response).join('');
       assert.equal(json, JSON.stringify({ header: {}, kvs: [expected, expected], count: '2' }));
@@ -156,10 +158,10 @@ test('a response is the same wherever its chunks end, and a large one comes in p
   assert.equal(JSON.parse(pieces.join('')).kvs.length, 2_000);
 });
 
-test('a body splits into its values wherever its chunks end', () => {
+test('a body splits into its values wherever its chunks end', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'"\\{}[], é') });
   const values = fc.array(fc.object({ key: text, values: [text, fc.integer()] }));
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.constantFrom('', '\r\n'), fc.array(fc.nat()), (objects, separator, offsets) => {
       const sent = objects.map((object) => JSON.stringify(object, null, 1));
       const splitter = new JsonSplitter(4 * 2 ** 20);
