@@ -198,7 +198,7 @@ for (let seed = 1; seed <= seedCount(1, 200); seed += 1) {
       await subjectIn(store.namespace('tenants/').namespace('ä/'), INDEXES),
       await subjectIn(store.namespace('plain/')),
     ];
-    const steps = await fc.sample(step, { seed, numRuns: STEPS, unbiased: true });
+    const steps = await fc.sample(step, { seed, numRuns: STEPS, plugins: [fc.unbiased()] });
     for (const [at, each] of steps.entries()) {
       const subject = subjects[at % subjects.length];
       await runStep(subject, each);

@@ -145,7 +145,7 @@ test('nothing is lost, and every move ends, though nodes crash and moves are div
     const { simulation } = cluster.growBy({ movesMax: seed % 2, deadMs: 700 });
     const some = (minLength: number) => fc.shuffledSubarray(nodes, { minLength, maxLength: 3 });
     const turns = fc.tuple(some(1), some(0), fc.nat(600), fc.nat(1_500));
-    const drawn = await fc.sample(turns, { seed, numRuns: 10, unbiased: true });
+    const drawn = await fc.sample(turns, { seed, numRuns: 10, plugins: [fc.unbiased()] });
     for (const [at, [to, crashed, upMs, downMs]] of drawn.entries()) {
       cluster.put(`k${at}`);
       cluster.wish(at === 5 ? { type: 'split', at: 'k7' } : { type: 'move', group: 2, to });
