@@ -164,7 +164,6 @@ function freeBytes(): number {
 function commit({ root, databases }: OpenEnvironment, storage: string): void {
   const database = databases.get(storage) ?? openRawDatabase(root, storage);
   databases.set(storage, database);
-  root.transactionSync(() => beginFreeList(root));
   root.transactionSync(() => {
     const { pageSize } = root.getStats() as { pageSize: number };
     const rows = withSafeSplits(database, pageSize);
@@ -213,13 +212,4 @@ function erase(database: RawDatabase, start: Uint8Array): void {
       remove(database, key);
     }
   }
-}
-
-/**
- * Works around a bug in lmdb 3.5.9: a compacted copy has no free list, and a commit that creates the list while freeing
- * hundreds of pages fails or aborts the process. This small commit creates the list by freeing a single page.
- */
-function beginFreeList(root: RootDatabase<Buffer, string>): void {
-  const { free } = root.getStats() as { free: { entryCount: number } };
-  if (free.entryCount === 0) root.putSync('freeList', Buffer.alloc(1));
 }
