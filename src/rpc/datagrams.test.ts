@@ -14,7 +14,7 @@ for (const [name, seal] of [
     test('a message arrives as it was sent, its fragments in any order and doubled', async () => {
       const bytes = fc.uint8Array({ minLength: 1, maxLength: 5_000 });
       await fc.assert(
-        fc.property(bytes, fc.iterator(fc.nat()), (message, keys) => {
+        fc.property(bytes, fc.iterator(fc.nat(), { minLength: Number.POSITIVE_INFINITY }), (message, keys) => {
           const reassembler = new Reassembler(seal);
           const datagrams = cut(encode([message]), seal);
           const shuffled = [...datagrams, ...datagrams.slice(1)]
