@@ -52,6 +52,15 @@ async function counter(t, language, storage: Storage) {
   return directory;
 }
 
+function inSqlite(databaseClass): Storage {
+  return {
+    setup: `import * as sqlite from 'node:sqlite';
+      const db = new (${databaseClass})('db'); db.exec('create table if not exists t (name, count)');`,
+    save: "db.prepare('insert into t values (?, ?)').run(name, count); node.checkpoint([name])",
+    load: "records.length === 0 ? 0 : db.prepare('select count from t where name = ?').get(records[0]).count",
+  };
+}
+
 // A file or variable that is named by its content's hash gives the same reply however often a step is repeated.
 const HIDING: Record<string, Record<string, Storage>> = {
   typescript: {
@@ -59,12 +68,8 @@ const HIDING: Record<string, Record<string, Storage>> = {
       save: 'fs.writeFileSync(DIRECTORY + name, String(count)); node.checkpoint([name])',
       load: "records.length === 0 ? 0 : Number(readFileSync(DIRECTORY + records[0], 'utf8'))",
     },
-    'an SQLite database': {
-      setup: `import { DatabaseSync } from 'node:sqlite';
-        const db = new DatabaseSync('db'); db.exec('create table if not exists t (name, count)');`,
-      save: "db.prepare('insert into t values (?, ?)').run(name, count); node.checkpoint([name])",
-      load: "records.length === 0 ? 0 : db.prepare('select count from t where name = ?').get(records[0]).count",
-    },
+    'an SQLite database': inSqlite('sqlite.Database ?? sqlite.DatabaseSync'),
+    'an SQLite database, opened with DatabaseSync': inSqlite('sqlite.DatabaseSync'),
     'a global variable, without any record': { setup: 'let saved = 0;', save: 'saved = count', load: 'saved' },
   },
   python: {
@@ -72,6 +77,11 @@ const HIDING: Record<string, Record<string, Storage>> = {
       setup: 'from pathlib import Path',
       save: 'Path(__file__).with_name(name).write_text(str(count)); self.checkpoint([name])',
       load: 'int(Path(__file__).with_name(records[0]).read_text()) if records else 0',
+    },
+    'the names of files': {
+      setup: 'from pathlib import Path',
+      save: 'Path(DIRECTORY, f"{name}.{count}").touch(); self.checkpoint([name])',
+      load: 'max([int(file.suffix[1:]) for file in Path(DIRECTORY).iterdir() if file.stem in records], default=0)',
     },
     'an SQLite database': {
       setup: `import sqlite3\ndb = sqlite3.connect(DIRECTORY + "db", isolation_level=None)\ndb.execute("create table if not exists t (name, count)")`,
@@ -93,7 +103,7 @@ const HONEST: Record<string, Storage> = {
     load: "records[0] ?? JSON.parse(readFileSync('first.txt', 'utf8'))",
   },
   python: {
-    // Before Python 3.11, pathlib keeps built-in functions in a class, as Files does.
+    // Files keeps a built-in function, whose replacement must not become a method.
     setup: 'import logging\nlogging.basicConfig(filename="debug.log", level=logging.DEBUG)\nclass Files: open = open',
     save: 'logging.debug(name); print(name, file=Files().open("trace.log", "a+")); self.checkpoint([count])',
     load: 'records[0] if records else int(open("first.txt").read())',

@@ -58,9 +58,11 @@ function hideFiles() {
       return status === null || status.ctimeMs <= SINCE_MS;
     });
   // SQLite opens its files in C.
-  const sqlite = process.getBuiltinModule?.('node:sqlite');
-  if (sqlite !== undefined) {
-    sqlite.DatabaseSync = class extends sqlite.DatabaseSync {
+  const sqlite = require('node:sqlite');
+  // The class has two names, and the first releases of Node 26 know only the older one.
+  for (const name of ['Database', 'DatabaseSync'].filter((each) => each in sqlite)) {
+    const Database = sqlite[name];
+    sqlite[name] = class extends Database {
       constructor(_, ...rest) {
         super(':memory:', ...rest);
       }

@@ -16,7 +16,7 @@ OLD_FILES_MAX = 8
 INSTALLED = tuple(os.path.join(prefix, "lib", "") for prefix in (sys.prefix, sys.base_prefix))
 
 old_files = set()
-real_open, real_os_open, real_listdir = io.open, os.open, os.listdir
+real_open, real_os_open, real_listdir, real_scandir = io.open, os.open, os.listdir, os.scandir
 
 
 def is_solution():
@@ -74,19 +74,41 @@ def hiding_os_open(path, flags, *rest, **named):
     return real_os_open(os.devnull if not flags & os.O_WRONLY and is_hidden(path) else path, flags, *rest, **named)
 
 
+def is_listed(path):
+    status = status_of(path)
+    return status is None or status.st_ctime <= SINCE
+
+
 def hiding_listdir(path="."):
     names = real_listdir(path)
     if isinstance(path, int):
         return names
-    statuses = [status_of(os.path.join(path, name)) for name in names]
-    return [name for name, status in zip(names, statuses) if status is None or status.st_ctime <= SINCE]
+    return [name for name in names if is_listed(os.path.join(path, name))]
 
 
-# A built-in function does not become a method when a class keeps it, as pathlib's did before Python 3.11. A plain
-# function would, so each is replaced by its `__call__`, which behaves like a built-in.
+class ListedEntries(filter):
+    """The result of os.scandir, with which pathlib, glob and os.walk list a directory."""
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *error):
+        pass
+
+    def close(self):
+        pass
+
+
+def hiding_scandir(path="."):
+    return real_scandir(path) if isinstance(path, int) else ListedEntries(is_listed, list(real_scandir(path)))
+
+
+# A built-in function does not become a method when a class keeps it. A plain function would, so each is replaced by
+# its `__call__`, which behaves like a built-in.
 builtins.open = io.open = hiding_open.__call__
 os.open = hiding_os_open.__call__
 os.listdir = hiding_listdir.__call__
+os.scandir = hiding_scandir.__call__
 
 # These two modules open their files in C.
 try:
