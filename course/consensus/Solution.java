@@ -59,7 +59,7 @@ public final class Solution {
     protected void onMessage(String src, Message message) {
       // TODO: agree on the order of requests with the other servers, apply them in that order, and
       // answer the clients.
-      // Tell messages apart with: if (message instanceof Put put) { ... }
+      // Tell messages apart with: switch (message) { case Put put -> ...; default -> {} }
     }
 
     @Override

@@ -57,7 +57,7 @@ public final class Solution {
     protected void onStart(List<Object> records) {
       // The incarnation is 1 at the first boot, and higher after each restart. Persist nothing
       // else.
-      incarnation = records.isEmpty() ? 1 : (Integer) records.get(0) + 1;
+      incarnation = records.isEmpty() ? 1 : (Integer) records.getFirst() + 1;
       checkpoint(List.of(incarnation));
       // TODO: start sending heartbeats to config(Config.class).viewService().
     }
@@ -65,7 +65,7 @@ public final class Solution {
     @Override
     protected void onMessage(String src, Message message) {
       // TODO: follow the view, and act as its primary or its backup.
-      // Tell messages apart with: if (message instanceof Put put) { ... }
+      // Tell messages apart with: switch (message) { case Put put -> ...; default -> {} }
     }
 
     @Override

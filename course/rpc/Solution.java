@@ -52,7 +52,7 @@ public final class Solution {
     @Override
     protected void onMessage(String src, Message message) {
       // TODO: execute the request, and send the result to src.
-      // Tell messages apart with: if (message instanceof Put put) { ... }
+      // Tell messages apart with: switch (message) { case Put put -> ...; default -> {} }
     }
   }
 

@@ -4,6 +4,7 @@ import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlink
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { buildSolution } from '../../src/lab/course/build.ts';
 import { blocksOf, patternOf } from '../support/page.ts';
 import { ROOT } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -47,6 +48,27 @@ for (const [language, file] of Object.entries(FILES)) {
   });
 }
 
+test('a solution that was started with Go 1.23 is still graded', { skip: skipFor('go') }, async (t) => {
+  const directory = await solution(t, 'rpc', 'go');
+  edit(join(directory, 'go.mod'), /^go .*/m, 'go 1.23');
+  const { code, stdout, stderr } = await coterie(TEST, directory);
+  assert.equal(code, 0, stdout + stderr);
+});
+
+test('a solution that was started with Java 17 runs with its own library', { skip: skipFor('java') }, async (t) => {
+  const directory = await skeleton(t, 'rpc', 'java');
+  edit(join(directory, 'pom.xml'), /(?<=<maven\.compiler\.release>)\d+/, '17');
+  const library = join(directory, 'src/main/java/coterie');
+  rmSync(library, { recursive: true });
+  mkdirSync(library);
+  const main = 'public static void main(String[] args) { System.out.print("an earlier library"); }';
+  writeFileSync(join(library, 'Coterie.java'), `package coterie; public class Coterie { ${main} }`);
+  writeFileSync(join(directory, FILES.java), 'class Solution {}');
+  using executable = buildSolution(directory, 'java');
+  const [program, ...words] = executable.command;
+  assert.equal(await run(directory, program, ...words), 'an earlier library');
+});
+
 test('a failed build gives Gradescope no score only if a skeleton fails too', {
   skip: skipFor('go') || skipFor('java'),
 }, async (t) => {
@@ -57,7 +79,7 @@ test('a failed build gives Gradescope no score only if a skeleton fails too', {
     assert.match(output, expectedOutput);
   };
   await assertScore(go, { GOCACHE: 'off' }, undefined, /^NOT GRADED.*GOCACHE/s);
-  edit(join(go, 'go.mod'), 'go 1.23', 'go 1.999');
+  edit(join(go, 'go.mod'), /^go .*/m, 'go 1.999');
   await assertScore(go, { GOTOOLCHAIN: 'local' }, 0, /requires go >= 1\.999/);
   const home = temporaryDirectory(t);
   mkdirSync(join(home, '.m2'));
@@ -115,6 +137,16 @@ test('a Java solution that opens a file gets a new process for each restart', { 
   assert.deepEqual(globSync('debug.log.[2-9]', { cwd: directory }), []);
 });
 
+test('a Java solution may be a compact source file, with an instance main', { skip: skipFor('java') }, async (t) => {
+  const directory = await solution(t, 'rpc', 'java', [
+    ['public final class Solution {', ''],
+    ['public static void main(String[] args)', 'void main()'],
+  ]);
+  edit(join(directory, FILES.java), /}\s*$/, '');
+  const { code, stdout, stderr } = await coterie(TEST, directory);
+  assert.equal(code, 0, stdout + stderr);
+});
+
 test('endless recursion in Go is named, with its place', { skip: skipFor('go') }, async (t) => {
   const directory = await solution(t, 'rpc', 'go', [['c.seq++', 'c.OnMessage(node, src, message)']]);
   assert.match((await coterie(TEST, directory)).stdout, /fatal error: stack overflow.*solution\.go:\d+/s);
@@ -149,9 +181,11 @@ test('the Java code of the course compiles with Maven, and passes Checkstyle', {
   await run(project, 'mvn', '--batch-mode', '--quiet', 'compiler:compile');
   for (const file of globSync('{course/*/*,test/course/solutions/**/*}.java', { cwd: ROOT }))
     cpSync(join(ROOT, file), join(project, 'src/main/java', file));
-  const rules = ['-Dcheckstyle.config.location=google_checks.xml', '-Dcheckstyle.violationSeverity=warning'];
-  const checkstyle = 'org.apache.maven.plugins:maven-checkstyle-plugin:3.6.0:check';
-  await run(project, 'mvn', '--batch-mode', checkstyle, ...rules);
+  const conformancePom = readFileSync(join(ROOT, 'test/conformance/clients/jetcd/pom.xml'), 'utf8');
+  const [checkstyle] = /<plugin>\s*<artifactId>maven-checkstyle-plugin<.*?<\/plugin>/s.exec(conformancePom);
+  edit(join(project, 'pom.xml'), '<plugins>', `<plugins>${checkstyle}`);
+  // The grader looks for the class Solution outside any package.
+  await run(project, 'mvn', '--batch-mode', 'checkstyle:check', '-Dcheckstyle.violation.ignore=PackageDeclaration');
 });
 
 test('the Python library and solutions pass Pyflakes', { skip: skipWithout('pyflakes3') }, async () => {

@@ -59,8 +59,10 @@ describe('the compiled languages', () => {
     'java',
     typedTests({
       'timer thread': /must not start threads/,
+      'virtual thread': /must not start threads/,
       future: /must not start threads/,
       'common pool': /must not start threads/,
+      'delayed task': /must not start threads/,
       'shared by records': /identity in the state is the same object/,
       view: /first in the state is a .*Unmodifiable/,
       'access order': /ordered by access/,

@@ -29,10 +29,8 @@ async function probe(t, language) {
     const config = { role, delayMs: 10, unused: [1] };
     const input = events.map((event) => `${JSON.stringify({ node: 'n1', config, ...event })}\n`).join('');
     const [program, ...words] = executable.command;
-    const env = { ...process.env, PYTHONUTF8: '1' };
     const { status, stdout, stderr } = spawnSync(program, words, {
       cwd,
-      env,
       input,
       encoding: 'utf8',
       maxBuffer: 1 << 26,

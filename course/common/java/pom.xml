@@ -7,7 +7,7 @@
 
   <!-- 'coterie lab test' takes the release and the dependencies from this file, and runs javac itself. -->
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 

@@ -7,13 +7,13 @@ import { LabError, SubmissionError } from './lab.ts';
 
 type Tool = 'go' | 'java' | 'javac' | 'mvn' | 'python' | 'python3';
 
-const JDK = 'a JDK 17 or later';
-const PYTHON = 'Python 3.8 or later';
+const JDK = 'a JDK 25 or later';
+const PYTHON = 'Python 3.15 or later';
 const PACKAGES: Readonly<Record<Tool, string>> = {
-  go: 'Go 1.23 or later',
+  go: 'Go 1.27 or later',
   javac: JDK,
   java: JDK,
-  mvn: 'Maven',
+  mvn: 'Maven 3.10 or later',
   python: PYTHON,
   python3: PYTHON,
 };

@@ -35,7 +35,7 @@ const QUICK_START = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePer
 const LOG_TO_STDERR = ['-Xlog:disable', '-Xlog:all=warning:stderr'];
 
 const PYTHON_VERSION_CHECK =
-  "import sys; sys.exit('this is Python ' + sys.version if sys.version_info < (3, 8) else 0)";
+  "import sys; sys.exit('this is Python ' + sys.version if sys.version_info < (3, 15) else 0)";
 
 export function uncompiled(command: Executable['command']): Executable {
   return { command, [Symbol.dispose]() {} };
@@ -95,8 +95,8 @@ function compile(language: 'go' | 'java', directory: string, output: string): st
 
 function nodeCommand(): string[] {
   if (!process.features.typescript)
-    throw new LabError(`${process.execPath} cannot run TypeScript: install Node 22.18 or later, with type stripping`);
-  return [process.execPath, '--disable-warning=ExperimentalWarning'];
+    throw new LabError(`${process.execPath} cannot run TypeScript: install Node 26 or later, with type stripping`);
+  return [process.execPath];
 }
 
 function pythonCommand(directory: string): string[] {
@@ -135,13 +135,11 @@ function buildJava(directory: string, output: string): string[] {
     ...(release === undefined ? [] : ['--release', release]),
     // By default, the JVM generates the code for each concatenation of strings again at every start.
     '-XDstringConcat=inline',
-    ...['-g', '-encoding', 'UTF-8', '-cp', classpath, '-d', output],
+    ...['-g', '-cp', classpath, '-d', output],
   ];
   buildWith('javac', [...flags, ...sources], directory);
   if (!existsSync(join(output, 'Solution.class'))) throw new SubmissionError(noSolution);
-  // Java 17 would generate code for each reflective constructor, again after each restart.
-  const reflection = '-Dsun.reflect.inflationThreshold=2147483647';
-  const words = [...QUICK_START, ...LOG_TO_STDERR, reflection, '-ea', '-cp', classpath, 'coterie.Coterie'];
+  const words = [...QUICK_START, ...LOG_TO_STDERR, '-ea', '-cp', classpath, 'coterie.Coterie'];
   // A JVM that is older than javac, or cannot reserve its memory, would look like a solution that exits.
   buildWith('java', ['--dry-run', ...words], directory);
   return ['java', ...words];

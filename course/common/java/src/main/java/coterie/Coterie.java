@@ -13,6 +13,7 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -42,11 +43,8 @@ public final class Coterie {
     while (true) {
       SolutionLoader.current = new SolutionLoader(true);
       Types.clearCaches();
-      Method main =
-          SolutionLoader.current.loadClass("Solution").getDeclaredMethod("main", String[].class);
-      main.setAccessible(true);
       try {
-        main.invoke(null, (Object) args);
+        callMain(SolutionLoader.current.loadClass("Solution"), args);
         return;
       } catch (InvocationTargetException thrown) {
         if (!(thrown.getCause() instanceof Restart)) {
@@ -59,6 +57,20 @@ public final class Coterie {
       }
       new FileOutputStream(FileDescriptor.out).write('\n');
     }
+  }
+
+  /** As for the java command, main need not be static, and need not have a parameter. */
+  private static void callMain(Class<?> solution, String[] args)
+      throws ReflectiveOperationException {
+    Method main;
+    try {
+      main = solution.getDeclaredMethod("main", String[].class);
+    } catch (NoSuchMethodException _) {
+      main = solution.getDeclaredMethod("main");
+    }
+    main.setAccessible(true);
+    Object instance = Modifier.isStatic(main.getModifiers()) ? null : Types.construct(solution);
+    main.invoke(instance, main.getParameterCount() == 0 ? new Object[0] : new Object[] {args});
   }
 
   /** Answers events until the input ends. Pass the class for each "role" in the configuration. */

@@ -110,7 +110,7 @@ final class Decoder {
         return Byte.valueOf(text);
       }
       return Integer.valueOf(text);
-    } catch (NumberFormatException outOfRange) {
+    } catch (NumberFormatException _) {
       return null;
     }
   }

@@ -289,7 +289,7 @@ final class Encoder {
   private void requireUnshared(Object value) {
     if (seen == null || seen.add(value)) {
       return;
-    } else if (path.get(path.size() - 1).toString().startsWith("this$")) {
+    } else if (path.getLast().toString().startsWith("this$")) {
       throw failure("is the outer object of an inner class: make that class static");
     }
     throw failure(
@@ -319,7 +319,7 @@ final class Encoder {
     }
     path.add(step);
     value(value, declared);
-    path.remove(path.size() - 1);
+    path.removeLast();
   }
 
   private void string(String text) {

@@ -34,14 +34,14 @@ final class KeyValueStore implements StateMachine<Response> {
   }
 
   private Result execute(Operation operation) {
-    if (operation instanceof Operation.Get get) {
-      return new Result.GetOk(values.get(get.key()));
-    } else if (operation instanceof Operation.Put put) {
-      values.put(put.key(), put.value());
-      return new Result.PutOk();
-    } else if (operation instanceof Operation.Append append) {
-      return new Result.AppendOk(values.merge(append.key(), append.value(), String::concat));
-    }
-    throw new IllegalArgumentException("unknown operation " + operation);
+    return switch (operation) {
+      case Operation.Get(String key) -> new Result.GetOk(values.get(key));
+      case Operation.Put(String key, String value) -> {
+        values.put(key, value);
+        yield new Result.PutOk();
+      }
+      case Operation.Append(String key, String value) ->
+          new Result.AppendOk(values.merge(key, value, String::concat));
+    };
   }
 }

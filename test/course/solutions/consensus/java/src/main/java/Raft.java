@@ -86,18 +86,14 @@ final class Raft<R> {
       storage.enterTerm(message.term());
       become(Role.FOLLOWER);
     }
-    if (message instanceof RaftMessage.RequestVote request) {
-      onRequestVote(src, request);
-    } else if (message instanceof RaftMessage.VoteGranted && role == Role.CANDIDATE) {
-      onVoteGranted(src);
-    } else if (message instanceof RaftMessage.AppendEntries request) {
-      onAppendEntries(src, request);
-    } else if (message instanceof RaftMessage.InstallSnapshot request) {
-      onInstallSnapshot(src, request.snapshot());
-    } else if (message instanceof RaftMessage.Accepted reply && role == Role.LEADER) {
-      onAccepted(src, reply);
-    } else if (message instanceof RaftMessage.Rejected reply && role == Role.LEADER) {
-      onRejected(src, reply);
+    switch (message) {
+      case RaftMessage.RequestVote request -> onRequestVote(src, request);
+      case RaftMessage.VoteGranted _ when role == Role.CANDIDATE -> onVoteGranted(src);
+      case RaftMessage.AppendEntries request -> onAppendEntries(src, request);
+      case RaftMessage.InstallSnapshot request -> onInstallSnapshot(src, request.snapshot());
+      case RaftMessage.Accepted reply when role == Role.LEADER -> onAccepted(src, reply);
+      case RaftMessage.Rejected reply when role == Role.LEADER -> onRejected(src, reply);
+      default -> {} // A reply to a former role.
     }
   }
 

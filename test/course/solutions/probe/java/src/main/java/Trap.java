@@ -12,6 +12,7 @@ import java.util.Timer;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.TimeUnit;
 
 /** Makes the mistake that a timer's name selects. */
 final class Trap extends Node {
@@ -42,9 +43,12 @@ final class Trap extends Node {
       case "left out" -> anything = new Partial();
       case "half a character" -> anything = "😀".substring(1);
       case "thread" -> new Thread(() -> first = List.of()).start();
+      case "virtual thread" -> Thread.startVirtualThread(() -> first = List.of());
       case "timer thread" -> anything = new Timer();
       case "future" -> CompletableFuture.runAsync(() -> first = List.of());
       case "common pool" -> ForkJoinPool.commonPool().execute(() -> first = List.of());
+      case "delayed task" ->
+          ForkJoinPool.commonPool().schedule(() -> first = List.of(), 1, TimeUnit.SECONDS);
       case "shared by records" -> {
         Holder holder = new Holder(new Identity());
         anything = List.of(holder, holder);
