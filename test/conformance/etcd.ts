@@ -29,7 +29,7 @@ function build(name: string, module: string, flags: readonly string[]): string {
   const path = join(OUTPUT, 'bin', name);
   const args = ['build', ...flags, '-buildvcs=false', '-ldflags=-s', '-o', path, module];
   const { error, status, stderr } = spawnSync('go', args, { cwd: import.meta.dirname, encoding: 'utf8' });
-  if (error) throw new Error(`building ${name} needs Go 1.26 or later on the PATH: ${error.message}`);
+  if (error) throw new Error(`building ${name} needs Go 1.27 or later on the PATH: ${error.message}`);
   if (status !== 0) throw new Error(`cannot build ${name} from ${module}:\n${stderr}`);
   return path;
 }

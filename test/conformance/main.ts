@@ -14,8 +14,8 @@ const ALL_SUITES = [...SUITES, ...FRAMEWORKS];
 
 const USAGE = `Usage: npm run conformance -- [SUITE…] [flags]
 
-Runs other projects' tests against Coterie, and against etcd as the control. Needs Go 1.26 or later.
-The java suite also needs JDK 17 or later, and Maven. The suites better-auth and langgraph need only npm.
+Runs other projects' tests against Coterie, and against etcd as the control. Needs Go 1.27 or later.
+The java suite also needs JDK 25 and Maven 3.10, or later. The suites better-auth and langgraph need only npm.
 
 ${ALL_SUITES.map(({ name, summary }) => `  ${name.padEnd(14)}${summary}`).join('\n')}
 

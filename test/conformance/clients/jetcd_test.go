@@ -13,7 +13,7 @@ import (
 	"coterie/conformance/cluster"
 )
 
-// TestJetcd runs jetcd/src/main/java/Failover.java, and kills the leader when that program asks for it.
+// TestJetcd runs jetcd/src/main/java/conformance/Failover.java, and kills the leader when that program asks for it.
 func TestJetcd(t *testing.T) {
 	build := cluster.Setting("JETCD")
 	libraries, err := os.ReadFile(filepath.Join(build, "classpath"))
@@ -22,7 +22,7 @@ func TestJetcd(t *testing.T) {
 		c := startSecured(t, store)
 		leader := c.Leader()
 		java := exec.CommandContext(t.Context(), "java", "-XX:TieredStopAtLevel=1",
-			"-cp", fmt.Sprintf("%s/classes:%s", build, libraries), "Failover",
+			"-cp", fmt.Sprintf("%s/classes:%s", build, libraries), "conformance.Failover",
 			cluster.Setting("CERTS"), leader.URL(), c.Next(leader).URL(), c.Next(c.Next(leader)).URL())
 		java.Stderr = t.Output()
 		stdin, err := java.StdinPipe()

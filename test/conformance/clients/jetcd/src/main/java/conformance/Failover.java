@@ -1,3 +1,5 @@
+package conformance;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
@@ -137,12 +139,12 @@ public final class Failover {
     var locks = client.getLockClient();
     var prefix = GetOption.builder().isPrefix(true).build();
     var held = retry(() -> client.getKVClient().get(LOCK, prefix)).getKvs();
-    check(held.size() == 1 && held.get(0).getLease() == holderLease, "the lock keeps its holder");
+    check(held.size() == 1 && held.getFirst().getLease() == holderLease, "the lock keeps its holder");
     long lease = retry(() -> client.getLeaseClient().grant(PATIENCE_SECONDS)).getID();
     var waiter = locks.lock(LOCK, lease);
     incrementAndWatch();
     check(!waiter.isDone(), "a second caller waits for the lock");
-    retry(() -> locks.unlock(held.get(0).getKey()));
+    retry(() -> locks.unlock(held.getFirst().getKey()));
     waiter.get(PATIENCE_SECONDS, SECONDS);
   }
 
