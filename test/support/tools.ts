@@ -16,17 +16,21 @@ const DIRECTORIES = [
 ];
 
 const NOT_IN_DEBIAN = /^(?:kube|helm|weed|deno$|bun$)/;
+/** Debian's releases of these are too old. */
+const TOOLCHAINS: Readonly<Record<string, string>> = {
+  gcc: 'GCC 16',
+  go: 'Go 1.27',
+  javac: 'JDK 25',
+  mvn: 'Maven 3.10',
+};
 /** The packages that are not named after their program. */
 const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
   bwrap: 'bubblewrap',
   'dpkg-deb': 'dpkg',
   etcd: 'etcd-server',
   etcdctl: 'etcd-client',
-  go: 'golang',
   h2load: 'nghttp2-client',
   ip: 'iproute2',
-  javac: 'default-jdk-headless',
-  mvn: 'maven',
   nghttp: 'nghttp2-client',
   nginx: 'nginx-light',
   patronictl: 'patroni',
@@ -60,6 +64,8 @@ export function skipUnless(isAvailable: boolean, reason: string): string | false
 /** Returns the `skip` option of a test that runs these programs. */
 export function skipWithout(...names: readonly string[]): string | false {
   const missing = names.filter((name) => findTool(name) === null);
+  const toolchains = missing.flatMap((name) => TOOLCHAINS[name] ?? []);
+  if (toolchains.length > 0) return skipUnless(false, `needs ${toolchains.join(', ')} on the PATH`);
   const packages = [...new Set(missing.map((name) => DEBIAN_PACKAGES[name] ?? name))].join(' ');
   const command = missing.some((name) => NOT_IN_DEBIAN.test(name))
     ? '.ci/run --install-only'

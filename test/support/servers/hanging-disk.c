@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,11 +14,11 @@
 static bool hangs(int descriptor) {
   int control = open(getenv("HANGING_PATH"), O_RDONLY | O_CLOEXEC);
   if (control < 0) return false;
-  char text[PATH_MAX] = {0}, link[64], path[PATH_MAX] = {0};
+  char text[PATH_MAX] = {}, link[64], path[PATH_MAX] = {};
   ssize_t length = read(control, text, sizeof text - 1);
   close(control);
   snprintf(link, sizeof link, "/proc/self/fd/%d", descriptor);
-  return length > 0 && readlink(link, path, sizeof path - 1) > 0 && strstr(path, text) != NULL;
+  return length > 0 && readlink(link, path, sizeof path - 1) > 0 && strstr(path, text) != nullptr;
 }
 
 static void wait_for_disk(int descriptor) {

@@ -17,7 +17,8 @@ export class HangingDisk {
     });
     const directory = temporaryDirectory(t);
     const [source, library] = [join(import.meta.dirname, 'hanging-disk.c'), join(directory, 'hanging-disk.so')];
-    execFileSync(tool('gcc'), ['-Wall', '-Wextra', '-Werror', '-shared', '-fPIC', '-o', library, source, '-ldl']);
+    const flags = ['-std=c23', '-Wall', '-Wextra', '-Werror', '-shared', '-fPIC'];
+    execFileSync(tool('gcc'), [...flags, '-o', library, source, '-ldl']);
     this.#control = join(directory, 'hanging');
     Object.assign(process.env, { LD_PRELOAD: library, HANGING_PATH: this.#control });
   }
