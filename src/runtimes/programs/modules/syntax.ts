@@ -9,7 +9,7 @@ export function parse(source: string, sourceType: 'module' | 'commonjs'): Syntax
   return acorn.parse(source, { ecmaVersion: 'latest', sourceType });
 }
 
-/** Finds the names that an ES module can import from a CommonJS module, with the lexer that Node uses. */
+/** Finds the names that an ES module can import from a CommonJS module. Node uses a port of this lexer, merve. */
 export function scanCommonJs(source: string): { exports: string[]; reexports: string[] } {
   const lexer: typeof import('cjs-module-lexer') = require('cjs-module-lexer');
   try {
