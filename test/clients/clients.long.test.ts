@@ -17,6 +17,8 @@ type Suite = (endpoint: string) => Promise<readonly string[]>;
 const PYTHON = '/usr/bin/python3';
 const PACKAGES = join(import.meta.dirname, 'node_modules');
 const SOURCES = join(import.meta.dirname, '../../src');
+/** Aliases in package.json for the other end of each peer dependency's supported range. */
+const OTHER_VERSIONS = { keyv: 'keyv-6', 'node-cron': 'node-cron-4.6' };
 
 describe("others' clients pass the same tests here as on a real etcd", { skip: isEtcdMissing, concurrency: 8 }, () => {
   let etcd: Etcd;
@@ -84,7 +86,18 @@ describe('our adapters', { skip: skipWithoutClients(), concurrency: true }, () =
     const page = await readFile(join(SOURCES, '../docs/guide/adapters.md'), 'utf8');
     const examples = [...page.matchAll(/```ts\n(.*?)```/gs)].map(([, code = '']) => code);
     assert.equal(examples.length, 4);
-    await Promise.all(examples.map(printsWhatItSays));
+    const onOtherVersions = Object.entries(OTHER_VERSIONS).map(([name, alias]) => {
+      const example = examples.find((code) => code.includes(`from '${name}'`));
+      assert(example !== undefined, `no example imports ${name}`);
+      return example.replace(`from '${name}'`, `from '${alias}'`);
+    });
+    await Promise.all([...examples, ...onOtherVersions].map(printsWhatItSays));
+  });
+
+  it('work under Keyv 6', async () => {
+    const env = { NODE_TEST_CONTEXT: '' };
+    const { code, stdout } = await execute(process.execPath, [join(import.meta.dirname, 'keyv-6.js')], { env });
+    assert.equal(code, 0, stdout);
   });
 });
 

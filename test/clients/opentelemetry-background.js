@@ -1,11 +1,9 @@
 // Starts long-lived work inside a request, and prints the spans that begin after the request has ended.
 import { setTimeout } from 'node:timers/promises';
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import { open } from '../../src/exports/coterie.ts';
+import { startSdk } from './opentelemetry-sdk.js';
 
-const exporter = new InMemorySpanExporter();
-const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
-provider.register();
+const { exporter, provider } = startSdk();
 const tracer = provider.getTracer('shop');
 const store = await open(':memory:');
 const [worked, ran, led] = [1, 2, 3].map(() => Promise.withResolvers());

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import type { Tracer } from '@opentelemetry/api';
-import type { InMemorySpanExporter } from '@opentelemetry/sdk-trace-node';
+import type { InMemorySpanExporter } from '@opentelemetry/sdk-trace';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { TestCluster } from '../support/servers/cluster.ts';
@@ -21,14 +21,13 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
 
   before(async () => {
     api = await import('@opentelemetry/api');
-    const sdk = await import('@opentelemetry/sdk-trace-node');
+    const { startSdk } = await import('./opentelemetry-sdk.js');
     store = await open(':memory:');
     await store.queue('no-sdk').add(1);
     storedWithoutSdk = await storedText('no-sdk');
-    exporter = new sdk.InMemorySpanExporter();
-    const provider = new sdk.NodeTracerProvider({ spanProcessors: [new sdk.SimpleSpanProcessor(exporter)] });
-    provider.register();
-    tracer = provider.getTracer('shop');
+    const sdk = startSdk();
+    exporter = sdk.exporter;
+    tracer = sdk.provider.getTracer('shop');
   });
   beforeEach(() => exporter.reset());
   after(() => store.close());

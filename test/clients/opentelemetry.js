@@ -1,13 +1,11 @@
 // Uses a store under OpenTelemetry's own SDK, and prints the spans that come of it.
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import { open } from '../../src/exports/coterie.ts';
+import { startSdk } from './opentelemetry-sdk.js';
 
 const store = await open(':memory:');
 await store.put('before', 'the SDK has started');
-const exporter = new InMemorySpanExporter();
-const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
-provider.register();
+const { exporter, provider } = startSdk();
 const request = (name, work) =>
   provider.getTracer('shop').startActiveSpan(name, (span) => work().finally(() => span.end()));
 await Promise.allSettled([
