@@ -79,5 +79,6 @@ export default {
     search,
   },
   // The search index is one large chunk, which loads on demand.
-  vite: { build: { chunkSizeWarningLimit: 2_000 } },
+  // Vite 5's default target includes Safari 14, for which esbuild can no longer compile destructuring.
+  vite: { build: { target: 'es2022', chunkSizeWarningLimit: 2_000 } },
 };
