@@ -139,7 +139,8 @@ public final class Failover {
     var locks = client.getLockClient();
     var prefix = GetOption.builder().isPrefix(true).build();
     var held = retry(() -> client.getKVClient().get(LOCK, prefix)).getKvs();
-    check(held.size() == 1 && held.getFirst().getLease() == holderLease, "the lock keeps its holder");
+    boolean isKept = held.size() == 1 && held.getFirst().getLease() == holderLease;
+    check(isKept, "the lock keeps its holder");
     long lease = retry(() -> client.getLeaseClient().grant(PATIENCE_SECONDS)).getID();
     var waiter = locks.lock(LOCK, lease);
     incrementAndWatch();
