@@ -12,7 +12,11 @@ const OUT_OF_STREAM_IDS =
   'Received RST_STREAM with code 2 triggered by internal client error: No stream ID is available';
 /** How grpc-js reports a call for which it has opened no stream. */
 const NO_STREAM = [OUT_OF_STREAM_IDS, 'Failed to start HTTP/2 stream ', 'No connection established'];
-const STREAM_REFUSED = 'Stream refused by server';
+/** How grpc-js reports REFUSED_STREAM after it has sent the request, and while it is sending it. */
+const STREAM_REFUSED = [
+  'Stream refused by server',
+  'Write error: Stream closed with error code NGHTTP2_REFUSED_STREAM',
+];
 
 /** Whether a call got no stream, because its connection has used all stream ids. */
 export function isOutOfStreamIds(error: Status): boolean {
@@ -28,7 +32,7 @@ export function isOutOfStreamIds(error: Status): boolean {
 export function isResendable(error: Status, isIdempotent: boolean): boolean {
   const { details } = error;
   if (!isLocal(error)) return false;
-  return NO_STREAM.some((text) => details.startsWith(text)) || (isIdempotent && details === STREAM_REFUSED);
+  return NO_STREAM.some((text) => details.startsWith(text)) || (isIdempotent && STREAM_REFUSED.includes(details));
 }
 
 /** A proxy that is built on grpc-js has the same texts, but a status that is its whole response comes with headers. */
