@@ -63,6 +63,10 @@ jobs:
       - uses: stCarolas/setup-maven@v5
         with:
           maven-version: "3.10.3"
+      - name: Install GCC 16
+        run: |
+          micromamba create -y -q -p /opt/gcc --override-channels -c conda-forge gcc=16
+          echo /opt/gcc/bin >> "$GITHUB_PATH"
       - name: Check that the container may create namespaces
         run: unshare --map-root-user --net --mount --pid --fork --mount-proc true
       - run: .ci/run "$PART"

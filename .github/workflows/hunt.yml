@@ -37,6 +37,10 @@ jobs:
       - uses: stCarolas/setup-maven@v5
         with:
           maven-version: "3.10.3"
+      - name: Install GCC 16
+        run: |
+          micromamba create -y -q -p /opt/gcc --override-channels -c conda-forge gcc=16
+          echo /opt/gcc/bin >> "$GITHUB_PATH"
       - name: Install the same tools as CI
         run: .ci/run --install-only
       - run: npm run hunt

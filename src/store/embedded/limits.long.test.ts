@@ -16,7 +16,7 @@ test('a shared store needs no permission outside its directory and the code', {
       console.log(await store.increment('count'));
     }`;
   const files = [`--allow-fs-read=${ROOT}`, `--allow-fs-read=${data}`, `--allow-fs-write=${data}`];
-  const flags = ['--permission', ...files, '--allow-addons', '--allow-worker', '--input-type=module'];
+  const flags = ['--permission', ...files, '--allow-addons', '--allow-worker', '--allow-net', '--input-type=module'];
   const { stdout, stderr } = await execute(process.execPath, [...flags, '-e', program]);
   assert.equal(stdout, '1\n2\n', stderr);
 });
