@@ -12,10 +12,14 @@ const OUT_OF_STREAM_IDS =
   'Received RST_STREAM with code 2 triggered by internal client error: No stream ID is available';
 /** How grpc-js reports a call for which it has opened no stream. */
 const NO_STREAM = [OUT_OF_STREAM_IDS, 'Failed to start HTTP/2 stream ', 'No connection established'];
-/** How grpc-js reports REFUSED_STREAM after it has sent the request, and while it is sending it. */
+/**
+ * How grpc-js reports REFUSED_STREAM (code 7) after it has sent the request, and while it is sending it: in a RST_STREAM
+ * frame, or in a GOAWAY frame.
+ */
 const STREAM_REFUSED = [
   'Stream refused by server',
   'Write error: Stream closed with error code NGHTTP2_REFUSED_STREAM',
+  'Write error: Session closed with error code 7',
 ];
 
 /** Whether a call got no stream, because its connection has used all stream ids. */

@@ -82,19 +82,24 @@ test('a read whose stream is refused is sent again, a bounded number of times', 
   }
 });
 
-test('of the calls that are refused while they are still being sent, only a read is sent again', async (t) => {
-  const large = encodeCall(kvService.put, put(KEY, Buffer.alloc(1_000_000)));
-  for (const [isIdempotent, type, attempts] of [
-    [true, 'reply', 2],
-    [false, 'unknown', 1],
-  ]) {
-    const { address, puts } = await serve(t, (stream) =>
-      puts.length > 1 ? stream.on('end', () => answer(stream)) : stream.close(constants.NGHTTP2_REFUSED_STREAM),
-    );
-    const outcome = await (await connectEndpoint(t, address)).send({ ...large, isIdempotent }, PATIENCE_MS, undefined);
-    assert.deepEqual([outcome.type, puts.length], [type, attempts]);
-  }
-});
+for (const [frame, refuse] of [
+  ['RST_STREAM', (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM)],
+  ['GOAWAY', (stream) => stream.session.goaway(constants.NGHTTP2_REFUSED_STREAM)],
+])
+  test(`of the calls that ${frame} refuses while they are still being sent, only a read is sent again`, async (t) => {
+    const large = encodeCall(kvService.put, put(KEY, Buffer.alloc(1_000_000)));
+    for (const [isIdempotent, type, attempts] of [
+      [true, 'reply', 2],
+      [false, 'unknown', 1],
+    ]) {
+      const { address, puts } = await serve(t, (stream) =>
+        puts.length > 1 ? stream.on('end', () => answer(stream)) : refuse(stream),
+      );
+      const endpoint = await connectEndpoint(t, address);
+      const outcome = await endpoint.send({ ...large, isIdempotent }, PATIENCE_MS, undefined);
+      assert.deepEqual([outcome.type, puts.length], [type, attempts]);
+    }
+  });
 
 test('a stream that is refused after its first message does not start again', async (t) => {
   const { address, watches } = await serve(t);
