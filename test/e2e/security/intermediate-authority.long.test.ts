@@ -20,8 +20,8 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const directory = temporaryDirectory();
 const inDays = (days: number) => new Date(Date.now() + days * 86_400_000);
 
-async function issue(name: string, issuer, { isAuthority = false, usages = [], days = 1 } = {}) {
-  const { publicKey, privateKey } = await subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
+async function issue(name: string, issuer, { isAuthority = false, usages = [], days = 1, keysOf = null } = {}) {
+  const { publicKey, privateKey } = keysOf ?? (await subtle.generateKey(ALGORITHM, true, ['sign', 'verify']));
   const subject = `CN=${name}`;
   const certificate = await x509.X509CertificateGenerator.create({
     ...{ subject, publicKey, notBefore: inDays(-2), notAfter: inDays(days), signingAlgorithm: ALGORITHM },
@@ -33,7 +33,8 @@ async function issue(name: string, issuer, { isAuthority = false, usages = [], d
     ],
   });
   const key = KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' });
-  return { subject, privateKey, key, pem: certificate.toString('pem'), serialNumber: certificate.serialNumber };
+  const { serialNumber } = certificate;
+  return { subject, publicKey, privateKey, key, pem: certificate.toString('pem'), serialNumber };
 }
 
 async function listOf({ subject, privateKey }, revoked = [], days = 1) {
@@ -152,4 +153,18 @@ test('the revocation lists of an intermediate authority count on both sides, and
     [[await listOf(root)], /has no revocation list|without a revocation list/],
   ])
     await assert.rejects(use(served.address, { ca: middle.pem, crl: bundle(...lists) }), message);
+});
+
+test("under etcd's rules, a client's copy of a revoked intermediate authority does not hide the revocation", async () => {
+  const crl = bundle(await listOf(root, [middle]));
+  const server = await issue('a', root);
+  const credentials = new Credentials({ ca: root.pem, crl, ...identity(server) }, { readsOnlyRevokedSerials: true });
+  await using served = await serveMember({ tls: { credentials, isMutual: true } });
+  const useAs = (...chain) => use(served.address, { ca: root.pem, ...identity(...chain) });
+  await useAs(await issue('app', sibling), sibling);
+  await assert.rejects(useAs(client, middle), /may be revoked/);
+  // The root has not signed this copy. OpenSSL skips it because it has expired, but Node lists it as the issuer.
+  const signer = { subject: root.subject, privateKey: middle.privateKey };
+  const copy = await issue('middle', signer, { isAuthority: true, days: -1, keysOf: middle });
+  await assert.rejects(useAs(client, copy, middle), /may be revoked/);
 });

@@ -198,7 +198,7 @@ export function chainOf(peer: DetailedPeerCertificate): X509Certificate[] {
 /**
  * Returns whether an open connection must be closed because new authorities or revocation lists may reject its
  * certificate. The check can give false positives: a serial number's bytes can appear in a revocation list by chance,
- * and a Node.js server does not keep a client's intermediate certificates. A false positive only costs a reconnect, in
+ * and the peer may have sent other intermediate certificates than OpenSSL used. A false positive only costs a reconnect, in
  * which OpenSSL does the exact check.
  */
 function needsReverification(

@@ -43,29 +43,30 @@ export class RevocationChecker {
   /**
    * Checks a peer's certificate chain against the revocation lists. Returns null if it passes.
    * @param chain  the peer's certificate, which OpenSSL has verified, followed by any intermediate certificates that
-   *   the peer sent. Node 24 does not expose those intermediates to a server
+   *   the peer sent. These need not be the ones that OpenSSL used, so they count only if they lead to a trusted authority
    */
   check([leaf, ...sent]: readonly X509Certificate[]): RevocationFailure | null {
+    if (leaf === undefined) return 'INCOMPLETE_CHAIN';
     const unused = new Set([...this.#authorities, ...sent.filter(({ ca }) => ca)]);
-    for (let link = leaf; link !== undefined;) {
-      const certificate = link;
+    for (let certificate = leaf; ;) {
       const { issuer, serialNumber } = identify(certificate);
       const lists = this.#lists.filter((list) => list.issuer === issuer);
       if (lists.some(({ serialNumbers }) => serialNumbers.has(serialNumber))) return 'CERT_REVOKED';
       const isTrusted = this.#authorities.includes(certificate);
       const candidates = [...unused].filter((candidate) => !isTrusted || this.#authorities.includes(candidate));
-      link = candidates.find((candidate) => isIssuedBy(certificate, candidate));
-      if (link === undefined) return isTrusted || this.#cannotRevokeAbove(issuer) ? null : 'INCOMPLETE_CHAIN';
+      const link = candidates.find((candidate) => isIssuedBy(certificate, candidate));
+      if (link === undefined) return isTrusted || this.#cannotRevokeAbove(leaf) ? null : 'INCOMPLETE_CHAIN';
       unused.delete(link);
+      certificate = link;
       if (this.#readsOnlySerials) continue;
       if (lists.length === 0) return 'UNABLE_TO_GET_CRL';
       if (lists.every(({ nextUpdateMs }) => nextUpdateMs < Date.now())) return 'CRL_HAS_EXPIRED';
     }
-    return 'INCOMPLETE_CHAIN';
   }
 
-  /** Returns whether the certificates of `issuer` and of the authorities above it pass without being seen. */
-  #cannotRevokeAbove(issuer: string): boolean {
+  /** Returns whether the certificates of the authorities above `leaf` pass without being seen. */
+  #cannotRevokeAbove(leaf: X509Certificate): boolean {
+    const { issuer } = identify(leaf);
     return (
       this.#readsOnlySerials && this.#lists.every((list) => list.issuer === issuer || list.serialNumbers.size === 0)
     );
