@@ -136,7 +136,8 @@ test('a hidden value does not move to an object that shows the same strings', as
 
 test('an asynchronous schema gets no meaningless value, and its constant fallbacks are found', async () => {
   const named = z.preprocess(async (all) => all.map((name) => name.name ?? name), z.array(z.string()));
-  const field = z.object({ named, card: Card });
+  const constant = { kind: 'card', last4: '' }; // Zod copies a fallback unless it comes from a function
+  const field = z.object({ named, card: Card.unwrap().catch(() => constant) });
   const result = await afterCall(field, { named: [{ name: 'x' }], card: WALLET }, update(viewed));
   assert.deepEqual(result, { named: ['x'], card: WALLET });
   await new Promise(setImmediate); // An unhandled rejection fails the test.
@@ -176,7 +177,7 @@ test('the function gets a constant fallback itself, without a mark', async () =>
   const unknown = { kind: 'unknown' };
   const text = '[{"kind":"wallet","id":9007199254740993},{"kind":"cash"}]';
   await store.put('constants/k', text);
-  await store.collection('constants/', z.array(Card.unwrap().catch(unknown))).update('k', (cards) => {
+  await store.collection('constants/', z.array(Card.unwrap().catch(() => unknown))).update('k', (cards) => {
     for (const card of cards) assert.equal(card, unknown);
     return cards;
   });

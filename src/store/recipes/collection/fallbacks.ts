@@ -15,7 +15,7 @@ import { fieldName, type Path } from './stored-form.ts';
 import { type Parse, tryParse } from './try-parse.ts';
 
 const MEANINGLESS = false;
-/** Each trial runs the schema. The elements of an array share theirs, but the values of a record cannot. */
+/** Each trial runs the schema. The elements of an array share one that has found their fallback. */
 const TRIALS_MAX = 64;
 
 interface Candidate {
@@ -50,14 +50,17 @@ export async function findReplacedParts(
   output: unknown,
   constants: ReadonlySet<unknown>,
 ): Promise<ReplacedParts> {
-  const trials = new Map<string, unknown>();
+  const latestTrials = new Map<string, unknown>();
+  let trialCount = 0;
   const passesTrial = async (candidate: Candidate): Promise<boolean> => {
     // Every object around a trimmed string would cost a trial. The merge keeps such an object field by field.
     if (isFields(candidate.stored) && hasSameShape(candidate.stored, candidate.output)) return false;
     const field = fieldName(candidate.path);
-    if (parse !== null && !trials.has(field) && trials.size < TRIALS_MAX)
-      trials.set(field, await fallbackOf(parse, json, candidate));
-    return isDeepStrictEqual(trials.get(field), candidate.output);
+    const isKnown = () => isDeepStrictEqual(latestTrials.get(field), candidate.output);
+    if (parse === null || isKnown() || trialCount === TRIALS_MAX) return isKnown();
+    trialCount += 1;
+    latestTrials.set(field, await fallbackOf(parse, json, candidate));
+    return isKnown();
   };
   const replaced = new Map<unknown, Fallback>();
   for (const candidate of reshapedParts(json, output, [])) {
@@ -86,10 +89,10 @@ function isOnlyStripped(stored: unknown, output: unknown): boolean {
   return !contradicts(output, stored) && contains(stored, asJson(output));
 }
 
-/** Whether each part of the output has a stored one of the same type in its place. A date is stored as a string. */
+/** Whether the output has the same parts as what is stored, with the same types. A date is stored as a string. */
 function hasSameShape(stored: unknown, output: unknown): boolean {
-  if (Array.isArray(stored) && stored.length !== Object(output).length) return false;
   const parts = partsOf(stored, output);
+  if (parts !== null && parts.length !== Object.keys(Object(stored)).length) return false;
   if (parts !== null)
     return parts.every(([name, source, part]) => source === Object(stored)[name] && hasSameShape(source, part));
   if (output instanceof Date) return stored === output.toJSON();
