@@ -96,8 +96,10 @@ class Http1Connection implements HttpConnection {
   #start(exchange: Http1Exchange): void {
     this.#reading = exchange.request;
     this.#onExchange(exchange);
-    // Each chunk of a body is work for the parser, however tiny it is, and also if it is discarded.
-    exchange.request.on('data', () => this.chargeWork(1));
+    // Each chunk of a body is work for the parser, however tiny it is, and also if it is discarded. Node joins the
+    // chunks of one read, so each byte may have been a chunk.
+    const isChunked = exchange.request.headers['transfer-encoding'] !== undefined;
+    exchange.request.on('data', (data: Buffer) => this.chargeWork(isChunked ? data.length : 1));
   }
 
   chargeWork(frames: number): void {
