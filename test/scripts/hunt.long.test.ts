@@ -34,8 +34,6 @@ const LEFT_TO_THE_HUNT = [
   'test/course/teacher',
   'test/e2e/lab/catalogue',
   'test/e2e/lab/external-nodes',
-  'test/e2e/package/clone',
-  'test/e2e/package/from-git',
   'test/e2e/package/install',
   'test/e2e/studio/browser',
   'test/e2e/studio/studio-lab',
