@@ -95,7 +95,7 @@ function debianLayer(work: string): string {
     'truncate --size 0 "$1/etc/hostname" "$1/etc/resolv.conf"',
   ].map((hook) => `--customize-hook=${hook}`);
   // The archive goes through stdout, because without root mmdebstrap runs as a user who cannot write to `work`.
-  const args = ['--variant=essential', '--include=libstdc++6,passwd', ...hooks, DEBIAN_SUITE];
+  const args = ['--variant=essential', '--include=libatomic1,libstdc++6,passwd', ...hooks, DEBIAN_SUITE];
   run('sh', ['-c', 'mmdebstrap "$@" > "$0"', layer, ...args]);
   return layer;
 }
