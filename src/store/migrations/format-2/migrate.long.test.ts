@@ -65,7 +65,7 @@ test('open() migrates, keeps the original files, and later writes survive a rest
     assert.equal((await store.put('new', 'write')).revision, EXPECTED.killed.revision + 1);
   }
   assert.ok(log.equals(fs.readFileSync(join(directory, 'format-2/wal/0000000001.wal'))));
-  assert.equal(JSON.parse(fs.readFileSync(join(directory, 'identity.json'), 'utf8')).format, 10);
+  assert.equal(JSON.parse(fs.readFileSync(join(directory, 'identity.json'), 'utf8')).format, 11);
   await using store = await open(directory);
   assert.equal((await store.get('new')).valueText, 'write');
 });
