@@ -192,3 +192,27 @@ test('the constant fallback of one member of a union is found after another memb
   const result = await afterCall(z.array(union), [{ type: 'ids', list: [1] }, states], update(viewed));
   assert.deepEqual(result, [{ type: 'ids', list: ['1'] }, states]);
 });
+
+test('many converted parts do not use up the trials that a later fallback needs', async () => {
+  const numbers = Array.from({ length: 100 }, (_, at) => at);
+  const line = z.object({ name: z.string().toLowerCase() });
+  const lines = numbers.map((at) => ({ name: `Line ${at}`, hidden: at }));
+  for (const [converted, many] of [
+    [z.array(z.array(z.coerce.string())), numbers.map((at) => [at])],
+    [z.array(line), lines],
+    [z.record(z.string(), line), { ...lines }],
+  ]) {
+    const field = z.object({ many: converted, states: z.array(Status).catch([]) });
+    const { states } = await afterCall(field, { many, states: ['refunded'] }, update(viewed));
+    assert.deepEqual(states, ['refunded']);
+  }
+});
+
+test('a fallback that a trial has found is still known after the last trial', async () => {
+  const member = (type, list) => z.object({ type: z.literal(type), list });
+  const union = z.union([member('ids', z.array(z.coerce.string())), member('states', z.array(Status).catch([]))]);
+  const states = { type: 'states', list: ['refunded'] };
+  const ids = Array.from({ length: 100 }, (_, at) => ({ type: 'ids', list: [at] }));
+  const result = await afterCall(z.array(union), [states, ...ids, states], update(viewed));
+  assert.deepEqual([result[0], result.at(-1)], [states, states]);
+});

@@ -10,7 +10,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { sourcesOf } from './element-matching.ts';
-import { asJson, contains, contradicts, equalsJson, isFields } from './json-parts.ts';
+import { asJson, contains, contradicts, equalsJson, hasUnknown, isFields } from './json-parts.ts';
 import { fieldName, type Path } from './stored-form.ts';
 import { type Parse, tryParse } from './try-parse.ts';
 
@@ -50,24 +50,46 @@ export async function findReplacedParts(
   output: unknown,
   constants: ReadonlySet<unknown>,
 ): Promise<ReplacedParts> {
-  const latestTrials = new Map<string, unknown>();
-  let trialCount = 0;
-  const passesTrial = async (candidate: Candidate): Promise<boolean> => {
-    // Every object around a trimmed string would cost a trial. The merge keeps such an object field by field.
-    if (isFields(candidate.stored) && hasSameShape(candidate.stored, candidate.output)) return false;
-    const field = fieldName(candidate.path);
-    const isKnown = () => isDeepStrictEqual(latestTrials.get(field), candidate.output);
-    if (parse === null || isKnown() || trialCount === TRIALS_MAX) return isKnown();
-    trialCount += 1;
-    latestTrials.set(field, await fallbackOf(parse, json, candidate));
-    return isKnown();
-  };
-  const replaced = new Map<unknown, Fallback>();
-  for (const candidate of reshapedParts(json, output, [])) {
-    if (constants.has(candidate.output) || (await passesTrial(candidate)))
-      replaced.set(candidate.stored, { output: candidate.output, json: asJson(candidate.output) });
+  const candidates = reshapedParts(json, output, []);
+  const found = candidates.filter((candidate) => constants.has(candidate.output));
+  if (parse !== null) {
+    const others = candidates.filter((candidate) => !constants.has(candidate.output));
+    for (const candidate of await findByTrials(parse, json, others)) found.push(candidate);
   }
-  return replaced;
+  return new Map(found.map((part) => [part.stored, { output: part.output, json: asJson(part.output) }]));
+}
+
+/** Returns the candidates whose output is also the output of a trial in the same field. */
+async function findByTrials(parse: Parse, json: unknown, candidates: readonly Candidate[]): Promise<Candidate[]> {
+  const found: Candidate[] = [];
+  const trialsByField = new Map<string, unknown[]>();
+  let trialCount = 0;
+  for (const candidate of inTrialOrder(candidates)) {
+    const field = fieldName(candidate.path);
+    const trials = trialsByField.get(field) ?? [];
+    trialsByField.set(field, trials);
+    const isKnown = () => trials.some((trial) => isDeepStrictEqual(trial, candidate.output));
+    if (trialCount < TRIALS_MAX && !isKnown()) {
+      trialCount += 1;
+      trials.push(await fallbackOf(parse, json, candidate));
+    }
+    if (isKnown()) found.push(candidate);
+  }
+  return found;
+}
+
+/**
+ * Puts the first candidate of each field before all others, so that a long array does not use up the trials. Among
+ * these, an object that has kept its shape comes last, because the schema has probably only stripped and converted it.
+ */
+function inTrialOrder(candidates: readonly Candidate[]): Candidate[] {
+  const { reshaped = [], alike = [] } = Object.groupBy(candidates, ({ stored, output }) =>
+    isFields(stored) && hasSameShape(stored, output) ? 'alike' : 'reshaped',
+  );
+  // Every object around a trimmed string would cost a trial. If it hides no field, the merge keeps it field by field.
+  const hiding = alike.filter(({ stored, output }) => hasUnknown(stored, output));
+  const fields = [reshaped, hiding].flatMap((group) => [...Map.groupBy(group, ({ path }) => fieldName(path)).values()]);
+  return [...fields.flatMap((field) => field.slice(0, 1)), ...fields.flatMap((field) => field.slice(1))];
 }
 
 async function fallbackOf(parse: Parse, json: unknown, { path, stored }: Candidate): Promise<unknown> {
@@ -89,10 +111,10 @@ function isOnlyStripped(stored: unknown, output: unknown): boolean {
   return !contradicts(output, stored) && contains(stored, asJson(output));
 }
 
-/** Whether the output has the same parts as what is stored, with the same types. A date is stored as a string. */
+/** Whether each part of the output has a stored one of the same type in its place. A date is stored as a string. */
 function hasSameShape(stored: unknown, output: unknown): boolean {
+  if (Array.isArray(stored) && stored.length !== Object(output).length) return false;
   const parts = partsOf(stored, output);
-  if (parts !== null && parts.length !== Object.keys(Object(stored)).length) return false;
   if (parts !== null)
     return parts.every(([name, source, part]) => source === Object(stored)[name] && hasSameShape(source, part));
   if (output instanceof Date) return stored === output.toJSON();
