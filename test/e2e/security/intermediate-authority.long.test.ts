@@ -168,3 +168,12 @@ test("under etcd's rules, a client's copy of a revoked intermediate authority do
   const copy = await issue('middle', signer, { isAuthority: true, days: -1, keysOf: middle });
   await assert.rejects(useAs(client, copy, middle), /may be revoked/);
 });
+
+test("under etcd's rules, an expired certificate of an authority does not hide that its renewal is revoked", async () => {
+  const crl = bundle(await listOf(root, [middle]));
+  const server = await issue('a', root);
+  const credentials = new Credentials({ ca: root.pem, crl, ...identity(server) }, { readsOnlyRevokedSerials: true });
+  await using served = await serveMember({ tls: { credentials, isMutual: true } });
+  const expired = await issue('middle', root, { isAuthority: true, days: -1, keysOf: middle });
+  await assert.rejects(use(served.address, { ca: root.pem, ...identity(client, expired, middle) }), /may be revoked/);
+});

@@ -9,7 +9,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { childrenOf, type DerValue, fromPem, isConstructed, readValues, TAG } from './der.ts';
 import type { TlsPolicy } from './policy.ts';
-import { isIssuedBy } from './trust-anchors.ts';
+import { isIssuedBy, isValidAt } from './trust-anchors.ts';
 
 /**
  * Why a revocation check failed. These are OpenSSL's error codes, except `INCOMPLETE_CHAIN`, which means that a
@@ -47,7 +47,9 @@ export class RevocationChecker {
    */
   check([leaf, ...sent]: readonly X509Certificate[]): RevocationFailure | null {
     if (leaf === undefined) return 'INCOMPLETE_CHAIN';
-    const unused = new Set([...this.#authorities, ...sent.filter(({ ca }) => ca)]);
+    // OpenSSL skips an expired certificate of an authority, and may have used a revoked renewal with the same key.
+    const intermediates = sent.filter((certificate) => certificate.ca && isValidAt(certificate, Date.now()));
+    const unused = new Set([...this.#authorities, ...intermediates]);
     for (let certificate = leaf; ;) {
       const { issuer, serialNumber } = identify(certificate);
       const lists = this.#lists.filter((list) => list.issuer === issuer);
