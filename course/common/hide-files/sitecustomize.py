@@ -86,8 +86,8 @@ def hiding_listdir(path="."):
     return [name for name in names if is_listed(os.path.join(path, name))]
 
 
-class ListedEntries(filter):
-    """The result of os.scandir, with which pathlib, glob and os.walk list a directory."""
+class Closable:
+    """Stands in for a resource that a solution closes, and has nothing to release."""
 
     def __enter__(self):
         return self
@@ -97,6 +97,10 @@ class ListedEntries(filter):
 
     def close(self):
         pass
+
+
+class ListedEntries(Closable, filter):
+    """The result of os.scandir, with which pathlib, glob and os.walk list a directory."""
 
 
 def hiding_scandir(path="."):
@@ -124,17 +128,8 @@ import dbm
 real_dbm_open = dbm.open
 
 
-class EmptyDatabase(dict):
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *error):
-        pass
-
-    def close(self):
-        pass
-
-    sync = close
+class EmptyDatabase(Closable, dict):
+    sync = Closable.close
 
 
 dbm.open = lambda *given, **named: EmptyDatabase() if is_solution() else real_dbm_open(*given, **named)
