@@ -53,20 +53,7 @@ jobs:
           # The first job to end would save the cache, and only this one fills it.
           cache: ${{ matrix.part == 'conformance' }}
           cache-dependency-path: test/conformance/go.sum
-      - uses: actions/setup-python@v5
-        with:
-          python-version: "3.15"
-      - uses: actions/setup-java@v4
-        with:
-          distribution: temurin
-          java-version: "25"
-      - uses: stCarolas/setup-maven@v5
-        with:
-          maven-version: "3.10.3"
-      - name: Install GCC 16
-        run: |
-          micromamba create -y -q -p /opt/gcc --override-channels -c conda-forge gcc=16
-          echo /opt/gcc/bin >> "$GITHUB_PATH"
+      - uses: ./.github/actions/toolchains
       - name: Check that the container may create namespaces
         run: unshare --map-root-user --net --mount --pid --fork --mount-proc true
       - run: .ci/run "$PART"
