@@ -9,6 +9,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
+import { isRecord } from '../src/kernel/is-object.ts';
 
 const OUTPUT = new URL('../src/store/server/transport/gateway/etcd_pb.ts', import.meta.url);
 const FILES = [
@@ -81,7 +82,7 @@ function routeRows(method: protobuf.Method): string[] {
 }
 
 function isHttpRule(value: unknown): value is HttpRule {
-  return typeof value === 'object' && value !== null && 'post' in value;
+  return isRecord(value) && 'post' in value;
 }
 
 function fieldRows({ name, fieldsArray, oneofsArray }: protobuf.Type): string[] {
