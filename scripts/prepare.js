@@ -1,7 +1,7 @@
-// npm's `prepare` step. It builds when another project installs this one from a git
-// URL, because npm does not run `prepack` then. npm 11 also runs it for a linked directory, but npm 12 blocks it
-// there, so that directory needs `npm run build` first. Installing the checkout's own dependencies builds nothing: the
-// checkout runs from its sources, and the build tools may be omitted.
+// npm's `prepare` step. It builds when another project installs this one from a git URL, because npm does not run
+// `prepack` then. npm 11 also runs it for a linked directory, but npm 12 blocks it there, so that directory needs
+// `npm run build` first. Installing the checkout's own dependencies builds nothing: the checkout runs from its sources,
+// and the build tools may be omitted.
 import { spawnSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 

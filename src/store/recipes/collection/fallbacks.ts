@@ -5,8 +5,8 @@
  * the same place.
  *
  * Known gaps. The fallback overwrites the stored part if it differs with each read, or if no trial recognizes it. Stored
- * fields survive a new object if the fallback contradicts none of them, as with `catch({})`, or if it comes from a
- * function and is merged field by field.
+ * fields survive a new object if the fallback contradicts none of them, as with `catch({})`, or if it is a new
+ * object with each read and is merged field by field.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { sourcesOf } from './element-matching.ts';
