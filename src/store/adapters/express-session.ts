@@ -1,6 +1,6 @@
 import { type SessionData, Store as SessionStore } from 'express-session';
 import { blameNestedValue } from '../../kernel/data/nesting.ts';
-import { describe } from '../client/kv/bytes.ts';
+import { describe } from '../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
 import { compare, op } from '../client/kv/operations.ts';

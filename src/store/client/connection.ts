@@ -1,6 +1,7 @@
 /** Turns endpoints and connection options into a backend that reaches a cluster. */
 import { randomBytes } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
+import { describe } from '../../kernel/text/describe-value.ts';
 import { Channel, OtherProtocolError } from '../../runtimes/host/net/channel.ts';
 import {
   formatEndpoint,
@@ -19,7 +20,6 @@ import { GrpcEndpoint } from './backends/grpc-endpoint.ts';
 import type { ChannelListener, NativeChannel, NativeTransport } from './backends/links.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from './backends/native.ts';
 import { RemoteBackend } from './backends/remote.ts';
-import { describe } from './kv/bytes.ts';
 import { localClock } from './kv/clock.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
 import { positive } from './kv/operations.ts';

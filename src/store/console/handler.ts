@@ -1,10 +1,10 @@
 /** The web console as a request handler for an application's own HTTP server. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { describe } from '../../kernel/text/describe-value.ts';
 import type { Permission } from '../api/auth_pb.ts';
 import { splitConsolePath } from '../api/console.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import { checkCrossSite, hostCheck } from '../api/security/host-check.ts';
-import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import type { Namespace } from '../facade/store.ts';

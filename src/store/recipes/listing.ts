@@ -1,6 +1,7 @@
+import { describe } from '../../kernel/text/describe-value.ts';
 import { findNames, type QueueStatus, readQueueStatus } from '../api/calls/queue-stats.ts';
 import type { ReadRanges } from '../api/calls/read-ranges.ts';
-import { describe, toBytes } from '../client/kv/bytes.ts';
+import { toBytes } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import type { KeyValueStore } from '../client/kv/key-value-store.ts';
 import { wholeNumber } from '../client/kv/operations.ts';

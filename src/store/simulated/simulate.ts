@@ -1,11 +1,11 @@
 import { assert } from '../../kernel/assert.ts';
 import { print } from '../../kernel/data/print.ts';
+import { describe } from '../../kernel/text/describe-value.ts';
 import { printable } from '../../kernel/text/printable.ts';
 import { givenPath } from '../../runtimes/host/given-path.ts';
 import { replacePlatform } from '../../runtimes/programs/platform.ts';
 import { currentProgram } from '../../runtimes/programs/program.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
-import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { SIMULATED_CONNECT } from '../facade/simulated-connect.ts';

@@ -1,5 +1,5 @@
 /** Reads the option `thorough`, and splits a test into the stages that its options ask for. */
-import { describe } from '../client/kv/bytes.ts';
+import { describe } from '../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type PointSettings, pointSettingsOf } from './points/options.ts';
 import type { SimulateOptions } from './types.ts';

@@ -1,6 +1,6 @@
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { asGiven, type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
 import type { Backend, BackupOptions, SavedBackup } from '../../client/backends/backend.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive } from '../../client/kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';

@@ -1,6 +1,6 @@
 /** One interface for the streams to which a backup can be written. */
 import { isError } from '../../../kernel/realms.ts';
-import { describe } from '../../client/kv/bytes.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 
 export interface Sink {

@@ -1,5 +1,6 @@
 import { concatBytes } from '../../../kernel/data/concat-bytes.ts';
 import { isBytes } from '../../../kernel/realms.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { InvalidArgumentError } from './errors.ts';
 
@@ -96,20 +97,6 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
 
 /** One zero byte. As a range's end, it means no upper bound; as both key and end, it selects every key. */
 export const NO_BOUND: Uint8Array = new Uint8Array(1);
-
-/** Describes a value for the "got …" part of an error message, without printing the contents of an object. */
-export function describe(value: unknown): string {
-  if (value === null) return 'null';
-  if (Array.isArray(value)) return value.length === 0 ? 'an empty array' : 'an array';
-  if (typeof value === 'object') return describeObject(value);
-  if (typeof value === 'string') return `'${value}'`;
-  return value === undefined ? 'undefined' : `${typeof value} ${String(value)}`;
-}
-
-function describeObject(value: object): string {
-  const name: string | undefined = value.constructor?.name;
-  return name === undefined || name === 'Object' ? 'an object' : `an instance of ${name}`;
-}
 
 const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 

@@ -1,6 +1,8 @@
 /** The rules that `store.increment`, `tx.increment` and `tx.add` share. */
+
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { decimalIn, isSafeInteger } from '../../machine/txn/decimal.ts';
-import { describe, toText } from './bytes.ts';
+import { toText } from './bytes.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import type { IncrementOptions } from './options/call-options.ts';
 import type { OptionNames } from './options/unknown-options.ts';

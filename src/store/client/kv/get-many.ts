@@ -1,7 +1,8 @@
 import { assert } from '../../../kernel/assert.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import type { OperationResponse, TxnRequest, TxnResponse } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
-import { type Bytes, describe, toKey } from './bytes.ts';
+import { type Bytes, toKey } from './bytes.ts';
 import { getRequest, type RawKeyValue, type ReadSender } from './direct-reads.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import { op, wholeNumber } from './operations.ts';

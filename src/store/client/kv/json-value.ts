@@ -1,7 +1,7 @@
 /** Serializes the values of jobs, messages and collections, and refuses those that JSON would silently damage. */
 import { types } from 'node:util';
 import { isStackOverflow, OVERFLOWS_STACK } from '../../../kernel/data/nesting.ts';
-import { describe } from './bytes.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from './errors.ts';
 
 interface LosslessJson {

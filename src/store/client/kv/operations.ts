@@ -1,8 +1,9 @@
+import { describe } from '../../../kernel/text/describe-value.ts';
 import type { Compare, DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { isReadOnly } from '../../machine/validate.ts';
-import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
+import { type Bytes, toBytes, toKey } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Lease } from './lease.ts';
 import { type CallOptions, READ_OPTIONS, type ReadOptions } from './options/call-options.ts';

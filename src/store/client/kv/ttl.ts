@@ -16,10 +16,10 @@
  */
 
 import { assert } from '../../../kernel/assert.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import type { Operation, OperationResponse, PutRequest } from '../../api/kv_pb.ts';
-import { describe } from './bytes.ts';
 import { rejectForCaller } from './caller-stack.ts';
 import type { Clock } from './clock.ts';
 import {

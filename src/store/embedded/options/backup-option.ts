@@ -1,6 +1,7 @@
 /** The `backup` option of `open()`, and the checks that run before a store starts with it. Imported only if it is set. */
 
 import { errorMessage } from '../../../kernel/realms.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
 import { argumentWords, flagWords, quotedCommand, shellLine } from '../../../runtimes/host/shell/words.ts';
@@ -19,7 +20,6 @@ import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../backup/targ
 import type { BackupSettings } from '../../backup/uploader/hosted-uploader.ts';
 import { destinationIdOf } from '../../backup/uploader/local-record.ts';
 import { createProgressMemory } from '../../backup/uploader/shared-progress.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { DirectoryError, InvalidArgumentError } from '../../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
 import { warn, warnOnce } from '../../client/kv/warnings.ts';

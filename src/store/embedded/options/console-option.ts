@@ -1,7 +1,8 @@
 /** The `console` option of `open()`. */
+
+import { describe } from '../../../kernel/text/describe-value.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ConsoleMode } from '../../api/console.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
 

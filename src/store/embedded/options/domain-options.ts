@@ -1,5 +1,5 @@
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { DOMAIN_RULE, type DomainSettings, isDomain } from '../../api/domains.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 
 /** Validates the options of `open()` that name domains. */

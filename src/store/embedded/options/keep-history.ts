@@ -1,6 +1,6 @@
 import { ANY_DURATION, readDuration, SECOND_MS } from '../../../kernel/duration.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import type { RetentionPolicy } from '../../api/member-status.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive } from '../../client/kv/operations.ts';
 

@@ -1,7 +1,7 @@
 import { readSize } from '../../../kernel/size.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { machineMemoryBytes } from '../../../runtimes/host/machine-memory.ts';
 import { defaultEmbeddedMemory, EMBEDDED_MEMORY_BYTES_MIN } from '../../api/memory-setting.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 
 /** Validates the `memory` option of `open()`, and returns it in bytes. */

@@ -1,6 +1,7 @@
 /** The `metrics` option of `open()`. */
+
+import { describe } from '../../../kernel/text/describe-value.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
 

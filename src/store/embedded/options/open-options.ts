@@ -1,5 +1,6 @@
 /** The options of `open()`, and their validation. */
 
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { workingDirectory } from '../../../runtimes/host/given-path.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { GivenTlsOptions } from '../../../runtimes/host/tls/certificates.ts';
@@ -8,7 +9,6 @@ import { allowedHostsProblem } from '../../api/security/allowed-hosts.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import type { ContinuousBackupOptions } from '../../backup/target.ts';
 import type { ConnectOptions } from '../../client/connection.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive } from '../../client/kv/operations.ts';
 import type { CallOptions } from '../../client/kv/options/call-options.ts';

@@ -1,5 +1,5 @@
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { readRequestBytesMax } from '../../api/request-size.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { type RequestLimits, requestLimitsOf } from '../../machine/validate.ts';
 

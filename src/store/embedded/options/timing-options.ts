@@ -1,4 +1,4 @@
-import { describe } from '../../client/kv/bytes.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { electionTiming } from '../../machine/election-settings.ts';
 import type { StoreNodeOptions } from '../../machine/node.ts';

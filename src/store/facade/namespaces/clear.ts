@@ -7,10 +7,11 @@
  * No lease is revoked, because a lease may have keys elsewhere. The view stays open.
  */
 import { assert } from '../../../kernel/assert.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { PageSize } from '../../api/calls/pages.ts';
 import type { RangeRequest } from '../../api/kv_pb.ts';
 import { successor } from '../../api/span.ts';
-import { type Bytes, describe } from '../../client/kv/bytes.ts';
+import type { Bytes } from '../../client/kv/bytes.ts';
 import { readSenderOf } from '../../client/kv/direct-reads.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';

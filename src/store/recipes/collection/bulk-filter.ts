@@ -1,6 +1,7 @@
 /** The `filter` of `deleteMany` and `updateMany`. */
+
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { PageSize } from '../../api/calls/pages.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { type RawKeyValue, readSenderOf } from '../../client/kv/direct-reads.ts';
 import { InvalidArgumentError, InvalidValueError } from '../../client/kv/errors.ts';
 import { getMany } from '../../client/kv/get-many.ts';

@@ -7,8 +7,10 @@
  *   3. In a transaction for each batch of keys, read the entries again, and change those that still match both the query
  *      and the filter.
  */
+
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { toByteString } from '../../api/byte-string.ts';
-import { describe, toKey } from '../../client/kv/bytes.ts';
+import { toKey } from '../../client/kv/bytes.ts';
 import type { RawKeyValue } from '../../client/kv/direct-reads.ts';
 import { InvalidArgumentError, InvalidValueError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';

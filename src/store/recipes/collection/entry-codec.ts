@@ -2,8 +2,9 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { isStackOverflow } from '../../../kernel/data/nesting.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { isWaiter } from '../../api/lock-keys.ts';
-import { describe, toText } from '../../client/kv/bytes.ts';
+import { toText } from '../../client/kv/bytes.ts';
 import type { RawKeyValue } from '../../client/kv/direct-reads.ts';
 import { InvalidArgumentError, InvalidValueError, type SchemaIssue } from '../../client/kv/errors.ts';
 import { toJson, toLossyJson } from '../../client/kv/json-value.ts';

@@ -1,6 +1,7 @@
 /** Checks the keys that callers pass to a collection. JavaScript would turn any value into a string without complaint. */
 import { concatBytes } from '../../../kernel/data/concat-bytes.ts';
-import { type Bytes, describe, toBytes, toKey, toText } from '../../client/kv/bytes.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
+import { type Bytes, toBytes, toKey, toText } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { warnOnce } from '../../client/kv/warnings.ts';
 

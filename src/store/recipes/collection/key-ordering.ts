@@ -1,8 +1,8 @@
 /** Queries in the order of a collection's keys. They leave out the keys of locks below its prefix. */
 
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { PageSize } from '../../api/calls/pages.ts';
 import { isWaiter } from '../../api/lock-keys.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import type { RawKeyValue } from '../../client/kv/direct-reads.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';

@@ -1,5 +1,5 @@
 /** Checks the argument of every call that selects entries: `page`, `list`, `count`, `watch` and the bulk calls. */
-import { describe } from '../../client/kv/bytes.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { adviceFor, unknownNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
 import { warnOnce } from '../../client/kv/warnings.ts';

@@ -5,9 +5,10 @@
  */
 import { hash } from 'node:crypto';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { justAfter, spanOf } from '../../api/span.ts';
-import { describe, toBytes } from '../../client/kv/bytes.ts';
+import { toBytes } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { type Selection, toKeyRange } from '../../client/kv/selection.ts';
 

@@ -1,4 +1,4 @@
-import { describe } from '../../client/kv/bytes.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive, wholeNumber } from '../../client/kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';

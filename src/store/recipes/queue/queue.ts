@@ -1,5 +1,5 @@
+import { describe } from '../../../kernel/text/describe-value.ts';
 import type { Operation } from '../../api/kv_pb.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { asHandleOf } from '../../client/kv/handles.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';

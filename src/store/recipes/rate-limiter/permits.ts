@@ -13,9 +13,10 @@
  * Limits with different windows must not delete or count each other's buckets, so each window can have its own folder
  * below the prefix. Buckets directly below the prefix, which is where 0.3 stored them, count for every window.
  */
+
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import type { Compare, Operation, RangeRequest } from '../../api/kv_pb.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';

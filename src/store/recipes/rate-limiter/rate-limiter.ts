@@ -1,7 +1,8 @@
 /** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
 
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
-import { describe, toBytes } from '../../client/kv/bytes.ts';
+import { toBytes } from '../../client/kv/bytes.ts';
 import { rejectForCaller } from '../../client/kv/caller-stack.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';

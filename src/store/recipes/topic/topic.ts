@@ -1,4 +1,4 @@
-import { describe } from '../../client/kv/bytes.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { interruptible } from '../../client/kv/interruptible.ts';
 import { toJson } from '../../client/kv/json-value.ts';

@@ -1,7 +1,7 @@
 /** Reads the option `faultPoints`. */
 import { print } from '../../../kernel/data/print.ts';
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { FAULT_KINDS, type FaultKind } from '../../../runtimes/sim/swarm.ts';
-import { describe } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
 import type { SimulateOptions } from '../types.ts';

@@ -1,7 +1,8 @@
 /** Refuses malformed transactions, which JavaScript callers have no compiler to catch. */
+
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import type { Operation, TxnRequest } from '../../../api/kv_pb.ts';
 import { isOperation, isReadOnly } from '../../../machine/validate.ts';
-import { describe } from '../bytes.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { intendedOption, unknownNames } from './unknown-options.ts';
 

@@ -1,6 +1,7 @@
 /** Warns about options that a call ignores. JavaScript callers have no compiler to catch a misspelled or foreign option. */
+
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { nearest } from '../../../../kernel/text/nearest.ts';
-import { describe } from '../bytes.ts';
 import { warnOnce } from '../warnings.ts';
 
 /** The names of all options of a type. The compiler rejects a table that lacks one. */

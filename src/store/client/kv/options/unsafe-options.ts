@@ -3,7 +3,7 @@
  * only cause a warning, because working programs pass them. The patterns match names as `plainName` returns them.
  */
 import { isBytes } from '../../../../kernel/realms.ts';
-import { describe } from '../bytes.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { intendedOption, plainName, unknownNames, warnOfUnknownOptions } from './unknown-options.ts';
 

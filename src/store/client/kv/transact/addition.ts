@@ -4,9 +4,11 @@
  * The commit has a put that adds their total, and two compares that hold exactly if the stored number keeps every
  * intermediate sum within its bounds. If the commit fails, the client reads the key to tell a bound from a conflict.
  */
+
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import type { Compare, PutRequest } from '../../../api/kv_pb.ts';
 import { decimalIn, isSafeInteger } from '../../../machine/txn/decimal.ts';
-import { describe, toText } from '../bytes.ts';
+import { toText } from '../bytes.ts';
 import { incrementRefusal, validateAmount } from '../counter.ts';
 import { InvalidArgumentError, OutOfBoundsError } from '../errors.ts';
 import { compare, op } from '../operations.ts';

@@ -1,7 +1,8 @@
 /** Selects the entries of `deleteMany` and `updateMany` by an index. */
+
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { toByteString } from '../../../api/byte-string.ts';
 import { includes, spanOf } from '../../../api/span.ts';
-import { describe } from '../../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
 import type { CallOptions } from '../../../client/kv/options/call-options.ts';

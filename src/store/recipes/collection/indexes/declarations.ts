@@ -1,6 +1,7 @@
 /** Checks the option `indexes` of a collection. */
+
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { INDEXES_PREFIX } from '../../../api/index-keys.ts';
-import { describe } from '../../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 import { isFields } from '../json-parts.ts';
 import type { StoredIndex } from './stored-index.ts';

@@ -7,7 +7,8 @@
  * sees only version 1, and so can add a second index under a name. Writers then maintain both, and a drop removes both.
  */
 
-import { describe, toText } from '../../../client/kv/bytes.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
+import { toText } from '../../../client/kv/bytes.ts';
 import { IndexError, InvalidArgumentError } from '../../../client/kv/errors.ts';
 import { inNamespace, prefixOf } from '../../../client/kv/scope.ts';
 import type { OpenTransaction } from '../../../client/kv/transact/transact.ts';

@@ -1,5 +1,6 @@
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { successor } from '../../../api/span.ts';
-import { type Bytes, describe } from '../../../client/kv/bytes.ts';
+import type { Bytes } from '../../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
 import type { CallOptions } from '../../../client/kv/options/call-options.ts';

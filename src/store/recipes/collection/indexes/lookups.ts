@@ -1,5 +1,5 @@
 /** Finds entries through an index. Each entry is checked against its row, so a stale row never gives a wrong result. */
-import { describe } from '../../../client/kv/bytes.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 import type { GetOptions } from '../../../client/kv/options/call-options.ts';
 import { warnOfUnknownOptions } from '../../../client/kv/options/unknown-options.ts';

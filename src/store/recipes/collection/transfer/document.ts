@@ -1,5 +1,5 @@
 /** Reads a plain document, such as `{"_id":"u1","name":"Ada"}`, as an entry whose key is in one of its fields. */
-import { describe } from '../../../client/kv/bytes.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { isFields } from '../json-parts.ts';
 import { EntryLineError, fieldSources, listFields, type ParsedEntryLine, parseJson, parseKey } from './entry-line.ts';
 import { withoutTypeWrappers } from './extended-json.ts';

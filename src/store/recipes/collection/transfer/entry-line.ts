@@ -6,7 +6,8 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { errorMessage } from '../../../../kernel/realms.ts';
-import { type Bytes, describe, toText } from '../../../client/kv/bytes.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
+import { type Bytes, toText } from '../../../client/kv/bytes.ts';
 import { isFields } from '../json-parts.ts';
 import {
   endOfString,

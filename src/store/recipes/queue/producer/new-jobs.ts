@@ -1,8 +1,8 @@
 /** Validates new jobs, and builds the transactions that add them. */
 
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import type { FailedJob, JobProgress } from '../../../api/calls/job-record.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
-import { describe } from '../../../client/kv/bytes.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 import { toJson } from '../../../client/kv/json-value.ts';

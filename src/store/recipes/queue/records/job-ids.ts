@@ -1,4 +1,5 @@
-import { describe, toKey } from '../../../client/kv/bytes.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
+import { toKey } from '../../../client/kv/bytes.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 

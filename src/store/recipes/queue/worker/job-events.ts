@@ -1,5 +1,5 @@
 /** Calls the application's listeners, so that a listener that throws, rejects or hangs cannot harm the caller. */
-import { describe } from '../../../client/kv/bytes.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 import { inNewTrace } from '../../../client/kv/traces.ts';
 import { warn } from '../../../client/kv/warnings.ts';
