@@ -85,7 +85,7 @@ export type {
   ReadOptions,
 } from '../store/client/kv/options/call-options.ts';
 export type { DeleteResult, OperationResult, PutResult, TxnResult } from '../store/client/kv/results.ts';
-export type { Selection } from '../store/client/kv/selection.ts';
+export type { DeleteSelection, Selection } from '../store/client/kv/selection.ts';
 export type { Transaction, TransactionRangeOptions, TransactOptions } from '../store/client/kv/transact/transaction.ts';
 export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
 export { open } from '../store/embedded/open.ts';

@@ -11,7 +11,9 @@ type OptionType = 'boolean' | 'number' | 'string' | 'function' | 'signal' | 'cus
 export type OptionTable = Readonly<Record<string, OptionType>>;
 
 /** The table for a type of options. The compiler rejects a table that lacks an option, or gives it another type. */
-export type OptionTypes<Options> = { readonly [Name in keyof Options]-?: TypeOf<Exclude<Options[Name], undefined>> };
+export type OptionTypes<Options> = {
+  readonly [Name in keyof Options]-?: TypeOf<Exclude<Options[Name], undefined>> | 'custom';
+};
 
 type TypeOf<Value> = [Value] extends [boolean]
   ? 'boolean'
@@ -45,7 +47,10 @@ export function optionsProblem(subject: string, options: unknown, table: OptionT
     return `the options of ${subject} must be an object: got ${describe(options)}. ${listOptions(table)}`;
   for (const name in options) {
     const type = Object.hasOwn(table, name) ? table[name] : undefined;
-    if (type === undefined) return `${subject} has no option "${name}". ${listOptions(table)}`;
+    if (type === undefined) {
+      if (Object.hasOwn(options, name)) return `${subject} has no option "${name}". ${listOptions(table)}`;
+      continue;
+    }
     const value = options[name];
     if (value === undefined || type === 'custom' || hasType(value, type)) continue;
     const expected = typeof type === 'string' ? EXPECTED[type] : `one of ${type.map(describe).join(', ')}`;
@@ -54,10 +59,11 @@ export function optionsProblem(subject: string, options: unknown, table: OptionT
   return null;
 }
 
-/** False for an array, a promise, a `Map` and the like, whose contents are no options. Works for objects of any realm. */
+/** False for an array, a thenable, a `Map` and the like, whose contents are no options. An `AbortController` has one. */
 function isOptionsObject(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false;
-  return value.constructor === Object || Object.prototype.toString.call(value) === '[object Object]';
+  if (value.constructor === Object) return true;
+  return 'signal' in value || (Object.prototype.toString.call(value) === '[object Object]' && !('then' in value));
 }
 
 function hasType(value: unknown, type: Exclude<OptionType, 'custom'>): boolean {

@@ -4,18 +4,16 @@ import { toSink } from '../backup/on-demand/sinks.ts';
 import type { Backend, BackupOptions, SavedBackup } from '../client/backends/backend.ts';
 import { PrefixedBackend } from '../client/backends/prefixed.ts';
 import { BackedKeyValueStore } from '../client/kv/backed-key-value-store.ts';
-import type { Bytes } from '../client/kv/bytes.ts';
+import { type Bytes, toKey } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { interruptible } from '../client/kv/interruptible.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
 import { positive } from '../client/kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions } from '../client/kv/options/call-options.ts';
-import { warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
-import { refuseFilter } from '../client/kv/options/unsafe-options.ts';
+import { checkOptions, refuseOptions, requireFunction } from '../client/kv/options/check-options.ts';
 import { describePrefix, prefixOf, setScope } from '../client/kv/scope.ts';
 import { backgroundIterator, traced } from '../client/kv/traces.ts';
 import { asWrite } from '../client/kv/transact/outside-writes.ts';
-import { warnOnce } from '../client/kv/warnings.ts';
 import { CollectionCaches } from '../recipes/collection/caches.ts';
 import { type Collection, StoredCollection } from '../recipes/collection/collection.ts';
 import type { AnyIndexDefinition, CollectionOptions } from '../recipes/collection/indexes/types.ts';
@@ -64,7 +62,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 
   /** @param shared  only for a namespace */
   constructor(backend: Backend, shared?: Shared) {
-    super(backend);
+    super(backend, shared?.root);
     this.#shared = shared ?? {
       root: this,
       backend,
@@ -79,7 +77,8 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return prefixOf(this);
   }
 
-  namespace(prefix: Bytes): BackedStore {
+  namespace(prefix: Bytes, surplus?: unknown, array?: unknown): BackedStore {
+    refuseOptions('namespace()', surplus, array);
     const whole = nestedPrefix(this.prefix, prefix);
     const { namespaces, overlaps } = this.#shared;
     if (this.isClosed) {
@@ -145,7 +144,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   lock(name: string, options: IfAvailable): Promise<Held | null>;
   lock(name: string, options?: HoldOptions): Promise<Held>;
   lock<R>(name: string, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
-  lock<R>(name: string, options: IfAvailable, work: (lock: Held | null) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: IfAvailable, work: (lock: Held) => R | PromiseLike<R>): Promise<R | null>;
   lock<R>(name: string, options: HoldOptions, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
   async lock<R>(
     name: string,
@@ -153,38 +152,39 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     work?: (lock: Held) => R | PromiseLike<R>,
   ): Promise<Held | null | R> {
     if (typeof optionsOrWork === 'function') {
-      const advice = 'lock() ignores options that come after the function: write lock(name, options, work)';
-      if (work !== undefined) warnOnce('unknownOption', 'lock options last', advice);
+      if (work !== undefined)
+        throw new InvalidArgumentError('lock() takes its options before the function: write lock(name, options, work)');
       return this.lock(name, {}, optionsOrWork);
     }
-    refuseFilter('lock', optionsOrWork);
-    warnOfUnknownOptions('lock', optionsOrWork, LOCK_OPTIONS);
+    checkOptions('lock()', optionsOrWork, LOCK_OPTIONS);
+    if (work !== undefined) requireFunction('the work of lock()', work);
     const held = await traced('lock', 'internal', () => acquire(this, { ...optionsOrWork, name, permits: 1 }));
-    if (work === undefined) return held;
+    if (work === undefined || held === null) return held;
     await using lock = held;
     return await work(lock);
   }
 
-  semaphore(name: string, permits: number): Semaphore {
+  semaphore(name: string, permits: number, surplus?: unknown): Semaphore {
+    refuseOptions('semaphore()', surplus);
+    toKey(name, 'a name');
     positive(permits, 'permits');
     return {
       acquire: async (options: HoldOptions = {}) => {
-        refuseFilter('acquire', options);
-        warnOfUnknownOptions('acquire', options, LOCK_OPTIONS);
+        checkOptions('acquire()', options, LOCK_OPTIONS);
         return await traced('acquire', 'internal', () => acquire(this, { ...options, name, permits }));
       },
     };
   }
 
   async elect(name: string, options: ElectOptions = {}): Promise<Term> {
-    refuseFilter('elect', options);
-    warnOfUnknownOptions('elect', options, ELECT_OPTIONS);
+    checkOptions('elect()', options, ELECT_OPTIONS);
     const { value = '' } = options;
     return await traced('elect', 'internal', () => acquire(this, { ...options, name, value, permits: 1 }));
   }
 
   leaders(name: string, options: CallOptions = {}): AsyncIterable<KeyValue | null> {
-    warnOfUnknownOptions('leaders', options, CALL_OPTIONS);
+    checkOptions('leaders()', options, CALL_OPTIONS);
+    toKey(name, 'a name');
     const observe = (signal: AbortSignal) => backgroundIterator(observeLeaders(this, name, { signal }));
     return { [Symbol.asyncIterator]: () => interruptible(options.signal, observe) };
   }

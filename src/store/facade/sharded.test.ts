@@ -37,7 +37,7 @@ for (const { name, into, recipes } of STORES) {
     for (const suite of recipes) suite(name, async () => ({ connect: connectTo, tearDown: async () => {} }));
     storeSuite(name, async () => {
       const store = connectTo();
-      await store.delete({ prefix: '' });
+      await store.delete({ all: true });
       return { store, hasGaps: true, tearDown: () => store.close() };
     });
   });

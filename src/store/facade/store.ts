@@ -48,6 +48,8 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * Acquires a distributed lock. Waiters are served in arrival order. The lock is released when `work` settles, at the
    * end of `await using`, or by `release()`. It is compatible with `etcdctl lock` and the locks of etcd's clients.
    *
+   * With `ifAvailable`, the call resolves with null if the lock is taken, and `work` does not run.
+   *
    * The lock is lost if the store is unreachable for `ttlSeconds` (default: 10), and `lock.signal` then aborts. To
    * fence off a holder that has lost the lock, guard writes to the store with `lock.holds`, and pass the fencing token
    * `lock.token` to other systems.
@@ -63,7 +65,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
   lock(name: string, options: IfAvailable): Promise<Held | null>;
   lock(name: string, options?: HoldOptions): Promise<Held>;
   lock<R>(name: string, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
-  lock<R>(name: string, options: IfAvailable, work: (lock: Held | null) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: IfAvailable, work: (lock: Held) => R | PromiseLike<R>): Promise<R | null>;
   lock<R>(name: string, options: HoldOptions, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
 
   /**
@@ -123,6 +125,10 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * Runs `work` on a cron schedule such as `0 3 * * *`. Of all processes that call this with the same name, one
    * executes each run, and another takes over if it crashes. A run that throws is retried with exponential backoff,
    * starting at one second, for at most 5 attempts in total.
+   *
+   * A pattern has the fields minute, hour, day of month, month and day of week. A sixth field comes first, and is the second.
+   * @throws InvalidArgumentError if the pattern or time zone is invalid or ambiguous, or this store already runs a cron
+   *   of this name
    *
    * @example
    * ```ts

@@ -1,12 +1,11 @@
-import { describe } from '../../kernel/text/describe-value.ts';
+import type { OptionTypes } from '../../kernel/options.ts';
 import { findNames, type QueueStatus, readQueueStatus } from '../api/calls/queue-stats.ts';
 import type { ReadRanges } from '../api/calls/read-ranges.ts';
 import { toBytes } from '../client/kv/bytes.ts';
-import { InvalidArgumentError } from '../client/kv/errors.ts';
 import type { KeyValueStore } from '../client/kv/key-value-store.ts';
-import { wholeNumber } from '../client/kv/operations.ts';
+import { upperLimit } from '../client/kv/operations.ts';
 import type { ReadOptions } from '../client/kv/options/call-options.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../client/kv/options/check-options.ts';
 import { type CronStatus, readCronStatus } from './cron/cron-admin.ts';
 
 /** Options of `Store.queues` and `Store.crons`. */
@@ -15,12 +14,17 @@ export interface ListOptions extends ReadOptions {
    * Lists only names that start with this. The user then needs to read only `queue/PREFIX` or `cron/PREFIX`. Default:
    * all names.
    */
-  readonly prefix?: string;
-  /** Maximum number of results. Default: 0, which means no limit. */
-  readonly limit?: number;
+  readonly prefix?: string | undefined;
+  /** Maximum number of results, at least 1. Default: no limit. */
+  readonly limit?: number | undefined;
 }
 
-const LIST_OPTIONS: OptionNames<ListOptions> = { prefix: true, limit: true, consistency: true, signal: true };
+const LIST_OPTIONS: OptionTypes<ListOptions> = {
+  prefix: 'string',
+  limit: 'number',
+  consistency: ['linearizable', 'stale'],
+  signal: 'signal',
+};
 
 export function listQueues(store: KeyValueStore, options: ListOptions): Promise<QueueStatus[]> {
   const nowMs = (): number => store.clock.date().getTime();
@@ -37,11 +41,10 @@ async function list<Status extends { readonly name: string }>(
   options: ListOptions,
   readStatus: (name: string, call: ReadOptions) => Promise<Status | null>,
 ): Promise<Status[]> {
-  warnOfUnknownOptions(`${kind}s`, options, LIST_OPTIONS);
+  checkOptions(`${kind}s()`, options, LIST_OPTIONS);
   const { prefix = '', signal, consistency = 'linearizable' } = options;
-  if (typeof prefix !== 'string') throw new InvalidArgumentError(`prefix must be a string: got ${describe(prefix)}`);
   toBytes(prefix, 'prefix');
-  const limit = wholeNumber(options.limit, 'limit') || Number.POSITIVE_INFINITY;
+  const limit = upperLimit(options.limit, 'limit') || Number.POSITIVE_INFINITY;
   const call = { signal, consistency };
   const found: Status[] = [];
   for await (const names of findNames(reader(store, call), kind, prefix)) {

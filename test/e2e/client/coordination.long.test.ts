@@ -99,7 +99,7 @@ for (const { name, skip, start } of SERVERS) {
     for (const suite of suites) suite(name, async () => ({ connect: connectTo, tearDown: async () => {} }));
     storeSuite(name, async () => {
       const store = connectTo();
-      await store.delete({ prefix: '' });
+      await store.delete({ all: true });
       return { store, tearDown: () => store.close() };
     });
     if (name === 'a real etcd') storeSuite('a namespace', () => storeInNamespace(connectTo(), connectTo()));

@@ -123,5 +123,5 @@ test('a store of one makes a damaged index again, and says so', async (t) => {
   assert.equal(await text(store), NEEDLE);
   await node.complaint(/found the key index damaged in storage\/ and rebuilt it/);
   assert.equal(await text(store, 'other'), 'whole');
-  assert.equal((await store.delete({ prefix: '' })).deleted, 2);
+  assert.equal((await store.delete({ all: true })).deleted, 2);
 });

@@ -11,7 +11,10 @@ const encoder = new TextEncoder();
 /** Keeps a leading byte order mark (U+FEFF), because it is part of the key or value. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Validates a key or value and returns its bytes. `what` names the argument in the error. */
+/**
+ * Validates a key or value, and returns its bytes. They are a copy, because the caller may reuse its buffer before the
+ * request is sent. `what` names the argument in the error.
+ */
 export function toBytes(bytes: Bytes, what: string): Uint8Array {
   if (typeof bytes === 'string') {
     if (bytes.isWellFormed()) return shortAscii(bytes) ?? encoder.encode(bytes);
@@ -19,7 +22,7 @@ export function toBytes(bytes: Bytes, what: string): Uint8Array {
       `${what} must be well-formed Unicode: got a string with a lone surrogate; pass a Uint8Array for binary data`,
     );
   }
-  if (isBytes(bytes)) return bytes;
+  if (isBytes(bytes)) return copyOf(bytes);
   throw new InvalidArgumentError(`${what} must be a string or a Uint8Array: got ${describe(bytes)}`);
 }
 
@@ -39,6 +42,13 @@ function allocateShort(length: number): Uint8Array {
   }
   poolBytesLeft -= length;
   return new Uint8Array(pool, poolBytesLeft, length);
+}
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  if (bytes.length > SHORT_BYTES_MAX) return new Uint8Array(bytes);
+  const copy = allocateShort(bytes.length);
+  copy.set(bytes);
+  return copy;
 }
 
 /** @param spareBytes  number of bytes to allocate after the text */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { isCoterieError, LeaseLostError, open, RefusedError, type Store } from '../../../exports/coterie.ts';
@@ -27,7 +28,7 @@ const CALLS: Record<string, (store: Store) => Promise<unknown>> = {
   lock: (store) => store.lock('lock', () => {}),
   leaders: (store) => first(store.leaders('election')),
   queues: (store) => store.queues(),
-  cron: (store) => store.cron('cron', '0 3 * * *', () => {}),
+  cron: (store) => store.cron(randomUUID(), '0 3 * * *', () => {}),
   triggerCron: (store) => store.triggerCron('cron'),
   addMany: (store) => store.queue('mail').addMany([{ value: 1 }]),
   result: (store) => store.queue('mail').result('id'),

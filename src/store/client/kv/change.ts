@@ -1,8 +1,8 @@
 /** What a watch takes and yields. `watch.ts` implements it. */
 
+import type { OptionTypes } from '../../../kernel/options.ts';
 import type { KeyValue } from './key-value.ts';
 import type { CallOptions } from './options/call-options.ts';
-import type { OptionNames } from './options/unknown-options.ts';
 
 export interface WatchOptions extends CallOptions {
   /**
@@ -10,9 +10,9 @@ export interface WatchOptions extends CallOptions {
    * it reads the keys again and yields the differences as puts and deletes. Cannot be combined with `revision`.
    * Default: false.
    */
-  readonly initial?: boolean;
-  /** First revision to deliver, which may be in the past. Default: only changes made after the watch starts. */
-  readonly revision?: number;
+  readonly initial?: boolean | undefined;
+  /** First revision to deliver, which may be in the past. Default, and for 0: only changes made after the call. */
+  readonly revision?: number | undefined;
   /**
    * Resumes after the change that had this `cursor`, in a watch of the same keys and namespace. If the history that it
    * needs is compacted, the watch rejects with `compacted`, also with `initial`. Cannot be combined with `revision`.
@@ -20,7 +20,7 @@ export interface WatchOptions extends CallOptions {
    */
   readonly after?: string | null | undefined;
   /** Includes the key's previous value in each change, unless that value has been compacted. Default: false. */
-  readonly previous?: boolean;
+  readonly previous?: boolean | undefined;
 }
 
 export interface WatchProgressOptions extends WatchOptions {
@@ -51,13 +51,13 @@ export function hasMore(change: Change): boolean {
   return HAS_MORE in change;
 }
 
-export const WATCH_OPTIONS: OptionNames<WatchProgressOptions> = {
-  initial: true,
-  revision: true,
-  after: true,
-  previous: true,
-  progressIntervalMs: true,
-  signal: true,
+export const WATCH_OPTIONS: OptionTypes<WatchProgressOptions> = {
+  initial: 'boolean',
+  revision: 'number',
+  after: 'custom',
+  previous: 'boolean',
+  progressIntervalMs: 'number',
+  signal: 'signal',
 };
 
 /** A watch event. `kv` is the new key and value after a put, and null after a delete. */

@@ -1,20 +1,9 @@
-/** The rules that `store.increment`, `tx.increment` and `tx.add` share. */
-
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { decimalIn, isSafeInteger } from '../../machine/txn/decimal.ts';
 import { toText } from './bytes.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import type { IncrementOptions } from './options/call-options.ts';
-import type { OptionNames } from './options/unknown-options.ts';
-import { checkWriteOptions } from './options/unsafe-options.ts';
 import { validTtl } from './ttl.ts';
-
-const OPTIONS: OptionNames<IncrementOptions> = { ttlMs: true, signal: true };
-
-export function validateIncrement(by: number, options: IncrementOptions): void {
-  checkWriteOptions('increment', options, OPTIONS);
-  validateAmount(by, options);
-}
 
 export function validateAmount(by: number, options: Pick<IncrementOptions, 'ttlMs'>): void {
   if (!Number.isSafeInteger(by)) throw new InvalidArgumentError(`by must be a safe integer: got ${describe(by)}`);

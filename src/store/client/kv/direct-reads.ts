@@ -2,6 +2,7 @@
  * Reads whose results are not copied. Their bytes may be the embedded store's own memory, or retain a whole response. So
  * parse or compare them, but never change them, keep them for long, or pass them to the application.
  */
+
 import { assert } from '../../../kernel/assert.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
 import type { KeyValue, RangeRequest, RangeResponse, TxnRequest } from '../../api/kv_pb.ts';
@@ -10,7 +11,7 @@ import { NO_BYTES } from '../../api/wire.ts';
 import { type Bytes, toKey } from './bytes.ts';
 import { positive, type RangeOptions, rangeRequest } from './operations.ts';
 import { GET_OPTIONS, type GetOptions, type ReadOptions } from './options/call-options.ts';
-import { warnOfUnknownOptions } from './options/unknown-options.ts';
+import { checkOptions } from './options/check-options.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 
 /** A key as a response has it. The client's `KeyValue` is a copy of this, with methods. */
@@ -41,7 +42,7 @@ export function getRequest(key: Uint8Array, revision = 0): RangeRequest {
 }
 
 export function readKey(sender: ReadSender, key: Bytes, options: GetOptions): Promise<RangeResponse> {
-  warnOfUnknownOptions('get', options, GET_OPTIONS);
+  checkOptions('get()', options, GET_OPTIONS);
   return sender.sendRead(getRequest(toKey(key), options.revision), options);
 }
 

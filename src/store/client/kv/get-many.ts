@@ -7,7 +7,7 @@ import { getRequest, type RawKeyValue, type ReadSender } from './direct-reads.ts
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import { op, wholeNumber } from './operations.ts';
 import { GET_OPTIONS, type GetOptions, type ReadOptions } from './options/call-options.ts';
-import { warnOfUnknownOptions } from './options/unknown-options.ts';
+import { checkOptions } from './options/check-options.ts';
 import { isTooLarge, nested } from './transact/commit-if.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
@@ -19,7 +19,7 @@ export async function getMany(
   keys: readonly Bytes[],
   options: GetOptions,
 ): Promise<(RawKeyValue | null)[]> {
-  warnOfUnknownOptions('getMany', options, GET_OPTIONS);
+  checkOptions('getMany()', options, GET_OPTIONS);
   const { revision: given, consistency = 'linearizable', signal } = options;
   if (!Array.isArray(keys)) throw new InvalidArgumentError(`keys must be an array of keys: got ${describe(keys)}`);
   const batches = inBatches(keys);

@@ -3,16 +3,20 @@
  * repeated only after a conflict.
  */
 
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { IncrementRequest, type IncrementResponse } from '../../api/command_pb.ts';
 import { type Bytes, toKey } from './bytes.ts';
-import { incrementRefusal, validateIncrement } from './counter.ts';
+import { incrementRefusal, validateAmount } from './counter.ts';
 import { RefusedError } from './errors.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import type { CallOptions, IncrementOptions } from './options/call-options.ts';
+import { checkOptions } from './options/check-options.ts';
 import { retryOnConflict } from './transact/transact.ts';
 import type { Transaction } from './transact/transaction.ts';
 
 type Send = (request: IncrementRequest, options: CallOptions) => Promise<IncrementResponse>;
+
+const INCREMENT_OPTIONS: OptionTypes<IncrementOptions> = { ttlMs: 'number', signal: 'signal' };
 
 export class Counters {
   readonly #store: KeyValueStore;
@@ -24,7 +28,8 @@ export class Counters {
   }
 
   async increment(given: Bytes, by: number, options: IncrementOptions): Promise<number> {
-    validateIncrement(by, options);
+    checkOptions('increment()', options, INCREMENT_OPTIONS);
+    validateAmount(by, options);
     const key = toKey(given);
     const { ttlMs, signal } = options;
     const inTransaction = (transaction: Transaction): Promise<number> => transaction.increment(key, by, { ttlMs });

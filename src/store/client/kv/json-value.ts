@@ -40,7 +40,7 @@ export function toLossyJson(value: unknown, what: string): { text: string; damag
   // A replacer for JSON.stringify. It sees each value after the value's own `toJSON` has run, so objects with a
   // `toJSON`, such as a Date, are accepted.
   function check(this: object, key: string, part: unknown): unknown {
-    const problem = problemWith(part);
+    const problem = part === null ? problemWithNull(Reflect.get(this, key)) : problemWith(part);
     if (problem !== null) {
       damage ??= new InvalidArgumentError(`${what} must be JSON data, but ${pathOf(parents, this, key)} is ${problem}`);
     }
@@ -77,6 +77,11 @@ function problemWith(part: unknown): string | null {
   // `{}`.
   const isOpaque = Symbol.toStringTag in part && Object.keys(part).length === 0;
   return isOpaque ? `a built-in ${part[Symbol.toStringTag]}: convert it to plain data` : null;
+}
+
+/** An invalid `Date` becomes null in its `toJSON`, and so do the invalid dates of Day.js, Luxon and Moment. */
+function problemWithNull(original: unknown): string | null {
+  return original !== null && Number.isNaN(original?.valueOf?.()) ? 'an invalid date: check where it was parsed' : null;
 }
 
 function pathOf(parents: Parents, holder: object, key: string): string {

@@ -7,7 +7,7 @@ import type { Lease, LeaseOptions } from './lease.ts';
 import type { RangeOptions, Txn } from './operations.ts';
 import type { CountOptions, GetOptions, IncrementOptions, ReadOptions } from './options/call-options.ts';
 import type { DeleteResult, PutResult, TxnResult } from './results.ts';
-import type { Selection } from './selection.ts';
+import type { DeleteSelection, Selection } from './selection.ts';
 import type { Transaction, TransactOptions } from './transact/transaction.ts';
 import type { TxnBuilder } from './txn-builder.ts';
 
@@ -70,8 +70,8 @@ export interface KeyValueStore {
   ): AsyncIterable<(Change & { readonly cursor: string }) | WatchProgress>;
 
   /**
-   * Streams the changes to the selected keys, each exactly once and in revision order. The watch starts when iteration
-   * starts, and resumes where it left off after a disconnect or failover. To end it, break out of the loop, abort the
+   * Streams the changes to the selected keys, each exactly once and in revision order. The watch starts at this
+   * call, and resumes where it left off after a disconnect or failover. To end it, break out of the loop, abort the
    * signal or call the iterator's `return()`. To resume after a restart, pass the last change's `cursor` as `after`.
    * @throws RefusedError `compacted`, if the next change has been compacted. Read the current state and watch from its
    *   revision, or pass `initial: true`, which does so automatically unless the watch has `after`.
@@ -114,14 +114,14 @@ export interface KeyValueStore {
 
   /**
    * Deletes one key or all selected keys. If no key matches, the call succeeds with `deleted: 0` and the revision does
-   * not change.
+   * not change. Deleting every key needs `{ all: true }`.
    *
    * @example
    * ```ts
    * const { deleted } = await store.delete({ prefix: 'jobs/' });
    * ```
    */
-  delete(keys: Bytes | Selection, options?: DeleteOptions): Promise<DeleteResult & ConditionResult>;
+  delete(keys: Bytes | DeleteSelection, options?: DeleteOptions): Promise<DeleteResult & ConditionResult>;
 
   /**
    * Starts building an atomic if-then-else transaction, as in etcd. Use it for compare-and-swap and for writing several

@@ -45,8 +45,8 @@ export function keysSuite(current: () => Store): void {
       [{ from: '', to: 'zz' }, ['k1', 'k3', 'k5', 'k7']],
       [{ from: undefined, to: 'k3' }, ['k1']],
       [{ prefix: '', from: 'k7', to: 'zz' }, ['k7', 'z']],
-      [{ from: 'y' }, []],
-      [{ to: 'b' }, []],
+      [{ from: 'l' }, []],
+      [{ to: 'k' }, []],
     ]) {
       const keys = { prefix: 'k', ...bounds };
       assert.deepEqual(await names(store.range(keys, { pageSize: 1 })), expected);
@@ -56,6 +56,8 @@ export function keysSuite(current: () => Store): void {
       const isEmpty = await store.commit({ compares: [compare.version(keys).equals(0)] });
       assert.equal(isEmpty.succeeded, expected.length === 0);
     }
+    for (const bounds of [{ from: 'y' }, { to: 'b' }])
+      await assert.rejects(store.count({ prefix: 'k', ...bounds }), { code: 'invalidArgument', message: /whole key/ });
     for await (const { keyText } of store.watch({ prefix: 'k', from: 'k4' }, { revision })) {
       assert.equal(keyText, 'k5');
       break;

@@ -1,9 +1,9 @@
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { DEFAULT_TIMING, driftFactor } from '../../../replication/options.ts';
 import type { Clock } from './clock.ts';
 import { LeaseLostError } from './errors.ts';
 import { EventLoopDelay } from './event-loop-delay.ts';
 import type { CallOptions } from './options/call-options.ts';
-import type { OptionNames } from './options/unknown-options.ts';
 import { asOutageOf } from './outage-errors.ts';
 import { StoppedError } from './stopped.ts';
 import { inBackground } from './traces.ts';
@@ -34,7 +34,7 @@ export interface LeaseOptions extends CallOptions {
   readonly keepAlive?: boolean;
 }
 
-export const LEASE_OPTIONS: OptionNames<LeaseOptions> = { keepAlive: true, signal: true };
+export const LEASE_OPTIONS: OptionTypes<LeaseOptions> = { keepAlive: 'boolean', signal: 'signal' };
 
 /** The store requests that a lease needs. */
 export interface LeaseCalls {

@@ -1,38 +1,38 @@
+import { isObject } from '../../../kernel/is-object.ts';
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import type { Compare, DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { isReadOnly } from '../../machine/validate.ts';
 import { type Bytes, toBytes, toKey } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Lease } from './lease.ts';
-import { type CallOptions, READ_OPTIONS, type ReadOptions } from './options/call-options.ts';
-import { checkBranch, refuseIgnoredWrites } from './options/txn-shape.ts';
-import { type OptionNames, warnOfUnknownOptions } from './options/unknown-options.ts';
-import { checkWriteOptions } from './options/unsafe-options.ts';
-import { type Selection, toDeletedRange, toKeyRange } from './selection.ts';
+import { READ_OPTIONS, type ReadOptions } from './options/call-options.ts';
+import { checkOptions, refuseOptions, unlessMapped } from './options/check-options.ts';
+import { checkConditions, checkOperations } from './options/txn-shape.ts';
+import { type DeleteSelection, type Selection, toDeletedRange, toKeyRange } from './selection.ts';
 import { type ExpiringPut, validTtl } from './ttl.ts';
 
 /** Options of a range read, for `op.get` and `store.range`. */
 export interface ReadShape {
   /** Revision to read at. Default: the latest. */
-  readonly revision?: number;
-  /** Maximum number of keys to return. Default: 0, which means no limit. */
-  readonly limit?: number;
+  readonly revision?: number | undefined;
+  /** Maximum number of keys to return, at least 1. Default: no limit. */
+  readonly limit?: number | undefined;
   /** Sort direction. Default: `ascend`. */
-  readonly order?: 'ascend' | 'descend';
+  readonly order?: 'ascend' | 'descend' | undefined;
   /** Field to sort by. `create` and `mod` are the create and mod revisions. Default: `key`. */
-  readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value';
+  readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value' | undefined;
   /** Returns keys with empty values. Default: false. */
-  readonly keysOnly?: boolean;
+  readonly keysOnly?: boolean | undefined;
   /** Lowest `modRevision` to return. Default: no bound. */
-  readonly minModRevision?: number;
+  readonly minModRevision?: number | undefined;
   /** Highest `modRevision` to return. Default: no bound. */
-  readonly maxModRevision?: number;
+  readonly maxModRevision?: number | undefined;
   /** Lowest `createRevision` to return. Default: no bound. */
-  readonly minCreateRevision?: number;
+  readonly minCreateRevision?: number | undefined;
   /** Highest `createRevision` to return. Default: no bound. */
-  readonly maxCreateRevision?: number;
+  readonly maxCreateRevision?: number | undefined;
 }
 
 export interface RangeOptions extends ReadOptions, ReadShape {
@@ -41,18 +41,18 @@ export interface RangeOptions extends ReadOptions, ReadShape {
    * values are large. Larger pages need fewer round trips and more memory. A collection that has read small
    * entries before starts at up to 128 keys.
    */
-  readonly pageSize?: number;
+  readonly pageSize?: number | undefined;
 }
 
 /** Options of a put, for `op.put` and `store.put`. */
 export interface PutShape {
   /** Returns the key's previous value in the result. Default: false. */
-  readonly previous?: boolean;
+  readonly previous?: boolean | undefined;
   /**
    * Attaches the key to a lease, given as a `Lease` or its id. The key is deleted when the lease expires or is revoked.
    * Default: no lease.
    */
-  readonly lease?: bigint | Pick<Lease, 'id'>;
+  readonly lease?: bigint | Pick<Lease, 'id'> | undefined;
   /**
    * Deletes the key this many milliseconds after the write takes effect: never earlier, and normally at most a tenth of
    * the TTL plus 3 seconds later. A later put without `ttlMs` removes the TTL. It cannot be combined with `lease`.
@@ -64,7 +64,7 @@ export interface PutShape {
 /** Options of a delete, for `op.delete` and `store.delete`. */
 export interface DeleteShape {
   /** Returns the deleted keys and their values in the result. Default: false. */
-  readonly previous?: boolean;
+  readonly previous?: boolean | undefined;
 }
 
 /**
@@ -76,27 +76,22 @@ export interface Txn {
   readonly failure?: readonly Operation[];
 }
 
-const READ_SHAPE: OptionNames<ReadShape> = {
-  revision: true,
-  limit: true,
-  order: true,
-  sortBy: true,
-  keysOnly: true,
-  minModRevision: true,
-  maxModRevision: true,
-  minCreateRevision: true,
-  maxCreateRevision: true,
+const READ_SHAPE: OptionTypes<ReadShape> = {
+  revision: 'number',
+  limit: 'number',
+  order: ['ascend', 'descend'],
+  sortBy: ['key', 'version', 'create', 'mod', 'value'],
+  keysOnly: 'boolean',
+  minModRevision: 'number',
+  maxModRevision: 'number',
+  minCreateRevision: 'number',
+  maxCreateRevision: 'number',
 };
 
-export const RANGE_OPTIONS: OptionNames<RangeOptions> = { ...READ_SHAPE, pageSize: true, ...READ_OPTIONS };
-export const PUT_OPTIONS: OptionNames<PutShape & CallOptions> = {
-  ttlMs: true,
-  lease: true,
-  previous: true,
-  signal: true,
-};
-export const DELETE_OPTIONS: OptionNames<DeleteShape & CallOptions> = { previous: true, signal: true };
-const TXN_FIELDS: OptionNames<Txn> = { compares: true, success: true, failure: true };
+export const RANGE_OPTIONS: OptionTypes<RangeOptions> = { ...READ_SHAPE, pageSize: 'number', ...READ_OPTIONS };
+export const PUT_SHAPE: OptionTypes<PutShape> = { ttlMs: 'number', lease: 'custom', previous: 'boolean' };
+export const DELETE_SHAPE: OptionTypes<DeleteShape> = { previous: 'boolean' };
+const TXN_FIELDS: OptionTypes<Txn> = { compares: 'custom', success: 'custom', failure: 'custom' };
 
 /**
  * Builds the operations of a transaction, for `store.txn()` and `store.commit()`. Nothing is sent until the transaction
@@ -106,49 +101,55 @@ export const op: {
   get(keys: Selection | Bytes, shape?: ReadShape): RangeRequest;
   count(keys: Selection | Bytes): RangeRequest;
   put(key: Bytes, value: Bytes, shape?: PutShape): PutRequest;
-  delete(keys: Selection | Bytes, shape?: DeleteShape): DeleteRequest;
+  delete(keys: DeleteSelection | Bytes, shape?: DeleteShape): DeleteRequest;
   txn(txn: Txn): TxnRequest;
 } = {
-  get(keys, shape) {
-    warnOfUnknownOptions('op.get', shape, READ_SHAPE);
+  get(keys, given, array?: unknown) {
+    const shape = unlessMapped(given, array);
+    checkOptions('op.get()', shape, READ_SHAPE);
     return rangeRequest(toKeyRange(keys), shape ?? {}, false);
   },
-  count: (keys) => rangeRequest(toKeyRange(keys), {}, true),
-  put(key, value, shape) {
-    checkWriteOptions('op.put', shape, PUT_OPTIONS);
-    const { lease = 0n, previous = false, ttlMs } = shape ?? {};
-    const put: PutRequest = {
-      type: 'put',
-      key: toKey(key),
-      value: toBytes(value, 'a value'),
-      lease: leaseId(lease),
-      previous,
-      ignoreValue: false,
-      ignoreLease: false,
-    };
-    return ttlMs === undefined ? put : expiring(put, ttlMs);
+  count(keys, surplus?: unknown, array?: unknown) {
+    refuseOptions('op.count()', surplus, array);
+    return rangeRequest(toKeyRange(keys), {}, true);
   },
-  delete(keys, shape, mapped?: unknown) {
-    const { key, end } = toDeletedRange(keys);
-    checkWriteOptions('op.delete', shape, DELETE_OPTIONS, end.length > 0 && !Array.isArray(mapped)); // `map` passes an index and its array
-    return { type: 'delete', key, end, previous: shape?.previous ?? false };
+  put(key, value, shape) {
+    checkOptions('op.put()', shape, PUT_SHAPE);
+    return putRequest(key, value, shape);
+  },
+  delete(keys, given, array?: unknown) {
+    const shape = unlessMapped(given, array);
+    checkOptions('op.delete()', shape, DELETE_SHAPE);
+    return deleteRequest(keys, shape);
   },
   txn(txn) {
+    // The argument may be a request that this function has built, which also has a `type`.
+    if (!(isObject<TxnRequest>(txn) && txn.type === 'txn')) checkOptions('a transaction', txn ?? null, TXN_FIELDS);
     const { compares = [], success = [], failure = [] } = txn;
-    const request: TxnRequest = { type: 'txn', compares, success, failure };
-    checkBranch('success', success);
-    checkBranch('failure', failure);
-    refuseIgnoredWrites(txn, TXN_FIELDS);
-    // Callers may also pass an already built `TxnRequest`, recognized by its `type` field. Check only plain objects for
-    // unknown fields.
-    if (!('type' in txn)) checkCommitOptions(request, txn, TXN_FIELDS);
-    return request;
+    checkConditions(`a transaction's "compares"`, compares);
+    checkOperations(`a transaction's "success" branch`, success);
+    checkOperations(`a transaction's "failure" branch`, failure);
+    return { type: 'txn', compares, success, failure };
   },
 };
 
-export function checkCommitOptions(request: TxnRequest, options: unknown, known: Readonly<Record<string, true>>): void {
-  if (isReadOnly(request)) warnOfUnknownOptions('commit', options, known);
-  else checkWriteOptions('commit', options, known);
+export function putRequest(key: Bytes, value: Bytes, shape: PutShape = {}): PutRequest {
+  const { lease = 0n, previous = false, ttlMs } = shape;
+  const put: PutRequest = {
+    type: 'put',
+    key: toKey(key),
+    value: toBytes(value, 'a value'),
+    lease: leaseId(lease),
+    previous,
+    ignoreValue: false,
+    ignoreLease: false,
+  };
+  return ttlMs === undefined ? put : expiring(put, ttlMs);
+}
+
+export function deleteRequest(keys: DeleteSelection | Bytes, shape: DeleteShape = {}): DeleteRequest {
+  const { key, end } = toDeletedRange(keys);
+  return { type: 'delete', key, end, previous: shape.previous ?? false };
 }
 
 function expiring(put: PutRequest, ttlMs: number): ExpiringPut {
@@ -170,7 +171,7 @@ export function rangeRequest(range: KeyRange, shape: ReadShape, countOnly: boole
     type: 'range',
     key: range.key,
     end: range.end,
-    limit: wholeNumber(shape.limit, 'limit'),
+    limit: upperLimit(shape.limit, 'limit'),
     revision: wholeNumber(shape.revision, 'revision'),
     order,
     sortBy,
@@ -178,21 +179,31 @@ export function rangeRequest(range: KeyRange, shape: ReadShape, countOnly: boole
     keysOnly,
     countOnly,
     minModRevision: wholeNumber(shape.minModRevision, 'minModRevision'),
-    maxModRevision: wholeNumber(shape.maxModRevision, 'maxModRevision'),
+    maxModRevision: upperLimit(shape.maxModRevision, 'maxModRevision'),
     minCreateRevision: wholeNumber(shape.minCreateRevision, 'minCreateRevision'),
-    maxCreateRevision: wholeNumber(shape.maxCreateRevision, 'maxCreateRevision'),
+    maxCreateRevision: upperLimit(shape.maxCreateRevision, 'maxCreateRevision'),
     uncounted: false,
   };
 }
 
 /**
- * Validates a non-negative integer, such as a limit or a revision. Returns 0 for undefined. `what` names the argument
+ * Validates a non-negative integer, such as a revision. Returns 0 for undefined. `what` names the argument
  * in the error.
  */
 export function wholeNumber(value: number | undefined, what: string): number {
   if (value === undefined) return 0;
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw new InvalidArgumentError(`${what} must be a non-negative integer: got ${describe(value)}`);
+}
+
+/**
+ * Validates a maximum, and returns 0 if there is none, as in etcd's requests. A caller's 0 is refused, because it
+ * could mean either nothing or everything.
+ */
+export function upperLimit(value: number | undefined, what: string): number {
+  if (value === undefined) return 0;
+  if (value === 0) throw new InvalidArgumentError(`${what} must be at least 1: got 0. For no limit, leave it out`);
+  return positive(value, what);
 }
 
 /** Validates an integer that must be at least 1. `what` names the argument in the error. */
@@ -231,7 +242,7 @@ export const compare: {
   modRevision: (keys) =>
     comparison(keys, 'mod', (revision: number) => ({ modRevision: wholeNumber(revision, 'revision') })),
   value: (keys) => comparison(keys, 'value', (value: Bytes) => ({ value: toBytes(value, 'a value') })),
-  lease: (keys) => comparison(keys, 'lease', (lease: bigint) => ({ lease })),
+  lease: (keys) => comparison(keys, 'lease', (lease: bigint = 0n) => ({ lease: leaseId(lease) })),
 };
 
 function comparison<V>(

@@ -26,14 +26,14 @@ for (const order of ['ascend', 'descend']) {
   test(`an iteration outlasts compactions if the keys that it has yet to read are unchanged: ${order}`, async (t) => {
     const { store, keys, overtake } = await start(t, 20);
     const expected = order === 'ascend' ? keys : keys.toReversed();
-    for (const limit of [15, 0]) {
+    for (const limit of [15, undefined]) {
       const seen = [];
       for await (const { keyText } of store.range({ prefix: 'k' }, { pageSize: 2, order, limit })) {
         seen.push(keyText);
         await store.put(keyText, 'new');
         await overtake();
       }
-      assert.deepEqual(seen, expected.slice(0, limit || undefined));
+      assert.deepEqual(seen, expected.slice(0, limit));
     }
   });
 }

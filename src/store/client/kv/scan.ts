@@ -18,14 +18,15 @@ export async function* scan(
 ): AsyncGenerator<KeyValue> {
   const { key: from, end } = toKeyRange(keys);
   let rest = keys;
-  let { limit = 0 } = options;
+  let { limit } = options;
   for (;;) {
     let last: Uint8Array | null = null;
     try {
       for await (const kv of store.range(rest, { ...options, limit })) {
         last = kv.key;
-        if (limit > 0) limit -= 1;
         yield kv;
+        if (limit === 1) return;
+        if (limit !== undefined) limit -= 1;
       }
       return;
     } catch (error) {

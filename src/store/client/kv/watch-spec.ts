@@ -1,11 +1,12 @@
 /** Checks the arguments of a watch. */
+
 import { compareBytes } from '../../api/byte-string.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Bytes, toText } from './bytes.ts';
 import { DELETES_ONLY, MARKS_BATCHES, WATCH_OPTIONS, type WatchProgressOptions } from './change.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { positive, wholeNumber } from './operations.ts';
-import { warnOfUnknownOptions } from './options/unknown-options.ts';
+import { checkOptions } from './options/check-options.ts';
 import { prefixOf } from './scope.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 import { CursorCodec } from './watch-cursor.ts';
@@ -29,7 +30,7 @@ export function toWatchSpec(
   keys: Bytes | Selection,
   options: Partial<WatchProgressOptions> & { readonly [DELETES_ONLY]?: boolean; readonly [MARKS_BATCHES]?: boolean },
 ): WatchSpec {
-  warnOfUnknownOptions('watch', options, WATCH_OPTIONS);
+  checkOptions('watch()', options, WATCH_OPTIONS);
   const { initial = false, previous = false } = options;
   const { [DELETES_ONLY]: deletesOnly = false, [MARKS_BATCHES]: marksBatches = false } = options;
   const range = toKeyRange(keys);

@@ -215,16 +215,6 @@ const STREAMS = {
   leaders: (store, signal) => store.leaders('boss', { signal }),
 };
 
-test('collection.watch takes null for its options', async () => {
-  await using store = await open(':memory:');
-  const things = store.collection('things/', ANY_VALUE);
-  const first = things.watch(null)[Symbol.asyncIterator]().next();
-  let change = null;
-  void first.then(({ value }) => (change = value));
-  await eventually(() => things.put('key', 1).then(() => change));
-  assert.equal(change.key, 'key');
-});
-
 for (const [name, stream] of Object.entries(STREAMS)) {
   test(`${name} releases its watch however it ends, also if it is not read again`, async () => {
     const counted = await openCounted();

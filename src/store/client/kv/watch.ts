@@ -1,11 +1,11 @@
 import { compareBytes, fromByteString, toByteString } from '../../api/byte-string.ts';
-import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { RangeRequest } from '../../api/kv_pb.ts';
 import { refuse } from '../../api/refusal.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
 import { bytesToJson, toText } from './bytes.ts';
-import { type Change, HAS_MORE, type WatchProgress } from './change.ts';
+import { type Change, HAS_MORE, type WatchOptions, type WatchProgress } from './change.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
@@ -17,6 +17,7 @@ import { type WithCursor, withCursor } from './watch-cursor.ts';
 import { type Checkpoint, CLOSED_STORE_ADVICE, WatchCompactedError, WatchPosition } from './watch-position.ts';
 import { ProgressSchedule } from './watch-progress.ts';
 import type { WatchSpec } from './watch-spec.ts';
+import { currentRevision, type WatchStart } from './watch-start.ts';
 
 /** Initial delay before reconnecting. It doubles after each attempt that gets no response. */
 const BACKOFF_MS_MIN = 20;
@@ -26,14 +27,24 @@ const EMBEDDED_JOIN_BYTES_MAX = 8 * 2 ** 20;
 
 export type WatchItem = WithCursor<Change> | WatchProgress;
 
-/** Streams changes across reconnects, each once and in order. */
+/** For a recipe that has an iterator of its own. Every store implements it, but it is not part of the public type. */
+export interface WatchPreparer {
+  /** Starts a watch as `watch` does, and returns the function that runs one iteration until its signal aborts. */
+  prepareWatch(keys: Selection, options: WatchOptions): (signal: AbortSignal) => AsyncIterable<WatchItem>;
+}
+
+/**
+ * Streams changes across reconnects, each once and in order.
+ * @param start  null if the watch has a revision or a cursor
+ */
 export function watchChanges(
   store: KeyValueStore,
   backend: Backend,
   watched: WatchSpec,
+  start: WatchStart | null,
   signal: AbortSignal,
 ): AsyncGenerator<WatchItem, void> {
-  return backgroundIterator(new ChangeStream(store, backend, watched, signal).changes());
+  return backgroundIterator(new ChangeStream(store, backend, watched, start, signal).changes());
 }
 
 class ChangeStream {
@@ -49,12 +60,14 @@ class ChangeStream {
   readonly #known: Map<string, number> | null;
   /** Null if the watch yields only changes. */
   readonly #progress: ProgressSchedule | null = null;
+  readonly #start: WatchStart | null;
   #backoffMs = BACKOFF_MS_MIN;
 
-  constructor(store: KeyValueStore, backend: Backend, spec: WatchSpec, signal: AbortSignal) {
+  constructor(store: KeyValueStore, backend: Backend, spec: WatchSpec, start: WatchStart | null, signal: AbortSignal) {
     this.#store = store;
     this.#backend = backend;
     this.#spec = spec;
+    this.#start = start;
     this.#signal = signal;
     this.#position = new WatchPosition(spec.start);
     this.#known = spec.start.phase === 'initial' && !spec.isResumed ? new Map() : null;
@@ -89,7 +102,9 @@ class ChangeStream {
     const { checkpoint } = this.#position;
     const isAtCursor = isResumed && checkpoint === start;
     if (!isAtCursor && checkpoint.revision > 0) return;
-    const current = await currentRevision(this.#backend, range, this.#signal);
+    if (checkpoint === start && this.#start !== null)
+      return this.#position.enter(start.phase, await this.#start(this.#signal));
+    const current = await currentRevision(this.#backend, range.key, this.#signal);
     if (!isAtCursor) return this.#position.enter(checkpoint.phase, current + 1);
     requireResumable(checkpoint, current);
     if (await mayHaveLostDeletes(this.#backend, range, checkpoint.revision, this.#signal)) throw cannotResume();
@@ -251,18 +266,6 @@ async function* joinFragments(
     if (response.fragment) held.push(events.splice(-1));
     yield { ...response, events };
   }
-}
-
-/**
- * Fetches the revision without reading a key, so that a watch gets its start revision even while its shard is down. The
- * read in the failure branch never runs. It has the permission checked, and makes the transaction linearizable in etcd,
- * which treats an empty one as serializable.
- */
-async function currentRevision(backend: Backend, range: KeyRange, signal: AbortSignal): Promise<number> {
-  const { key } = range;
-  const response = await backend.call(TxnRequest.of({ failure: [RangeRequest.of({ key, keysOnly: true })] }), signal);
-  if (response.type === 'refused') throw new RefusedError(response.code, response.message);
-  return response.revision;
 }
 
 /** Returns the keys of a range that are not below `first`. */

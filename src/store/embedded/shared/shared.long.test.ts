@@ -35,7 +35,7 @@ describe('beside its owner', () => {
   });
 
   storeSuite('a shared store', async () => {
-    await owner.delete({ prefix: '' });
+    await owner.delete({ all: true });
     const store = await open(directory, { shared: true });
     return { store, tearDown: () => store.close() };
   });

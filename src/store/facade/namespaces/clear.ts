@@ -6,24 +6,23 @@
  *
  * No lease is revoked, because a lease may have keys elsewhere. The view stays open.
  */
+
 import { assert } from '../../../kernel/assert.ts';
-import { describe } from '../../../kernel/text/describe-value.ts';
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { PageSize } from '../../api/calls/pages.ts';
 import type { RangeRequest } from '../../api/kv_pb.ts';
 import { successor } from '../../api/span.ts';
 import type { Bytes } from '../../client/kv/bytes.ts';
 import { readSenderOf } from '../../client/kv/direct-reads.ts';
-import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { op } from '../../client/kv/operations.ts';
-import { type OptionNames, unknownNames } from '../../client/kv/options/unknown-options.ts';
-import { unsupported } from '../../client/kv/options/unsafe-options.ts';
-import type { Selection } from '../../client/kv/selection.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
+import type { DeleteSelection } from '../../client/kv/selection.ts';
 import type { Store } from '../store.ts';
 
 export type ClearOptions = NonNullable<Parameters<Store['clear']>[0]>;
 
-const CLEAR_OPTIONS: OptionNames<ClearOptions> = { onProgress: true, signal: true };
+const CLEAR_OPTIONS: OptionTypes<ClearOptions> = { onProgress: 'function', signal: 'signal' };
 const BATCH_KEYS_MAX = 64;
 /** One read serves several batches, because etcd walks all remaining keys for each read. */
 const PAGE_KEYS_MAX = 8 * BATCH_KEYS_MAX;
@@ -32,7 +31,7 @@ const BOUND_BYTES_MAX = 16 * 1024;
 
 /** Resolves with the number of deleted keys. */
 export async function clearNamespace(view: KeyValueStore, options: ClearOptions): Promise<number> {
-  checkOptions(options);
+  checkOptions('clear()', options, CLEAR_OPTIONS);
   const { signal, onProgress } = options;
   let deleted = 0;
   for await (const keys of keyBatches(view, signal)) {
@@ -58,20 +57,9 @@ async function* keyBatches(view: KeyValueStore, signal: AbortSignal | undefined)
   }
 }
 
-function selectionsOf(keys: readonly Uint8Array[]): Selection[] {
+function selectionsOf(keys: readonly Uint8Array[]): DeleteSelection[] {
   const [first, last] = [keys[0], keys.at(-1)];
   assert(first !== undefined && last !== undefined, 'a batch has a key');
   if (Math.max(first.length, last.length) > BOUND_BYTES_MAX) return keys.map((key) => ({ key }));
   return [{ from: first, to: successor(last) }];
-}
-
-/** Anything unknown may be meant to select keys, or to ask for a dry run. */
-function checkOptions(options: ClearOptions): void {
-  const advice = 'it deletes every key of the namespace, and takes only { onProgress, signal }';
-  if (Object.prototype.toString.call(options) !== '[object Object]')
-    throw unsupported('clear', describe(options), advice);
-  const [unknown] = unknownNames(options, CLEAR_OPTIONS);
-  if (unknown !== undefined) throw unsupported('clear', `"${unknown}"`, advice);
-  if (options.onProgress !== undefined && typeof options.onProgress !== 'function')
-    throw new InvalidArgumentError(`"onProgress" must be a function: got ${describe(options.onProgress)}`);
 }

@@ -33,7 +33,7 @@ async function addNeighbours(owner: Store): Promise<() => Promise<void>> {
 
 /** @param owner  may read and write all keys, and is closed by the fixture */
 export async function storeInNamespace(owner: Store, client: Store, hasGaps = false): Promise<StoreFixture> {
-  await client.namespace(ODD_PREFIX).delete({ prefix: '' });
+  await client.namespace(ODD_PREFIX).delete({ all: true });
   const { connect, tearDown } = await clientsInNamespace(owner, () => client);
   return { store: connect(), hasGaps, tearDown: () => client.close().then(tearDown) };
 }

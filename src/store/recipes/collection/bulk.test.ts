@@ -21,7 +21,7 @@ const store = new BackedStore({
 after(() => other.close());
 beforeEach(() => {
   onWrite = () => {};
-  return other.delete({ prefix: '' });
+  return other.delete({ all: true });
 });
 
 const Task = z.object({ at: z.number(), visits: z.number().default(0), text: z.string().optional() });

@@ -8,6 +8,7 @@
  *      and the filter.
  */
 
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { toKey } from '../../client/kv/bytes.ts';
@@ -16,7 +17,6 @@ import { InvalidArgumentError, InvalidValueError } from '../../client/kv/errors.
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import type { CallOptions } from '../../client/kv/options/call-options.ts';
-import type { OptionNames } from '../../client/kv/options/unknown-options.ts';
 import type { Selection } from '../../client/kv/selection.ts';
 import { asWrite } from '../../client/kv/transact/outside-writes.ts';
 import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
@@ -60,16 +60,16 @@ interface BulkCall {
 type BulkQuery<Output> = UncheckedQuery & BulkUpdateOptions & BulkFilterOptions<Output>;
 
 const SELECTORS = ['from', 'to', 'prefix', 'where'] as const;
-const BULK_OPTIONS: OptionNames<BulkOptions & BulkFilterOptions<unknown>> = {
-  filter: true,
-  all: true,
-  onProgress: true,
-  signal: true,
-  entriesPerSecond: true,
+const BULK_OPTIONS: OptionTypes<BulkOptions & BulkFilterOptions<unknown>> = {
+  filter: 'function',
+  all: 'boolean',
+  onProgress: 'function',
+  signal: 'signal',
+  entriesPerSecond: 'number',
 };
-const UPDATE_OPTIONS: OptionNames<BulkUpdateOptions> = { ...BULK_OPTIONS, onInvalid: true, repair: true };
-const DELETE_MANY: QueryCall = { name: 'deleteMany', optionNames: BULK_OPTIONS, unknownOptions: 'refuse' };
-const UPDATE_MANY: QueryCall = { name: 'updateMany', optionNames: UPDATE_OPTIONS, unknownOptions: 'refuse' };
+const UPDATE_OPTIONS: OptionTypes<BulkUpdateOptions> = { ...BULK_OPTIONS, onInvalid: 'function', repair: 'function' };
+const DELETE_MANY: QueryCall = { name: 'deleteMany', optionTypes: BULK_OPTIONS };
+const UPDATE_MANY: QueryCall = { name: 'updateMany', optionTypes: UPDATE_OPTIONS };
 
 export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, UncheckedQuery> {
   readonly #store: KeyValueStore;
@@ -94,7 +94,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
   }
 
   async updateMany(
-    query: BulkQuery<Output>,
+    query: BulkQuery<Output> = {},
     change: (value: Output, key: string) => Input | Promise<Input>,
     extra?: unknown,
   ): Promise<number> {
@@ -131,9 +131,6 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
   #parse(call: QueryCall, query: BulkQuery<Output>): Omit<BulkCall, 'skipsRepeats' | 'decide'> {
     const { range, options } = parseQuery(this.#target, call, query);
     requireExplicitSelection(call.name, query);
-    for (const name of ['onProgress', 'onInvalid', 'repair'] as const)
-      if (options[name] !== undefined && typeof options[name] !== 'function')
-        throw new InvalidArgumentError(`"${name}" must be a function: got ${describe(options[name])}`);
     const test = entryTest(this.#codec, options.filter, options.repair);
     return { query, keys: range.keys, options, hasFilter: options.filter !== undefined, test };
   }
@@ -220,7 +217,6 @@ function requireExplicitSelection(call: string, query: UncheckedQuery & BulkOpti
         `in ${call}(), "${name}" is ${query[name]}: give it a value, or leave it out to select without it`,
       );
   const { all = false, from = '', to, prefix = '', where = {} } = query;
-  if (typeof all !== 'boolean') throw new InvalidArgumentError(`"all" must be true or false: got ${describe(all)}`);
   const hasFields = isFields(where) && Object.keys(where).length > 0;
   if (all || from !== '' || to !== undefined || prefix !== '' || hasFields) return;
   // A filter alone is a selection. But it does not excuse an empty bound, which may have been meant to name a tenant.

@@ -5,10 +5,9 @@
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { expectedRead } from '../../client/kv/conditional-writes.ts';
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
-import type { OptionNames } from '../../client/kv/options/unknown-options.ts';
-import { checkWriteOptions } from '../../client/kv/options/unsafe-options.ts';
+import { checkOptions, refuseOptions, requireFunction } from '../../client/kv/options/check-options.ts';
 import { wholeTransaction } from '../../client/kv/transact/prefixed-transaction.ts';
 import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
 import type { TransactionRangeOptions } from '../../client/kv/transact/transaction.ts';
@@ -29,7 +28,7 @@ import {
 } from './queries.ts';
 import type { Bounds } from './query-range.ts';
 import { type ReadScope, transactionReader } from './snapshot.ts';
-import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
+import { type ConditionOptions, type EntryPutOptions, expectedEntry, type UpdateOptions } from './write-options.ts';
 
 type ListOptions<Output> = Bounds & PageOptions & FilterOptions<Output> & Pick<TransactionRangeOptions, 'pageSize'>;
 
@@ -77,15 +76,19 @@ interface UpdateOrder extends WriteOrder {
   readonly transaction: object;
 }
 
-const DELETE_OPTIONS: OptionNames<Omit<ConditionOptions, 'signal'>> = { if: true };
-const PUT_OPTIONS: OptionNames<Omit<EntryPutOptions, 'signal'>> = {
-  ttlMs: true,
-  lease: true,
-  if: true,
-  ifAbsent: true,
+const DELETE_OPTIONS: OptionTypes<Omit<ConditionOptions, 'signal'>> = { if: 'custom' };
+const PUT_OPTIONS: OptionTypes<Omit<EntryPutOptions, 'signal'>> = {
+  ttlMs: 'number',
+  lease: 'custom',
+  if: 'custom',
+  ifAbsent: 'boolean',
 };
-const UPDATE_OPTIONS: OptionNames<Omit<UpdateOptions, 'signal'>> = { ttlMs: true, lease: true, repair: true };
-const LIST = keyListCall('collection.in(tx).list', { pageSize: true });
+const UPDATE_OPTIONS: OptionTypes<Omit<UpdateOptions, 'signal'>> = {
+  ttlMs: 'number',
+  lease: 'custom',
+  repair: 'function',
+};
+const LIST = keyListCall('collection.in(tx).list', { pageSize: 'number' });
 /** The types lack these methods, but JavaScript can call them. */
 const BULK_REFUSALS = { deleteMany: refuseBulkCall, updateMany: refuseBulkCall };
 
@@ -101,7 +104,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   readonly #writer: EntryWriter;
   readonly #definitions: IndexDefinitions;
   readonly #scope: ReadScope = {
-    optionNames: {},
+    optionTypes: {},
     open: () => this.#order().last.then(() => this.#transaction.view().then(transactionReader)),
     run: (_, query) => this.#read(() => this.#transaction.view().then(transactionReader).then(query)),
   };
@@ -118,7 +121,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     this.#definitions = definitions;
   }
 
-  get(key: string): Promise<Entry<Output> | null> {
+  get(key: string, surplus?: unknown, array?: unknown): Promise<Entry<Output> | null> {
+    refuseOptions('collection.in(tx).get()', surplus, array);
     const { prefix } = this.#codec;
     return this.#read(async () => {
       const kv = await this.#transaction.get(prefix + entryKey(prefix, key, 'read'));
@@ -126,7 +130,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     });
   }
 
-  getMany(keys: readonly string[]): Promise<(Entry<Output> | null)[]> {
+  getMany(keys: readonly string[], surplus?: unknown): Promise<(Entry<Output> | null)[]> {
+    refuseOptions('collection.in(tx).getMany()', surplus);
     const wanted = storeKeys(this.#codec.prefix, keys);
     return this.#read(async () => this.#codec.readMany(await this.#transaction.getMany(wanted)));
   }
@@ -145,9 +150,9 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   }
 
   put(given: string, value: Input, options: Omit<EntryPutOptions, 'signal'> = {}): Promise<boolean> {
-    checkWriteOptions('collection.in(tx).put', options, PUT_OPTIONS);
+    checkOptions('collection.in(tx).put()', options, PUT_OPTIONS);
     const { lease = 0n, ttlMs } = options;
-    const entry = expectedRead(options);
+    const entry = expectedEntry(options);
     const key = entryKey(this.#codec.prefix, given, 'write');
     const transaction = this.#transaction;
     const prepare = async (): Promise<EntryPut> => {
@@ -160,10 +165,11 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   }
 
   delete(given: string, options: Omit<ConditionOptions, 'signal'> = {}): Promise<boolean> {
-    checkWriteOptions('collection.in(tx).delete', options, DELETE_OPTIONS);
+    checkOptions('collection.in(tx).delete()', options, DELETE_OPTIONS);
     const key = entryKey(this.#codec.prefix, given, 'write');
+    const entry = expectedEntry(options);
     const fetched = this.#writer.read(this.#transaction, key, null);
-    return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, options.if));
+    return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, entry));
   }
 
   update(
@@ -171,7 +177,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     change: (value: Output | null) => Input | Promise<Input>,
     options: Omit<UpdateOptions, 'signal'> = {},
   ): Promise<void> {
-    checkWriteOptions('collection.in(tx).update', options, UPDATE_OPTIONS);
+    requireFunction('the change of update()', change);
+    checkOptions('collection.in(tx).update()', options, UPDATE_OPTIONS);
     const { lease = 0n, ttlMs, repair } = options;
     const transaction = this.#transaction;
     const key = entryKey(this.#codec.prefix, given, 'write');

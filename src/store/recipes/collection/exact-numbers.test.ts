@@ -13,7 +13,7 @@ const update = (collection, change) => collection.update('k', change);
 
 /** Returns the stored text after an update. */
 async function updated(text, schema, change, { options, call = update } = {}) {
-  await store.delete({ prefix: '' });
+  await store.delete({ all: true });
   await store.put('c/k', text);
   await call(store.collection('c/', schema, options), change);
   return (await store.get('c/k')).valueText;

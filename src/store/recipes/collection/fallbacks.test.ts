@@ -17,7 +17,7 @@ const updateField = (change) => update((value) => ({ ...value, a: change(value.a
 /** A newer instance stores the field `a`, and an older one makes a call. Returns what is then stored in `a`. */
 async function afterCall(field, a, call, index?) {
   const options = index && { indexes: { index } };
-  await store.delete({ prefix: '' });
+  await store.delete({ all: true });
   await store.collection('c/', z.any(), options).put('k', { a, views: 0 });
   await call(store.collection('c/', z.object({ a: field, views: z.number() }), options));
   return (await store.get('c/k')).json().a;

@@ -4,11 +4,10 @@ import { after, beforeEach, test } from 'node:test';
 import { z } from 'zod';
 import { open } from '../../../exports/coterie.ts';
 import { op } from '../../client/kv/operations.ts';
-import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 
 const store = await open(':memory:');
 after(() => store.close());
-beforeEach(() => store.delete({ prefix: '' }));
+beforeEach(() => store.delete({ all: true }));
 
 const Task = z.object({ at: z.number(), note: z.string().optional() });
 const tasks = store.collection('t/', Task, { indexes: { at: { fields: ['at'] } } });
@@ -102,12 +101,11 @@ test('a count with a filter gives up if each of its snapshots is compacted', asy
   await assert.rejects(byTime.count({ filter }), { code: 'compacted' });
 });
 
-test('a query refuses a filter that it cannot apply, but a list by key only warns of an empty one', async (t) => {
-  const warnings = collectWarnings(t);
+test('a query refuses a filter that it cannot apply', async () => {
   await fill(2);
   for (const reader of targets) {
     await assert.rejects(reader.count({ filter: isEven, verify: false }), refused(/verify: false/));
-    for (const filter of [{ at: 1 }, 'at = 1', true, []]) {
+    for (const filter of [{ at: 1 }, 'at = 1', true, [], {}, null, false]) {
       await assert.rejects(reader.page({ filter }), refused(/must be a function/));
       await assert.rejects(reader.count({ filter }), refused(/must be a function/));
       await assert.rejects(timesOf(reader.list({ filter })), refused(/must be a function/));
@@ -115,8 +113,6 @@ test('a query refuses a filter that it cannot apply, but a list by key only warn
   }
   await assert.rejects(timesOf(tasks.list({ filter: isEven, keysOnly: true, onInvalid() {} })), refused(/keysOnly/));
   await assert.rejects(timesOf(tasks.watch({ filter: isEven, initial: true })), refused(/no option "filter"/));
-  for (const filter of [{}, null, false]) assert.deepEqual(await timesOf(tasks.list({ filter })), [0, 1]);
-  assert.equal(warnings.filter(({ message }) => message.includes('ignores the option "filter"')).length, 1);
 });
 
 test('the deletes of raw keys refuse a filter', async () => {

@@ -23,7 +23,7 @@ export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
   const counter = new KeyCounter(codec);
   const firstPageSize = new PageSize(FIRST_PAGE_SIZE_MAX);
   return {
-    optionNames: BOUNDS,
+    optionTypes: BOUNDS,
     rangeOf(query) {
       const [from, to, prefix] = (['from', 'to', 'prefix'] as const).map((name) =>
         keyBound(codec.prefix, name, query[name]),
@@ -38,9 +38,9 @@ export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
 }
 
 export function keyTarget(store: KeyValueStore, codec: EntryCodec<unknown, unknown>): BulkTarget {
-  const { optionNames, rangeOf } = keyOrdering(codec);
+  const { optionTypes, rangeOf } = keyOrdering(codec);
   return {
-    optionNames,
+    optionTypes,
     rangeOf,
     mayRepeat: false,
     async checkBounds(query) {
@@ -63,9 +63,9 @@ async function* scanEntries(
   firstPageSize: PageSize,
   reader: QueryReader,
   keys: Selection,
-  { limit = 0, ...shape }: ScanShape,
+  { limit, ...shape }: ScanShape,
 ): AsyncGenerator<Match[]> {
-  const isSorted = limit > 0 && (shape.sortBy ?? 'key') !== 'key';
+  const isSorted = limit !== undefined && (shape.sortBy ?? 'key') !== 'key';
   const pages = isSorted
     ? [await readSorted(reader, keys, shape, limit)]
     : reader.pages(keys, shape, firstPageSize.keys);

@@ -38,15 +38,15 @@ async function watched(query) {
   const keys = [];
   for await (const { key } of notes.watch({ initial: true, ...query })) if (keys.push(key) === 2) return keys;
 }
-const lenient = [
+const QUERIES = [
   (query) => keysOf(notes.list(query)),
   (query) => store.transact((tx) => keysOf(notes.in(tx).list(query))),
   watched,
+  ...['page', 'count'].flatMap((call) => [
+    (query) => notes[call](query),
+    (query) => store.transact((tx) => notes.in(tx)[call](query)),
+  ]),
 ];
-const strict = ['page', 'count'].flatMap((call) => [
-  (query) => notes[call](query),
-  (query) => store.transact((tx) => notes.in(tx)[call](query)),
-]);
 
 async function costOf(work) {
   [requests, valueBytes] = [0, 0];
@@ -54,8 +54,8 @@ async function costOf(work) {
 }
 
 test('every call by key refuses "where", and a Date as a bound', async () => {
-  for (const call of [...lenient, ...strict]) {
-    await assert.rejects(call({ where: { owner: 'ada' } }), { code: 'invalidArgument', message: /index\(name\)/ });
+  for (const call of QUERIES) {
+    await assert.rejects(call({ where: { owner: 'ada' } }), { code: 'invalidArgument', message: /no option "where"/ });
     for (const bound of ['from', 'to', 'prefix'])
       await assert.rejects(call({ [bound]: new Date() }), { code: 'invalidArgument', message: /toISOString/ });
   }
@@ -63,13 +63,8 @@ test('every call by key refuses "where", and a Date as a bound', async () => {
     for (const call of ['list', 'watch']) await assert.rejects(keysOf(notes[call](query)), { code: 'invalidArgument' });
 });
 
-test('list and watch accept a filter that excludes nothing, and warn of other options without applying them', async (t) => {
-  const warnings = collectWarnings(t);
-  for (const call of lenient) assert.equal((await call({ where: {}, filter: undefined, user: 'bob' }))[0], 'ada/1');
-  assert.equal(warnings.filter(({ message }) => message.includes('"user"')).length, 3);
-  for (const call of lenient) assert.equal((await call({ filter: false, order: 'none' }))[0], 'ada/1');
-  assert.deepEqual(await watched({ order: 'descend', cursor: 'x' }), ['ada/1', 'ada/2']);
-  for (const call of strict) await assert.rejects(call({ owner: 'bob' }), /no option "owner"/);
+test('every call by key refuses a field of the entries as an option', async () => {
+  for (const call of QUERIES) await assert.rejects(call({ owner: 'bob' }), /no option "owner"/);
 });
 
 test('a watch delivers only the changes within its bounds', async () => {

@@ -1,5 +1,7 @@
 /** Reads at one revision, with the calls of a transaction, so that each query is written once for both. */
+
 import { assert } from '../../../kernel/assert.ts';
+import type { OptionTable } from '../../../kernel/options.ts';
 import { compareBytes } from '../../api/byte-string.ts';
 import type { OperationResponse } from '../../api/kv_pb.ts';
 import { isUnbounded, successor } from '../../api/span.ts';
@@ -52,7 +54,7 @@ export const COUNTED_PAGE_SIZE = 4_096;
 /** Where queries run: on snapshots of a store, or in one transaction. */
 export interface ReadScope {
   /** The options that it takes besides those of the query. */
-  readonly optionNames: Readonly<Record<string, true>>;
+  readonly optionTypes: OptionTable;
   /** Returns a reader for an iteration. If its first read is a range, that must be its only read. */
   open(options: GetOptions): Promise<QueryReader>;
   /** Runs a query, and again if its snapshot is lost, up to `attemptsMax` times in all. Default: no limit. */
@@ -62,7 +64,7 @@ export interface ReadScope {
 export function snapshotsOf(store: KeyValueStore): ReadScope {
   const sender = readSenderOf(store);
   return {
-    optionNames: GET_OPTIONS,
+    optionTypes: GET_OPTIONS,
     open: async (options) => new Snapshot(sender, options, true),
     async run(options, query, attemptsMax = Number.POSITIVE_INFINITY) {
       for (let attempt = 1; ; attempt += 1) {

@@ -9,7 +9,7 @@ const backend = await EmbeddedBackend.start(null, 'a');
 const call = mock.method(backend, 'call');
 const store = new BackedStore(backend);
 after(() => store.close());
-beforeEach(() => store.delete({ prefix: '' }));
+beforeEach(() => store.delete({ all: true }));
 
 const indexes = { email: { fields: ['email'], unique: true }, tag: { fields: ['tags'], arrayField: 'tags' } };
 const User = z.object({ email: z.string(), tags: z.array(z.string()), visits: z.number() });

@@ -1,3 +1,6 @@
+import { describe } from '../../../kernel/text/describe-value.ts';
+import { expectedRead } from '../../client/kv/conditional-writes.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { PutShape } from '../../client/kv/operations.ts';
 import type { CallOptions } from '../../client/kv/options/call-options.ts';
 import type { Entry } from './entry-codec.ts';
@@ -5,7 +8,7 @@ import type { Entry } from './entry-codec.ts';
 export interface ConditionOptions extends CallOptions {
   /**
    * Compare-and-swap: writes only if the key has not changed since this entry was read. Null writes only if the key
-   * does not exist. Default: unconditional.
+   * does not exist. `undefined` is refused. Default: unconditional.
    */
   readonly if?: Entry<unknown> | null;
 }
@@ -21,4 +24,11 @@ export interface UpdateOptions extends CallOptions, Pick<PutShape, 'lease' | 'tt
    * parsed JSON, or the text if that is not JSON. Default: `update` rejects with `invalidValue`.
    */
   readonly repair?: (stored: unknown) => unknown;
+}
+
+/** Returns what a write expects to replace: an entry, null for a missing key, or undefined for anything. */
+export function expectedEntry(options: Omit<EntryPutOptions, 'signal'>): Entry<unknown> | null | undefined {
+  const entry = expectedRead(options);
+  if (entry === undefined || entry === null || typeof entry.revision === 'number') return entry;
+  throw new InvalidArgumentError(`"if" must be an entry of the collection, or null: got ${describe(entry)}`);
 }

@@ -7,8 +7,7 @@ import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { compare, op } from '../../client/kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../client/kv/options/call-options.ts';
-import { warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
-import { checkWriteOptions, refuseFilter } from '../../client/kv/options/unsafe-options.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { keysRead } from '../../client/kv/results.ts';
 import { sortableTimestamp, wallMicros } from '../names.ts';
 import { type JobKeys, JobState, type StateKey } from '../queue/records/job-keys.ts';
@@ -104,8 +103,7 @@ function overrunsAt(schedule: string, startMs: number): number {
 
 /** Adds a job beside the cron's schedule, which stays as it is. */
 export async function triggerCron(store: KeyValueStore, name: string, options: CallOptions): Promise<void> {
-  refuseFilter('triggerCron', options);
-  warnOfUnknownOptions('triggerCron', options, CALL_OPTIONS);
+  checkOptions('triggerCron()', options, CALL_OPTIONS);
   const { jobs } = new CronKeys(name);
   const { clock } = store;
   const { signal } = options;
@@ -131,7 +129,7 @@ export async function triggerCron(store: KeyValueStore, name: string, options: C
 }
 
 export async function removeCron(store: KeyValueStore, name: string, options: CallOptions): Promise<boolean> {
-  checkWriteOptions('removeCron', options, CALL_OPTIONS);
+  checkOptions('removeCron()', options, CALL_OPTIONS);
   const { jobs, claims, lastRun } = new CronKeys(name);
   const { signal } = options;
   if ((await readCronStatus(store, name, { signal })) === null) return false;

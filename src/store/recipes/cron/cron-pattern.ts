@@ -1,13 +1,29 @@
 /** Validates a cron pattern, and searches its due times. */
 
+import { describe } from '../../../kernel/text/describe-value.ts';
 import { compilePattern, type NextTime } from '../../api/calls/cron-times.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 
 /** Patterns have a resolution of one second. */
 export const SECOND_MS = 1_000;
 
-/** @throws InvalidArgumentError */
+/**
+ * The abbreviations that mean what they say. The runtime accepts more, but reads `BST` as Bangladesh and `IST` as India,
+ * and `EST` has no daylight saving time.
+ */
+const ZONE_ABBREVIATIONS: readonly string[] = ['UTC', 'GMT', 'CET', 'EET', 'WET'];
+
+/**
+ * Parses the arguments of `cron()`. A stored schedule is read by `timesOf`, which accepts all that any release did.
+ * @throws InvalidArgumentError
+ */
 export function parsePattern(pattern: string, timeZone: string): NextTime {
+  if (typeof pattern !== 'string')
+    throw new InvalidArgumentError(`a cron pattern must be a string such as '0 3 * * *': got ${describe(pattern)}`);
+  if (/^[a-z]{3}$|^$/i.test(timeZone) && !ZONE_ABBREVIATIONS.includes(timeZone.toUpperCase()))
+    throw new InvalidArgumentError(`timeZone must be a name such as 'Europe/London' or 'UTC': got '${timeZone}'`);
+  const problem = dialectProblem(pattern.trim().split(/\s+/));
+  if (problem !== null) throw new InvalidArgumentError(`invalid cron pattern '${pattern}': ${problem}`);
   try {
     return compilePattern(pattern, timeZone);
   } catch (error) {
@@ -15,6 +31,22 @@ export function parsePattern(pattern: string, timeZone: string): NextTime {
       `invalid cron pattern '${pattern}' or time zone '${timeZone}': ${(error as Error).message}`,
     );
   }
+}
+
+/**
+ * Finds the patterns that mean something else in the schedulers that use `?`. Amazon EventBridge's sixth field is the year,
+ * and not the second. Quartz counts Sunday as 1.
+ */
+function dialectProblem(fields: readonly string[]): string | null {
+  if (fields.length < 5) return null;
+  const [dayOfMonth, dayOfWeek] = fields.length === 5 ? [2, 4] : [3, 5];
+  const isMisplaced = (field: string, at: number): boolean =>
+    field.includes(':') || (field.includes('?') && at !== dayOfMonth && at !== dayOfWeek);
+  if (fields.some(isMisplaced))
+    return 'its fields must be minute, hour, day of month, month and day of week. A sixth field comes first, and is the second. Only a day can be "?"';
+  if (fields.length > 5 && fields[dayOfMonth] === '?' && /(^|[,+-])\d/.test(String(fields[dayOfWeek])))
+    return 'with "?", name the day of the week, as in MON, because schedulers differ in how they number the days';
+  return null;
 }
 
 export function isDue(nextTime: NextTime, atMs: number): boolean {

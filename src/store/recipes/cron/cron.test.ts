@@ -1,8 +1,10 @@
 // Slow: the quick run omits this file.
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from '../../../exports/coterie.ts';
 import { simulate } from '../../../exports/testing.ts';
+import { timesOf } from '../../api/calls/cron-times.ts';
 import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 
 const EVERY_SECOND = ['* * * * * *'];
@@ -77,6 +79,55 @@ test('a pattern that never fires is reported', async (t) => {
     ['cronNeverRuns', 'cronNeverRuns'],
   );
   assert.match(warnings[0].message, /cron "c" will never run.*'0 0 30 2 \*'/);
+});
+
+test('a time zone or pattern that would be misread is refused, and its usual forms are accepted', async () => {
+  await using store = await open(':memory:');
+  const start = async (pattern, timeZone) => (await store.cron('c', pattern, () => {}, { timeZone })).close();
+  for (const zone of ['', ' ', 'BST', 'ist', 'EST', 'PST', 'ART', 'CEST', 'Atlantis'])
+    await assert.rejects(start('0 3 * * *', zone), { code: 'invalidArgument' }, zone);
+  for (const pattern of [
+    '0 12 * * ? *',
+    '0 12 ? * 2 *',
+    '0 0 12 ? * 2',
+    '0 0 12 ? * MON,6',
+    '? 3 * * *',
+    '0 3:00 * * *',
+  ])
+    await assert.rejects(start(pattern), { code: 'invalidArgument' }, pattern);
+  assert.deepEqual(await store.crons(), []);
+  for (const zone of ['UTC', 'GMT', 'CET', 'Europe/London', 'Asia/Kolkata', 'US/Pacific', 'Japan', 'Etc/UTC'])
+    await start('0 3 * * *', zone);
+  for (const pattern of [
+    '0 0 12 * * ?',
+    '0 0 12 ? * MON#2',
+    '0 3 ? * 1',
+    '0 0 12 * * 1',
+    '@daily',
+    '2199-01-01T00:00:00',
+  ])
+    await start(pattern);
+});
+
+test('a schedule that an earlier release has stored keeps its times, although cron() refuses it', () => {
+  assert.equal(timesOf('0 12 * * ? * UTC')(0), 12 * 60_000);
+  assert.equal(timesOf('0 12 * * * BST')(Date.UTC(2026, 0)), Date.UTC(2026, 0, 1, 6));
+});
+
+test('a store refuses a second cron of one name, until the first has been closed or has failed to start', async () => {
+  await using store = await open(':memory:');
+  const start = (view, pattern = '0 3 1 1 *') => view.cron('c', pattern, () => {});
+  const inUse = { code: 'invalidArgument', message: /cron "c" is already open/ };
+  await assert.rejects(start(store, 'at noon'), /invalid cron pattern/);
+  const starting = start(store);
+  await assert.rejects(start(store), inUse);
+  const first = await starting;
+  await assert.rejects(start(store, '0 4 1 1 *'), inUse);
+  await using _ofTenant = await start(store.namespace('tenant/'));
+  const closing = first.close();
+  await using _second = await start(store);
+  await closing;
+  await assert.rejects(start(store), inUse);
 });
 
 test('onError gets the error of a run', async () => {

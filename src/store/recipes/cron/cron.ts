@@ -1,7 +1,8 @@
+import type { OptionTypes } from '../../../kernel/options.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { op, positive } from '../../client/kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
-import { refuseFilter } from '../../client/kv/options/unsafe-options.ts';
+import { checkOptions, requireFunction } from '../../client/kv/options/check-options.ts';
 import { describeRecipe } from '../../client/kv/scope.ts';
 import { inBackground } from '../../client/kv/traces.ts';
 import { asWrite } from '../../client/kv/transact/outside-writes.ts';
@@ -13,25 +14,25 @@ import { CronSchedule } from './cron-schedule.ts';
 
 export interface CronOptions {
   /**
-   * IANA time zone in which the pattern is evaluated, such as `Europe/Paris`. Default: `UTC`, because machines may have
-   * different local zones.
+   * IANA time zone in which the pattern is evaluated, such as `Europe/Paris`. An abbreviation such as `BST` or `EST` is
+   * refused. Default: `UTC`, because machines may have different local zones.
    */
-  readonly timeZone?: string;
+  readonly timeZone?: string | undefined;
   /**
    * Skips a run that cannot start within this many seconds of its scheduled time, for example because all instances
    * were down. Default: no deadline. After an outage, only the latest due time is made up.
    */
-  readonly startingDeadlineSeconds?: number;
+  readonly startingDeadlineSeconds?: number | undefined;
   /**
    * Time limit for each attempt at a run, in milliseconds. After it the run's signal aborts, and the attempt has failed.
    * A handler that ignores its signal can then overlap with later runs. Default: no limit.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * TTL of the worker's lease. If the process crashes during a run, another process retries the run after this time.
    * Default: 10.
    */
-  readonly ttlSeconds?: number;
+  readonly ttlSeconds?: number | undefined;
   /**
    * Called when a run throws, and with an undefined `run` when an error stops the cron. Default: emits a process
    * warning.
@@ -45,13 +46,16 @@ export interface Run extends Pick<Job<never>, 'attempt' | 'signal' | 'holds' | '
   readonly at: Date;
 }
 
-const CRON_OPTIONS: OptionNames<CronOptions> = {
-  timeZone: true,
-  startingDeadlineSeconds: true,
-  timeoutMs: true,
-  ttlSeconds: true,
-  onError: true,
+const CRON_OPTIONS: OptionTypes<CronOptions> = {
+  timeZone: 'string',
+  startingDeadlineSeconds: 'number',
+  timeoutMs: 'number',
+  ttlSeconds: 'number',
+  onError: 'function',
 };
+
+/** Each store's crons by name. The value is null while the cron is starting. */
+const openCrons = new WeakMap<KeyValueStore, Map<string, QueueWorker<string> | null>>();
 
 /** Starts a worker for a queue whose only jobs are the cron's schedules. See `CronSchedule`. */
 export async function cron(
@@ -61,8 +65,34 @@ export async function cron(
   work: (run: Run) => unknown,
   options: CronOptions,
 ): Promise<Worker> {
-  refuseFilter('cron', options);
-  warnOfUnknownOptions('cron', options, CRON_OPTIONS);
+  requireFunction('the work of cron()', work);
+  checkOptions('cron()', options, CRON_OPTIONS);
+  const crons = openCrons.get(store) ?? new Map<string, QueueWorker<string> | null>();
+  openCrons.set(store, crons);
+  // Two crons of one name would count as two instances, and each run would go to only one of their functions.
+  if (crons.has(name) && !crons.get(name)?.isClosing) {
+    const remedy = 'give each cron its own name, or close the first one';
+    throw new InvalidArgumentError(`${describeRecipe(store, 'cron', name)} is already open on this store: ${remedy}`);
+  }
+  crons.set(name, null);
+  try {
+    const worker = await startWorker(store, name, pattern, work, options);
+    crons.set(name, worker);
+    worker.signal.addEventListener('abort', () => crons.get(name) === worker && crons.delete(name), { once: true });
+    return worker;
+  } catch (error) {
+    crons.delete(name);
+    throw error;
+  }
+}
+
+async function startWorker(
+  store: KeyValueStore,
+  name: string,
+  pattern: string,
+  work: (run: Run) => unknown,
+  options: CronOptions,
+): Promise<QueueWorker<string>> {
   const { timeZone = 'UTC', startingDeadlineSeconds, timeoutMs, ttlSeconds = 10, onError } = options;
   positive(ttlSeconds, 'ttlSeconds');
   if (startingDeadlineSeconds !== undefined) positive(startingDeadlineSeconds, 'startingDeadlineSeconds');
@@ -102,6 +132,6 @@ function toRun(job: Job<string>, schedule: CronSchedule): Run & { toJSON(): obje
   const { attempt, signal, holds, token } = job;
   const at = schedule.timeOf(job);
   const done: Run['done'] = (...operations) => job.done(...operations);
-  const transact: Run['transact'] = (body) => job.transact(body);
+  const transact: Run['transact'] = (...given) => job.transact(...given);
   return { at, attempt, signal, holds, token, done, transact, toJSON: () => ({ at, attempt, token }) };
 }

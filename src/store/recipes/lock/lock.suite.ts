@@ -104,7 +104,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
     it('a lock that is held can be left alone, or waited for until a signal', async () => {
       const held = await store.lock('busy');
       assert.equal(await other.lock('busy', { ifAvailable: true }), null);
-      assert.equal(await other.lock('busy', { ifAvailable: true }, async (lock) => lock), null);
+      assert.equal(await other.lock('busy', { ifAvailable: true }, () => assert.fail('ran without the lock')), null);
       const enough = new Error('enough');
       const impatient = new AbortController();
       const waiting = other.lock('busy', { signal: impatient.signal });
@@ -117,6 +117,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       assert.equal(held.signal.aborted, true);
       await using free = await other.lock('busy', { ifAvailable: true });
       assert.ok(free !== null);
+      assert.equal(await other.lock('idle', { ifAvailable: true }, () => 'ran'), 'ran');
     });
 
     it('a lock is released when its work is done, or throws', async () => {

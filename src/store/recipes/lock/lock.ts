@@ -1,3 +1,4 @@
+import type { OptionTypes } from '../../../kernel/options.ts';
 import {
   enqueue,
   entryExists,
@@ -17,7 +18,6 @@ import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import type { Lease } from '../../client/kv/lease.ts';
 import { op } from '../../client/kv/operations.ts';
 import type { CallOptions } from '../../client/kv/options/call-options.ts';
-import type { OptionNames } from '../../client/kv/options/unknown-options.ts';
 import { asOutageOf, isOutageOf } from '../../client/kv/outage-errors.ts';
 import { keysRead, type TxnResult } from '../../client/kv/results.ts';
 import { inBackground } from '../../client/kv/traces.ts';
@@ -56,7 +56,7 @@ export interface HoldOptions extends CallOptions {
   readonly ttlSeconds?: number;
 }
 
-/** Options for a try-lock. As in the Web Locks API, the call resolves with null instead of waiting. */
+/** Options for a try-lock, which resolves with null instead of waiting. */
 export interface IfAvailable extends HoldOptions {
   readonly ifAvailable: true;
 }
@@ -81,8 +81,12 @@ interface AcquireRequest extends ElectOptions {
   readonly ifAvailable?: boolean;
 }
 
-export const LOCK_OPTIONS: OptionNames<IfAvailable> = { ttlSeconds: true, ifAvailable: true, signal: true };
-export const ELECT_OPTIONS: OptionNames<ElectOptions & IfAvailable> = { value: true, ...LOCK_OPTIONS };
+export const LOCK_OPTIONS: OptionTypes<IfAvailable> = {
+  ttlSeconds: 'number',
+  ifAvailable: 'boolean',
+  signal: 'signal',
+};
+export const ELECT_OPTIONS: OptionTypes<ElectOptions & IfAvailable> = { value: 'custom', ...LOCK_OPTIONS };
 
 const TTL_SECONDS = 10;
 /** How often a holder checks that its key still exists, in case an operator deleted it. */

@@ -16,7 +16,7 @@ const CHUNK_OPERATIONS_MAX = 12;
 
 /** Reads the first keys of a range, without the cost of counting the rest. */
 export function firstKeys(range: Selection, limit: number, shape: ReadShape = {}): RangeRequest {
-  return { ...op.get(range, { ...shape, limit }), uncounted: true };
+  return { ...op.get(range, shape), limit, uncounted: true };
 }
 
 export function bytesOf(operation: Operation): number {

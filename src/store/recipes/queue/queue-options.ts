@@ -1,7 +1,8 @@
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive, wholeNumber } from '../../client/kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { validTtl } from '../../client/kv/ttl.ts';
 import { type RateLimit, validRateLimit } from '../rate-limiter/permits.ts';
 import { validDelay } from './producer/new-jobs.ts';
@@ -76,26 +77,26 @@ export interface QueueSettings extends Required<Omit<QueueOptions, 'timeoutMs' |
   readonly deadLetter: string | undefined;
 }
 
-const QUEUE_OPTIONS: OptionNames<QueueOptions> = {
-  attempts: true,
-  backoffMs: true,
-  backoffMaxMs: true,
-  backoffJitter: true,
-  timeoutMs: true,
-  rateLimit: true,
-  keepResultsMs: true,
-  groupConcurrency: true,
-  deadLetter: true,
+const QUEUE_OPTIONS: OptionTypes<QueueOptions> = {
+  attempts: 'number',
+  backoffMs: 'number',
+  backoffMaxMs: 'number',
+  backoffJitter: 'number',
+  timeoutMs: 'number',
+  rateLimit: 'custom',
+  keepResultsMs: 'number',
+  groupConcurrency: 'number',
+  deadLetter: 'string',
 };
 
 export function toSettings(name: string, options: QueueOptions): QueueSettings {
-  warnOfUnknownOptions('queue', options, QUEUE_OPTIONS);
+  checkOptions('queue()', options, QUEUE_OPTIONS);
   const { attempts = 5, backoffMs = 1_000, backoffMaxMs = BACKOFF_MS_MAX, backoffJitter = 0 } = options;
   const { timeoutMs, rateLimit, keepResultsMs = DEFAULT_KEEP_MS, groupConcurrency = 1, deadLetter } = options;
   if (wholeNumber(keepResultsMs, 'keepResultsMs') > 0) validTtl(keepResultsMs, 'keepResultsMs');
-  if (typeof backoffJitter !== 'number' || !(backoffJitter >= 0 && backoffJitter <= 1))
+  if (!(backoffJitter >= 0 && backoffJitter <= 1))
     throw new InvalidArgumentError(`backoffJitter must be a number from 0 to 1: got ${describe(backoffJitter)}`);
-  const isOtherQueue = typeof deadLetter === 'string' && deadLetter.isWellFormed() && !['', name].includes(deadLetter);
+  const isOtherQueue = deadLetter?.isWellFormed() && !['', name].includes(deadLetter);
   if (deadLetter !== undefined && !isOtherQueue)
     throw new InvalidArgumentError(`deadLetter must be the name of another queue: got ${describe(deadLetter)}`);
   return {
@@ -105,7 +106,7 @@ export function toSettings(name: string, options: QueueOptions): QueueSettings {
     backoffMaxMs: validDelay(backoffMaxMs, 'backoffMaxMs'),
     backoffJitter,
     timeoutMs: timeoutMs === undefined ? undefined : positive(timeoutMs, 'timeoutMs'),
-    rateLimit: rateLimit === undefined ? undefined : validRateLimit('rateLimit', rateLimit),
+    rateLimit: rateLimit === undefined ? undefined : validRateLimit('"rateLimit"', rateLimit),
     keepResultsMs,
     groupConcurrency: positive(groupConcurrency, 'groupConcurrency'),
     deadLetter,

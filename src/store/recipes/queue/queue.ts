@@ -1,3 +1,4 @@
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import type { Operation } from '../../api/kv_pb.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
@@ -5,19 +6,12 @@ import { asHandleOf } from '../../client/kv/handles.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { op, positive } from '../../client/kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../client/kv/options/call-options.ts';
-import { type OptionNames, unknownNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
-import {
-  checkWriteOptions,
-  givenUnknownNames,
-  refuseFilter,
-  unsupported,
-} from '../../client/kv/options/unsafe-options.ts';
+import { checkOptions, refuseOptions, requireFunction } from '../../client/kv/options/check-options.ts';
 import { scan } from '../../client/kv/scan.ts';
 import { describeRecipe } from '../../client/kv/scope.ts';
 import { asWrite } from '../../client/kv/transact/outside-writes.ts';
 import { joinTransaction, type OpenTransaction } from '../../client/kv/transact/transact.ts';
 import type { Transaction } from '../../client/kv/transact/transaction.ts';
-import { warnOnce } from '../../client/kv/warnings.ts';
 import { keyPrefix } from '../names.ts';
 import { changeDelay, changingDelayIn } from './admin/change-delay.ts';
 import { type DrainCursor, drainQueue } from './admin/drain-queue.ts';
@@ -34,6 +28,8 @@ import {
   type AddOptions,
   type DebounceOption,
   type DuplicateOption,
+  JOB_OPTIONS,
+  type JobOptions,
   type NewJob,
   NewJobs,
   toDelayMs,
@@ -126,26 +122,30 @@ export interface Queue<T, Result = unknown> {
    */
   list(state: JobState, options?: ListJobsOptions): AsyncIterable<JobStatus<T>>;
   /**
-   * Puts a failed job at the end of the queue or of its group, and resets its attempts. Without `id`, requeues all failed jobs. Resolves with the number
-   * requeued. A job whose `debounceKey` has a newer value is discarded instead.
+   * Puts a failed job at the end of the queue or of its group, and resets its attempts. Without an argument, requeues
+   * all failed jobs; an explicit `undefined` is refused. Resolves with the number requeued. A job whose `debounceKey` has a
+   * newer value is discarded instead.
    */
-  retry(id?: string): Promise<number>;
+  retry(...id: [id: string] | []): Promise<number>;
   /**
    * Deletes a failed job. Without an argument, deletes all failed jobs; an explicit `undefined` is refused. Resolves with
    * the number deleted.
    */
-  discard(id?: string): Promise<number>;
+  discard(...id: [id: string] | []): Promise<number>;
 }
 
-const RESULT_OPTIONS: OptionNames<ResultOptions> = { onProgress: true, signal: true };
-const LIST_OPTIONS: OptionNames<ListJobsOptions> = { limit: true, signal: true };
-const WORK_OPTIONS: OptionNames<WorkOptions> = {
-  concurrency: true,
-  ttlSeconds: true,
-  batchCompletions: true,
-  onError: true,
+const RESULT_OPTIONS: OptionTypes<ResultOptions> = { onProgress: 'function', signal: 'signal' };
+const LIST_OPTIONS: OptionTypes<ListJobsOptions> = { limit: 'custom', signal: 'signal' };
+const WORK_OPTIONS: OptionTypes<WorkOptions> = {
+  concurrency: 'number',
+  ttlSeconds: 'number',
+  batchCompletions: 'boolean',
+  onError: 'function',
 };
-const ADD_MANY_OPTIONS: OptionNames<DuplicateOption & CallOptions> = { onDuplicate: true, signal: true };
+const DUPLICATE_OPTION: OptionTypes<DuplicateOption> = { onDuplicate: 'function' };
+const ADD_MANY_OPTIONS: OptionTypes<DuplicateOption & CallOptions> = { ...DUPLICATE_OPTION, ...CALL_OPTIONS };
+const ADD_OPTIONS: OptionTypes<JobOptions & DuplicateOption & CallOptions> = { ...JOB_OPTIONS, ...ADD_MANY_OPTIONS };
+const ADD_IN_OPTIONS: OptionTypes<JobOptions & DuplicateOption> = { ...JOB_OPTIONS, ...DUPLICATE_OPTION };
 
 export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   readonly #store: KeyValueStore;
@@ -170,6 +170,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
 
   add(value: T, options: AddOptions & DebounceOption & DuplicateOption & CallOptions = {}): Promise<string> {
     return this.#spans.send(async (span) => {
+      checkOptions('add()', options, ADD_OPTIONS);
       const { id, txn, debounced } = this.#newJobs.one(value, options, span);
       const onDuplicate = duplicateListener(options);
       if (debounced !== null) {
@@ -186,8 +187,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
 
   addMany(jobs: readonly NewJob<T>[], options: DuplicateOption & CallOptions = {}): Promise<string[]> {
     return this.#spans.send(async (span) => {
-      refuseFilter('addMany', options);
-      warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
+      checkOptions('addMany()', options, ADD_MANY_OPTIONS);
       const additions = this.#newJobs.many(jobs, span);
       return await asWrite(this.#store, 'queue.addMany()', () =>
         addMany(this.#store, this.#destination, additions, duplicateListener(options), { signal: options.signal }),
@@ -196,6 +196,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   adds(value: T, options: AddOptions = {}): Operation {
+    checkOptions('adds()', options, JOB_OPTIONS);
     const { txn, debounced } = this.#spans.create((span) => this.#newJobs.one(value, options, span));
     if (debounced !== null) {
       const remedy = 'use queue.in(tx).add() in store.transact() or job.transact()';
@@ -208,13 +209,14 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     const open = joinTransaction(this.#store, transaction, `queue "${this.#settings.name}"`);
     const listener = (options: DuplicateOption) =>
       options.onDuplicate === undefined ? null : duplicateListener(options);
-    const add = (value: T, options: AddOptions & DuplicateOption = {}) =>
-      this.#spans.create((span) =>
+    const add = (value: T, options: AddOptions & DuplicateOption = {}) => {
+      checkOptions('in(tx).add()', options, ADD_IN_OPTIONS);
+      return this.#spans.create((span) =>
         addInTransaction(open, this.#destination, this.#newJobs.one(value, options, span), listener(options)),
       );
+    };
     const addMany = (jobs: readonly NewJob<T>[], options: DuplicateOption = {}) => {
-      refuseFilter('addMany', options);
-      warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
+      checkOptions('in(tx).addMany()', options, DUPLICATE_OPTION);
       return this.#spans.create((span) =>
         addManyInTransaction(open, this.#destination, this.#newJobs.many(jobs, span), listener(options)),
       );
@@ -229,7 +231,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   async #cancelIn(open: OpenTransaction, given: string, options: CallOptions): Promise<boolean> {
-    checkWriteOptions('cancel', options, CALL_OPTIONS);
+    checkOptions('cancel()', options, CALL_OPTIONS);
     const id = toId(given);
     return changeInTransaction(open, this.#keys, { call: 'cancel()', id, signal: options.signal }, () =>
       cancellingIn(open, this.#keys, this.#outcomes, id),
@@ -237,7 +239,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   async #changeDelayIn(open: OpenTransaction, given: string, givenMs: number, options: CallOptions): Promise<boolean> {
-    checkWriteOptions('changeDelay', options, CALL_OPTIONS);
+    checkOptions('changeDelay()', options, CALL_OPTIONS);
     const [delayMs, id] = [toNewDelayMs(givenMs), toId(given)];
     return changeInTransaction(open, this.#keys, { call: 'changeDelay()', id, signal: options.signal }, () =>
       changingDelayIn(open, this.#store.clock, this.#keys, id, delayMs),
@@ -245,11 +247,9 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   work(handler: (job: Job<T, Result>) => unknown, options: WorkOptions<T> = {}): Worker<T, Result> {
-    refuseFilter('work', options);
-    warnOfUnknownOptions('work', options, WORK_OPTIONS);
+    requireFunction('the handler of work()', handler);
+    checkOptions('work()', options, WORK_OPTIONS);
     const { concurrency = 1, ttlSeconds = 10, batchCompletions = false, onError } = options;
-    if (typeof batchCompletions !== 'boolean')
-      throw new InvalidArgumentError(`batchCompletions must be true or false: got ${describe(batchCompletions)}`);
     const { name, timeoutMs, rateLimit, groupConcurrency } = this.#settings;
     const worker: Worker<T> = new QueueWorker<T>(this.#store, this.#keys, {
       label: describeRecipe(this.#store, 'queue', name),
@@ -268,29 +268,28 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   async result(id: string, options: ResultOptions = {}): Promise<Result> {
-    warnOfUnknownOptions('result', options, RESULT_OPTIONS);
+    checkOptions('result()', options, RESULT_OPTIONS);
     const { name, keepResultsMs } = this.#settings;
-    requireListener('onProgress', options.onProgress);
     if (keepResultsMs === 0)
       throw new InvalidArgumentError(`result() needs a keepResultsMs above 0: queue "${name}" has 0`);
     return (await this.#results.wait(toId(id), options)) as Result;
   }
 
   async get(id: string, options: CallOptions = {}): Promise<JobDetails<T, Result> | null> {
-    warnOfUnknownOptions('queue.get', options, CALL_OPTIONS);
+    checkOptions('queue.get()', options, CALL_OPTIONS);
     const valid = toId(id);
     return toDetails<T, Result>(valid, await findJob(this.#store, this.#keys, valid, options));
   }
 
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkWriteOptions('cancel', options, CALL_OPTIONS);
+    checkOptions('cancel()', options, CALL_OPTIONS);
     return asWrite(this.#store, 'queue.cancel()', () =>
       cancelJob(this.#store, this.#keys, this.#outcomes, toId(id), options),
     );
   }
 
   async changeDelay(id: string, delayMs: number, options: CallOptions = {}): Promise<boolean> {
-    checkWriteOptions('changeDelay', options, CALL_OPTIONS);
+    checkOptions('changeDelay()', options, CALL_OPTIONS);
     const validMs = toNewDelayMs(delayMs);
     return asWrite(this.#store, 'queue.changeDelay()', () =>
       changeDelay(this.#store, this.#keys, toId(id), validMs, options),
@@ -298,14 +297,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   async drain(options: CallOptions = {}): Promise<number> {
-    // Any other argument may be meant to spare some jobs, as `false` is in BullMQ.
-    const unknown = typeof options === 'object' && options !== null ? unknownNames(options, CALL_OPTIONS) : [options];
-    if (unknown.length > 0)
-      throw unsupported(
-        'drain',
-        describe(unknown[0]),
-        'it removes all waiting and delayed jobs; cancel(id) removes one',
-      );
+    checkOptions('drain()', options, CALL_OPTIONS);
     const { revision } = await this.#store.commit({ success: [op.count(this.#keys.paused)] }, options);
     let cursor: DrainCursor = { revision, start: '', removed: 0, removedBeforePass: 0 };
     for await (const next of drainQueue(this.#store, this.#keys, this.#outcomes, cursor, options)) cursor = next;
@@ -313,25 +305,22 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   async pause(options: CallOptions = {}): Promise<void> {
-    refuseFilter('pause', options);
-    refuseGroup(options);
-    warnOfUnknownOptions('pause', options, CALL_OPTIONS);
+    checkOptions('pause()', options, CALL_OPTIONS);
     await this.#store.put(this.#keys.paused, '', { signal: options.signal });
   }
 
   async resume(options: CallOptions = {}): Promise<void> {
-    refuseFilter('resume', options);
-    warnOfUnknownOptions('resume', options, CALL_OPTIONS);
+    checkOptions('resume()', options, CALL_OPTIONS);
     await this.#store.delete(this.#keys.paused, { signal: options.signal });
   }
 
   async isPaused(options: CallOptions = {}): Promise<boolean> {
-    warnOfUnknownOptions('isPaused', options, CALL_OPTIONS);
+    checkOptions('isPaused()', options, CALL_OPTIONS);
     return (await this.#store.get(this.#keys.paused, { signal: options.signal })) !== null;
   }
 
   async counts(options: CallOptions = {}): Promise<Record<JobState, number>> {
-    warnOfUnknownOptions('counts', options, READ_OPTIONS);
+    checkOptions('counts()', options, READ_OPTIONS);
     const ranges = JobState.flatMap((state) => this.#keys.stateRanges(state).map((range) => ({ state, range })));
     const { results } = await this.#store.commit({ success: ranges.map(({ range }) => op.count(range)) }, options);
     const counts = { waiting: 0, delayed: 0, active: 0, failed: 0 };
@@ -343,34 +332,27 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   list(state: JobState, options: ListJobsOptions = {}): AsyncIterable<JobStatus<T>> {
-    warnOfUnknownOptions('queue.list', options, LIST_OPTIONS);
-    if (!JobState.includes(state)) {
-      const message = `list() returns nothing for the unknown state ${describe(state)}: the states are ${JobState.join(', ')}`;
-      warnOnce('unknownOption', `list ${state}`, message);
-    }
+    checkOptions('queue.list()', options, LIST_OPTIONS);
+    if (!JobState.includes(state))
+      throw new InvalidArgumentError(`a job's state must be one of ${JobState.join(', ')}: got ${describe(state)}`);
     return { [Symbol.asyncIterator]: () => listJobs<T>(this.#store, this.#keys, state, options) };
   }
 
-  async retry(id?: string, options?: unknown): Promise<number> {
-    refuseFilter('retry', options);
+  async retry(...given: unknown[]): Promise<number> {
+    const id = selectedId('retry()', given);
     return this.#resolveFailed(id, (job) => retryJob(this.#store, this.#keys, this.#outcomes, job));
   }
 
-  async discard(...given: [id?: string, options?: unknown]): Promise<number> {
-    refuseFilter('discard', given[1]);
-    if (given.length > 0 && given[0] === undefined) {
-      const remedy = 'to delete every failed job, call discard() without an argument';
-      throw new InvalidArgumentError(`discard() got undefined as the job's id, and deleted nothing: ${remedy}`);
-    }
-    return this.#resolveFailed(given[0], (job) => discardJob(this.#store, this.#keys, this.#outcomes, job));
+  async discard(...given: unknown[]): Promise<number> {
+    const id = selectedId('discard()', given);
+    return this.#resolveFailed(id, (job) => discardJob(this.#store, this.#keys, this.#outcomes, job));
   }
 
   /** Calls `resolve` for the failed job `id`, or for all failed jobs. Returns the number of jobs that it changed. */
-  async #resolveFailed(id: string | undefined, resolve: (job: StateKey) => Promise<boolean>): Promise<number> {
+  async #resolveFailed(id: string | null, resolve: (job: StateKey) => Promise<boolean>): Promise<number> {
     const [store, keys] = [this.#store, this.#keys];
-    if (id === null || id === '') return 0;
-    if (id !== undefined) {
-      const job = await findJob(store, keys, toId(id), {}, ['failed']);
+    if (id !== null) {
+      const job = await findJob(store, keys, id, {}, ['failed']);
       return Number(job.type === 'queued' && job.stateKey.state === 'failed' && (await resolve(job.stateKey)));
     }
     // Leave out the jobs that fail again meanwhile.
@@ -385,12 +367,15 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 }
 
-function refuseGroup(options: unknown): void {
-  if (typeof options !== 'object' || options === null || !givenUnknownNames(options, CALL_OPTIONS).includes('group'))
-    return;
-  const advice =
-    "it pauses the whole queue. To hold back one group, call job.retryAfter() in the handler of that group's jobs";
-  throw unsupported('pause', '"group"', advice);
+/** Returns null for all failed jobs. Only a call without arguments selects those, so that an unset variable cannot. */
+function selectedId(call: string, given: readonly unknown[]): string | null {
+  if (given.length === 0) return null;
+  const [id, surplus, array] = given;
+  refuseOptions(call, surplus, array);
+  if (id !== undefined) return toId(id);
+  throw new InvalidArgumentError(
+    `${call} got undefined as the job's id: for every failed job, call it without an argument`,
+  );
 }
 
 function toNewDelayMs(delayMs: number | undefined): number {
@@ -398,12 +383,6 @@ function toNewDelayMs(delayMs: number | undefined): number {
   throw new InvalidArgumentError('changeDelay() needs a delay in milliseconds, or 0 to run the job now: got undefined');
 }
 
-function requireListener(name: string, listener: unknown): void {
-  if (listener !== undefined && typeof listener !== 'function')
-    throw new InvalidArgumentError(`${name} must be a function: got ${describe(listener)}`);
-}
-
 function duplicateListener({ onDuplicate }: DuplicateOption): (id: string) => void {
-  requireListener('onDuplicate', onDuplicate);
   return (id) => callListener(`onDuplicate of job "${id}"`, () => onDuplicate?.(id));
 }

@@ -14,6 +14,7 @@
  * below the prefix. Buckets directly below the prefix, which is where 0.3 stored them, count for every window.
  */
 
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import type { Compare, Operation, RangeRequest } from '../../api/kv_pb.ts';
@@ -21,7 +22,7 @@ import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { compare, op, positive } from '../../client/kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { keysRead } from '../../client/kv/results.ts';
 import { validTtl } from '../../client/kv/ttl.ts';
 
@@ -69,7 +70,7 @@ type PackedPermits = readonly [
   own: readonly [key: PackedKey, untilMs: number] | null,
 ];
 
-const OPTIONS: OptionNames<RateLimit> = { limit: true, windowMs: true };
+const OPTIONS: OptionTypes<RateLimit> = { limit: 'number', windowMs: 'number' };
 /** Up to this limit, each write gets its own bucket. Above it, a client adds to its bucket for a share of the window. */
 const EXACT_LIMIT_MAX = 32;
 const BUCKET_SHARE = 1 / 16;
@@ -79,7 +80,7 @@ const REVISION_DIGITS = 16;
 export function validRateLimit(call: string, rate: RateLimit): RateLimit {
   if (typeof rate !== 'object' || rate === null)
     throw new InvalidArgumentError(`${call} needs { limit, windowMs }: got ${describe(rate)}`);
-  warnOfUnknownOptions(call, rate, OPTIONS);
+  checkOptions(call, rate, OPTIONS);
   return { limit: positive(rate.limit, 'limit'), windowMs: validTtl(rate.windowMs, 'windowMs') };
 }
 

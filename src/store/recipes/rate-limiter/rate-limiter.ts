@@ -7,8 +7,7 @@ import { rejectForCaller } from '../../client/kv/caller-stack.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../client/kv/options/call-options.ts';
-import { warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
-import { refuseFilter } from '../../client/kv/options/unsafe-options.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { keysRead } from '../../client/kv/results.ts';
 import { keyPrefix } from '../names.ts';
 import { Permits, type RateLimit, validRateLimit } from './permits.ts';
@@ -77,14 +76,13 @@ export class RateLimiters {
 
   named(name: string, options: RateLimit): RateLimiter {
     const prefix = keyPrefix('limiter', name);
-    const rate = validRateLimit('rateLimiter', options);
+    const rate = validRateLimit('rateLimiter()', options);
     return {
       take: async (key = '', callOptions = {}) => {
         if (typeof key !== 'string')
           throw new InvalidArgumentError(`a rate limiter's key must be a string: got ${describe(key)}`);
         toBytes(key, "a rate limiter's key");
-        refuseFilter('take', callOptions);
-        warnOfUnknownOptions('take', callOptions, CALL_OPTIONS);
+        checkOptions('take()', callOptions, CALL_OPTIONS);
         callOptions.signal?.throwIfAborted();
         return this.#limitedKey(`${prefix}${encodeURIComponent(key)}/`, rate).take(callOptions.signal);
       },

@@ -6,6 +6,7 @@
  * there was none if all compacted revisions but one published a message that remains. An older message that remains is
  * no proof, because messages expire out of order: publishers have their own leases, and may differ in `keepSeconds`.
  */
+
 import { isWaiter } from '../../api/lock-keys.ts';
 import { RefusedError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
@@ -13,6 +14,7 @@ import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { op, type ReadShape } from '../../client/kv/operations.ts';
 import { keysRead } from '../../client/kv/results.ts';
 import { WatchCompactedError } from '../../client/kv/watch-position.ts';
+import type { WatchStart } from '../../client/kv/watch-start.ts';
 import { comparePositions, isAfter } from './positions.ts';
 
 /** A part of a topic in which messages may have expired before a subscriber received them. */
@@ -34,16 +36,11 @@ export class Subscription {
   readonly #store: KeyValueStore;
   readonly #keys: { readonly prefix: string };
   readonly #onPossibleGap: (gap: PossibleGap) => unknown;
-  readonly #signal: AbortSignal | undefined;
+  readonly #signal: AbortSignal;
   /** First revision whose messages have not all been read. */
   #next = 0;
 
-  constructor(
-    store: KeyValueStore,
-    prefix: string,
-    onPossibleGap: (gap: PossibleGap) => unknown,
-    signal: AbortSignal | undefined,
-  ) {
+  constructor(store: KeyValueStore, prefix: string, onPossibleGap: (gap: PossibleGap) => unknown, signal: AbortSignal) {
     this.#store = store;
     this.#keys = { prefix };
     this.#onPossibleGap = onPossibleGap;
@@ -51,10 +48,9 @@ export class Subscription {
   }
 
   /** Yields the keys of the messages after a position, or of new messages. */
-  async *messages(after: number | undefined): AsyncGenerator<KeyValue, never> {
+  async *messages(after: number | WatchStart): AsyncGenerator<KeyValue, never> {
     const signal = this.#signal;
-    // As at the start of a watch, the read never runs, so the revision is available even while the topic's shard is down.
-    const start = after ?? (await this.#store.commit({ failure: [op.count(this.#keys)] }, { signal })).revision;
+    const start = typeof after === 'number' ? after : (await after(signal)) - 1;
     this.#next = Math.floor(start) + 1;
     // The messages delivered of the latest revision. A compaction can end the watch within a very large one.
     const delivered = new Set<string>();

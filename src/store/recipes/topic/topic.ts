@@ -1,12 +1,12 @@
-import { describe } from '../../../kernel/text/describe-value.ts';
+import type { OptionTypes } from '../../../kernel/options.ts';
+import { toKey } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { interruptible } from '../../client/kv/interruptible.ts';
 import { toJson } from '../../client/kv/json-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { op, positive, wholeNumber } from '../../client/kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../client/kv/options/call-options.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
-import { refuseFilter, refuseLongerRetention } from '../../client/kv/options/unsafe-options.ts';
+import { checkOptions, refuseOptions } from '../../client/kv/options/check-options.ts';
 import { describeRecipe } from '../../client/kv/scope.ts';
 import { backgroundIterator } from '../../client/kv/traces.ts';
 import { asWrite } from '../../client/kv/transact/outside-writes.ts';
@@ -14,6 +14,7 @@ import { joinTransaction, type OpenTransaction } from '../../client/kv/transact/
 import type { Transaction } from '../../client/kv/transact/transaction.ts';
 import { TTL_MS_MAX } from '../../client/kv/ttl.ts';
 import { warn } from '../../client/kv/warnings.ts';
+import { startsFromNow, type WatchStart } from '../../client/kv/watch-start.ts';
 import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';
 import { keySuffix, MESSAGES_PER_TRANSACTION_MAX, positionOf } from './positions.ts';
 import { type PossibleGap, Subscription } from './subscription.ts';
@@ -27,8 +28,8 @@ export interface TopicOptions {
 
 export interface SubscribeOptions extends CallOptions {
   /**
-   * Delivers the messages published after this revision, starting with the oldest one still retained. Default: only new
-   * messages.
+   * Delivers the messages published after this revision, starting with the oldest one still retained. Default: only the
+   * messages published after the call.
    */
   readonly after?: number;
   /**
@@ -72,8 +73,12 @@ interface Batch {
 /** Each transaction's batches by topic prefix. */
 const batches = new WeakMap<OpenTransaction, Map<string, Batch>>();
 
-const TOPIC_OPTIONS: OptionNames<TopicOptions> = { keepSeconds: true };
-const SUBSCRIBE_OPTIONS: OptionNames<SubscribeOptions> = { after: true, onPossibleGap: true, signal: true };
+const TOPIC_OPTIONS: OptionTypes<TopicOptions> = { keepSeconds: 'number' };
+const SUBSCRIBE_OPTIONS: OptionTypes<SubscribeOptions> = {
+  after: 'number',
+  onPossibleGap: 'function',
+  signal: 'signal',
+};
 
 export class StoredTopic<T> implements Topic<T> {
   readonly #store: KeyValueStore;
@@ -82,9 +87,8 @@ export class StoredTopic<T> implements Topic<T> {
   readonly #ttlMs: number;
 
   constructor(store: KeyValueStore, name: string, options: TopicOptions) {
-    warnOfUnknownOptions('topic', options, TOPIC_OPTIONS);
+    checkOptions('topic()', options, TOPIC_OPTIONS);
     const { keepSeconds = 3_600 } = options;
-    if (options.keepSeconds === undefined) refuseLongerRetention('topic', options, TOPIC_OPTIONS, keepSeconds);
     this.#store = store;
     this.#name = name;
     this.#prefix = keyPrefix('topic', name);
@@ -92,8 +96,7 @@ export class StoredTopic<T> implements Topic<T> {
   }
 
   async publish(value: T, options: CallOptions = {}): Promise<number> {
-    refuseFilter('publish', options);
-    warnOfUnknownOptions('publish', options, CALL_OPTIONS);
+    checkOptions('publish()', options, CALL_OPTIONS);
     const { signal } = options;
     const text = toJson(value, 'a message');
     const put = () => this.#store.put(this.#newKey(), text, { ttlMs: this.#ttlMs, signal });
@@ -103,25 +106,26 @@ export class StoredTopic<T> implements Topic<T> {
   in(transaction: Transaction): TopicInTransaction<T> {
     const open = joinTransaction(this.#store, transaction, `topic "${this.#name}"`);
     return {
-      publish: (value, options?: unknown) => {
-        refuseFilter('publish', options);
+      publish: (value, surplus?: unknown, array?: unknown) => {
+        refuseOptions('in(tx).publish()', surplus, array);
         this.#publishIn(open, value);
       },
     };
   }
 
   subscribe(options: SubscribeOptions = {}): AsyncIterable<Message<T>> {
-    warnOfUnknownOptions('subscribe', options, SUBSCRIBE_OPTIONS);
+    checkOptions('subscribe()', options, SUBSCRIBE_OPTIONS);
     const { after, signal, onPossibleGap = (gap) => this.#warnOf(gap) } = options;
-    if (after !== undefined) wholeNumber(typeof after === 'number' ? Math.floor(after) : after, 'after');
-    if (typeof onPossibleGap !== 'function')
-      throw new InvalidArgumentError(`onPossibleGap must be a function: got ${describe(onPossibleGap)}`);
+    if (after !== undefined) wholeNumber(Math.floor(after), 'after');
+    const nextStart = after === undefined ? startsFromNow(this.#store, toKey(this.#prefix)) : () => after;
     const subscribe = (until: AbortSignal) =>
-      backgroundIterator(this.#messages(new Subscription(this.#store, this.#prefix, onPossibleGap, until), after));
+      backgroundIterator(
+        this.#messages(new Subscription(this.#store, this.#prefix, onPossibleGap, until), nextStart()),
+      );
     return { [Symbol.asyncIterator]: () => interruptible(signal, subscribe) };
   }
 
-  async *#messages(subscription: Subscription, after: number | undefined): AsyncGenerator<Message<T>> {
+  async *#messages(subscription: Subscription, after: number | WatchStart): AsyncGenerator<Message<T>> {
     for await (const kv of subscription.messages(after)) yield { value: kv.json() as T, revision: positionOf(kv) };
   }
 

@@ -1,5 +1,5 @@
+import type { OptionTypes } from '../../../../kernel/options.ts';
 /** The options that all calls share, and those of `get`, `count` and `increment`. */
-import type { OptionNames } from './unknown-options.ts';
 
 /** Options that every call accepts. */
 export interface CallOptions {
@@ -15,17 +15,17 @@ export interface ReadOptions extends CallOptions {
    * Default: `linearizable`, which sees every write acknowledged before the read began. A `stale` read is served from
    * one member's local state: it needs no quorum, but may miss recent writes. etcd calls this `serializable`.
    */
-  readonly consistency?: 'linearizable' | 'stale';
+  readonly consistency?: 'linearizable' | 'stale' | undefined;
 }
 
 export interface GetOptions extends ReadOptions {
   /** Revision to read at. Default: the latest. */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
 }
 
 export interface CountOptions extends ReadOptions {
   /** Revision to count at. Default: the latest. */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
 }
 
 export interface IncrementOptions extends CallOptions {
@@ -33,6 +33,6 @@ export interface IncrementOptions extends CallOptions {
   readonly ttlMs?: number | undefined;
 }
 
-export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true };
-export const READ_OPTIONS: OptionNames<ReadOptions> = { consistency: true, signal: true };
-export const GET_OPTIONS: OptionNames<GetOptions> = { revision: true, ...READ_OPTIONS };
+export const CALL_OPTIONS: OptionTypes<CallOptions> = { signal: 'signal' };
+export const READ_OPTIONS: OptionTypes<ReadOptions> = { consistency: ['linearizable', 'stale'], signal: 'signal' };
+export const GET_OPTIONS: OptionTypes<GetOptions> = { revision: 'number', ...READ_OPTIONS };

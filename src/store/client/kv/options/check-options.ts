@@ -1,5 +1,8 @@
 import { type OptionTable, optionsProblem } from '../../../../kernel/options.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../errors.ts';
+
+const NO_OPTIONS: OptionTable = {};
 
 /**
  * Applies the rule of `kernel/options.ts` to a call of the store.
@@ -9,4 +12,22 @@ import { InvalidArgumentError } from '../errors.ts';
 export function checkOptions(subject: string, options: unknown, table: OptionTable): void {
   const problem = optionsProblem(subject, options, table);
   if (problem !== null) throw new InvalidArgumentError(problem);
+}
+
+/** Returns the options of a call that may be the callback of `map`, which passes an index and its array instead. */
+export function unlessMapped<Options>(options: Options, array: unknown): Options | undefined {
+  return typeof options === 'number' && Array.isArray(array) ? undefined : options;
+}
+
+/**
+ * For a call that has no options, although a caller might expect it to take a condition or a limit.
+ * @param array  the argument after `surplus`
+ */
+export function refuseOptions(subject: string, surplus: unknown, array?: unknown): void {
+  checkOptions(subject, unlessMapped(surplus, array), NO_OPTIONS);
+}
+
+/** @param what  names the argument in the error */
+export function requireFunction(what: string, value: unknown): void {
+  if (typeof value !== 'function') throw new InvalidArgumentError(`${what} must be a function: got ${describe(value)}`);
 }

@@ -5,6 +5,7 @@
  * intermediate sum within its bounds. If the commit fails, the client reads the key to tell a bound from a conflict.
  */
 
+import type { OptionTypes } from '../../../../kernel/options.ts';
 import { describe } from '../../../../kernel/text/describe-value.ts';
 import type { Compare, PutRequest } from '../../../api/kv_pb.ts';
 import { decimalIn, isSafeInteger } from '../../../machine/txn/decimal.ts';
@@ -12,8 +13,7 @@ import { toText } from '../bytes.ts';
 import { incrementRefusal, validateAmount } from '../counter.ts';
 import { InvalidArgumentError, OutOfBoundsError } from '../errors.ts';
 import { compare, op } from '../operations.ts';
-import { adviceFor, type OptionNames, unknownNames } from '../options/unknown-options.ts';
-import { unsupported } from '../options/unsafe-options.ts';
+import { checkOptions } from '../options/check-options.ts';
 import type { Transaction } from './transaction.ts';
 
 export type AddOptions = NonNullable<Parameters<Transaction['add']>[2]>;
@@ -33,14 +33,10 @@ export interface Addition {
   readonly terms: readonly [Term, ...Term[]];
 }
 
-const OPTIONS: OptionNames<AddOptions> = { min: true, max: true, ttlMs: true };
+const OPTIONS: OptionTypes<AddOptions> = { min: 'number', max: 'number', ttlMs: 'number' };
 
-/** Refuses every unknown option, because it may be a misnamed bound. */
 export function toTerm(by: number, options: AddOptions): Term {
-  if (typeof options !== 'object' || options === null || Array.isArray(options))
-    throw unsupported('tx.add', describe(options), 'pass its bounds as { min, max }');
-  const [unknown] = unknownNames(options, OPTIONS);
-  if (unknown !== undefined) throw unsupported('tx.add', `"${unknown}"`, adviceFor(unknown, OPTIONS));
+  checkOptions('tx.add()', options, OPTIONS);
   validateAmount(by, options);
   const min = validBound('min', options.min, Number.MIN_SAFE_INTEGER);
   const max = validBound('max', options.max, Number.MAX_SAFE_INTEGER);

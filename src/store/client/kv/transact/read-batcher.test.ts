@@ -22,7 +22,7 @@ const store = new BackedStore({
 after(() => other.close());
 beforeEach(() => {
   onRequest = () => {};
-  return other.delete({ prefix: '' });
+  return other.delete({ all: true });
 });
 
 const times = (length, call) => Promise.all(Array.from({ length }, (_, at) => call(at)));

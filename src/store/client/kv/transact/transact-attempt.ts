@@ -1,19 +1,20 @@
 /** One run of a transaction's body: its snapshot, its read set and its buffered writes. */
 
+import type { OptionTypes } from '../../../../kernel/options.ts';
 import { compareBytes, toByteString } from '../../../api/byte-string.ts';
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { type KeyRange, type Span, spanOf } from '../../../api/span.ts';
+import { NO_BYTES } from '../../../api/wire.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
 import { type Bytes, toBytes, toKey } from '../bytes.ts';
 import { rejectForCaller } from '../caller-stack.ts';
-import { incremented, validateIncrement } from '../counter.ts';
+import { incremented, validateAmount } from '../counter.ts';
 import { InvalidArgumentError, RefusedError } from '../errors.ts';
 import type { KeyValue } from '../key-value.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
-import { compare, op, PUT_OPTIONS, type PutShape, wholeNumber } from '../operations.ts';
+import { compare, op, type PutShape, putRequest, upperLimit } from '../operations.ts';
 import type { CallOptions, IncrementOptions } from '../options/call-options.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../options/unknown-options.ts';
-import { checkWriteOptions } from '../options/unsafe-options.ts';
+import { checkOptions, refuseOptions } from '../options/check-options.ts';
 import { keysRead, type TxnResult } from '../results.ts';
 import { type Selection, toKeyRange } from '../selection.ts';
 import { type Addition, type AddOptions, boundsOf, evaluate, toTerm } from './addition.ts';
@@ -27,12 +28,14 @@ import { type OwnWrite, RangeRead } from './transact-range.ts';
 import type { TransactionRangeOptions } from './transaction.ts';
 import type { ReadWriteSet } from './turns.ts';
 
-const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
-  limit: true,
-  order: true,
-  keysOnly: true,
-  pageSize: true,
+const RANGE_OPTIONS: OptionTypes<TransactionRangeOptions> = {
+  limit: 'number',
+  order: ['ascend', 'descend'],
+  keysOnly: 'boolean',
+  pageSize: 'number',
 };
+const PUT_OPTIONS: OptionTypes<Pick<PutShape, 'ttlMs' | 'lease'>> = { ttlMs: 'number', lease: 'custom' };
+const INCREMENT_OPTIONS: OptionTypes<Pick<IncrementOptions, 'ttlMs'>> = { ttlMs: 'number' };
 
 interface TrackedRead {
   readonly key: Uint8Array;
@@ -75,7 +78,8 @@ export class Attempt implements OpenTransaction {
     this.#options = options;
   }
 
-  async get(key: Bytes): Promise<KeyValue | null> {
+  async get(key: Bytes, surplus?: unknown, array?: unknown): Promise<KeyValue | null> {
+    refuseOptions('tx.get()', surplus, array);
     const [kv = null] = await this.getMany([key]);
     return kv;
   }
@@ -100,9 +104,9 @@ export class Attempt implements OpenTransaction {
 
   range(keys: Selection, options: TransactionRangeOptions = {}): AsyncIterable<KeyValue> {
     this.checkOpen();
-    warnOfUnknownOptions('tx.range', options, RANGE_OPTIONS);
+    checkOptions('tx.range()', options, RANGE_OPTIONS);
     const range = toKeyRange(keys);
-    wholeNumber(options.limit, 'limit');
+    upperLimit(options.limit, 'limit');
     return { [Symbol.asyncIterator]: () => this.#scan(keys, range, options, this.#writes) };
   }
 
@@ -126,13 +130,13 @@ export class Attempt implements OpenTransaction {
   }
 
   put(key: Bytes, value: Bytes, options: Pick<PutShape, 'ttlMs' | 'lease'> = {}): void {
-    checkWriteOptions('tx.put', options, PUT_OPTIONS);
-    this.#write(op.put(key, value, options));
+    checkOptions('tx.put()', options, PUT_OPTIONS);
+    this.#write(putRequest(key, value, options));
   }
 
-  delete(key: Bytes, options?: unknown): void {
-    checkWriteOptions('tx.delete', options, {});
-    this.#write(op.delete(toKey(key)));
+  delete(key: Bytes, surplus?: unknown, array?: unknown): void {
+    refuseOptions('tx.delete()', surplus, array);
+    this.#write({ type: 'delete', key: toKey(key), end: NO_BYTES, previous: false });
   }
 
   deleteIfValue(key: Uint8Array, value: Uint8Array): void {
@@ -278,7 +282,8 @@ export class Attempt implements OpenTransaction {
 
   async #increment(given: Bytes, by: number, options: Pick<IncrementOptions, 'ttlMs'>): Promise<number> {
     this.checkOpen();
-    validateIncrement(by, options);
+    checkOptions('tx.increment()', options, INCREMENT_OPTIONS);
+    validateAmount(by, options);
     const key = toKey(given);
     this.#replaceAddition(toByteString(key));
     return this.#updateNumber(key, options.ttlMs, (value) => incremented(key, value, by));
@@ -380,7 +385,7 @@ export class Attempt implements OpenTransaction {
     visible: VisibleWrites,
   ): AsyncGenerator<KeyValue> {
     this.checkOpen();
-    const { limit = 0, order = 'ascend', keysOnly = false, pageSize } = options;
+    const { limit, order = 'ascend', keysOnly = false, pageSize } = options;
     const span = spanOf(range);
     this.#spans.push(span);
     if (this.#updates.size > 0) await Promise.all(this.#updates.values());
@@ -390,10 +395,13 @@ export class Attempt implements OpenTransaction {
     const read = new RangeRead(range, revision, order === 'descend');
     this.#ranges.push(read);
     const stored = this.#store.range(keys, {
-      ...{ revision, order, keysOnly, signal: this.#options.signal },
+      revision,
+      order,
+      keysOnly,
+      pageSize,
+      signal: this.#options.signal,
       // Each buffered write can hide one stored key.
-      limit: limit === 0 ? 0 : limit + writes.length,
-      ...(pageSize !== undefined && { pageSize }),
+      limit: limit === undefined ? undefined : limit + writes.length,
     });
     let count = 0;
     for await (const kv of read.merge(stored, writes)) {

@@ -9,9 +9,9 @@ import type { Selection } from '../selection.ts';
 export interface TransactOptions extends CallOptions {
   /**
    * Commits only if these conditions hold, as in `{ if: lock.holds }`. Otherwise the call rejects with `conditionFailed`,
-   * and is not retried. Default: unconditional.
+   * and is not retried. `undefined` is refused. Default: unconditional.
    */
-  readonly if?: Compare | readonly Compare[] | undefined;
+  readonly if?: Compare | readonly Compare[];
 }
 
 export type TransactionRangeOptions = Pick<RangeOptions, 'limit' | 'order' | 'keysOnly' | 'pageSize'>;

@@ -19,11 +19,11 @@ import { indexOrdering, selectionOf } from './lookups.ts';
 import { StoredTypes, TYPES, typeOfEncoded } from './stored-types.ts';
 
 export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions, index: IndexLayout): BulkTarget {
-  const { optionNames, rangeOf } = indexOrdering(definitions, index);
+  const { optionTypes, rangeOf } = indexOrdering(definitions, index);
   const requireReady = (options: CallOptions): Promise<void> =>
     snapshotsOf(store).run(options, (reader) => definitions.requireReady(reader, index));
   return {
-    optionNames,
+    optionTypes,
     rangeOf,
     mayRepeat: true,
     checkBounds: (query, options) => snapshotsOf(store).run(options, (reader) => checkBounds(reader, index, query)),

@@ -11,7 +11,7 @@ import { checkIndex } from './check.ts';
 const backend = await EmbeddedBackend.start(null, 'a');
 const store = new BackedStore(backend);
 after(() => store.close());
-beforeEach(() => store.delete({ prefix: '' }));
+beforeEach(() => store.delete({ all: true }));
 
 const User = z.object({ email: z.string() });
 const indexes = { email: { fields: ['email'], unique: true } };
@@ -79,7 +79,7 @@ test('a collection without a schema maintains the stored indexes, and adds or fi
   await assert.rejects(users.put('c', { email: 'b' }), { code: 'uniqueViolation' });
   await assert.rejects(users.put('c', { email: {} }), { code: 'invalidValue' });
   await assert.rejects(users.index('later').page(), { code: 'indexNotReady' });
-  await store.delete({ prefix: '' });
+  await store.delete({ all: true });
   await users.put('a', { email: 'a' });
   assert.equal(await store.count({ prefix: '_' }), 0);
 });

@@ -1,12 +1,23 @@
 /** Checks the option `indexes` of a collection. */
 
+import type { OptionTypes } from '../../../../kernel/options.ts';
 import { describe } from '../../../../kernel/text/describe-value.ts';
 import { INDEXES_PREFIX } from '../../../api/index-keys.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
+import { checkOptions } from '../../../client/kv/options/check-options.ts';
 import { isFields } from '../json-parts.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 const EXAMPLE = "{ fields: ['email'], unique: true }";
+
+type Declaration = Partial<Pick<StoredIndex, 'fields' | 'unique' | 'arrayField' | 'includeMissing'>>;
+
+const DEFINITION: OptionTypes<Declaration> = {
+  fields: 'custom',
+  unique: 'boolean',
+  arrayField: 'string',
+  includeMissing: 'boolean',
+};
 
 export function parseDeclarations(prefix: string, option: unknown): StoredIndex[] {
   if (option === undefined) return [];
@@ -27,15 +38,10 @@ function parse(name: string, given: unknown): StoredIndex {
   const invalid = (problem: string) =>
     new InvalidArgumentError(`the index '${name}' must be declared like ${EXAMPLE}: ${problem}`);
   if (!isFields(given)) throw invalid(`got ${describe(given)}`);
-  const { fields, unique = false, arrayField, includeMissing, ...others } = given;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    throw invalid(`there is no option "${unknown}", only fields, unique, arrayField and includeMissing`);
-  if (typeof unique !== 'boolean') throw invalid(`unique is ${describe(unique)}`);
-  if (includeMissing !== undefined && typeof includeMissing !== 'boolean')
-    throw invalid(`includeMissing is ${describe(includeMissing)}`);
+  checkOptions(`the index '${name}'`, given, DEFINITION);
+  const { fields, unique = false, arrayField, includeMissing } = given as Declaration;
   if (!isFieldList(fields)) throw invalid('fields must be an array of one or more distinct field names');
-  if (arrayField !== undefined && !(typeof arrayField === 'string' && fields.includes(arrayField)))
+  if (arrayField !== undefined && !fields.includes(arrayField))
     throw new InvalidArgumentError(
       `arrayField of the index '${name}' must be the name of one of its fields, ${fields.join(', ')}: got ${describe(arrayField)}`,
     );

@@ -18,7 +18,7 @@ const store = new BackedStore({
   },
 });
 after(() => other.close());
-beforeEach(() => other.delete({ prefix: '' }));
+beforeEach(() => other.delete({ all: true }));
 
 const open = (schema, indexes) => store.collection('c/', schema, { indexes });
 const stored = async (key) => (await store.get(`c/${key}`)).json();
@@ -176,7 +176,7 @@ test('an index on a field that the schema lacks warns, and one on a field that a
     [z.union(variants), 'other', { email: 'x' }],
     [z.discriminatedUnion('email', variants), 'other', { email: 'x' }],
   ]) {
-    await other.delete({ prefix: '' });
+    await other.delete({ all: true });
     const warnings = collectWarnings(t);
     await open(schema, { index: { fields: [field] } }).put('k', given);
     assert.deepEqual(codes(warnings), advice ? ['unknownIndexField'] : [], field);

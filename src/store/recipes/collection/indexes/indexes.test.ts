@@ -25,7 +25,7 @@ const store = new BackedStore({
 after(() => other.close());
 beforeEach(() => {
   onRequest = () => {};
-  return other.delete({ prefix: '' });
+  return other.delete({ all: true });
 });
 
 const User = z.object({ email: z.string(), age: z.number().optional() });
@@ -264,7 +264,7 @@ test('an index that is dropped before the first write stays dropped', async () =
 test('a resumed build covers what was written behind it without the index', async () => {
   for (const definition of [{ fields: ['email'] }, { fields: ['email'], includeMissing: true }]) {
     onRequest = () => {};
-    await other.delete({ prefix: '' });
+    await other.delete({ all: true });
     await fill(300);
     const email = store.collection('u/', User, { indexes: { email: definition } }).index('email');
     let commits = 0;

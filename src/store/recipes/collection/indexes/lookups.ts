@@ -1,8 +1,9 @@
 /** Finds entries through an index. Each entry is checked against its row, so a stale row never gives a wrong result. */
+
 import { describe } from '../../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 import type { GetOptions } from '../../../client/kv/options/call-options.ts';
-import { warnOfUnknownOptions } from '../../../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../../../client/kv/options/check-options.ts';
 import type { Selection } from '../../../client/kv/selection.ts';
 import type { Entry, EntryCodec } from '../entry-codec.ts';
 import { isFields } from '../json-parts.ts';
@@ -41,7 +42,7 @@ export function indexReader<Output, Definition>(
   };
   return {
     get(value, options = {}) {
-      warnOfUnknownOptions('index.get', options, scope.optionNames);
+      checkOptions('index.get()', options, scope.optionTypes);
       return scope.run(options, (reader) => get(reader, value));
     },
     page: (query) => queries.page(query),
@@ -53,7 +54,7 @@ export function indexReader<Output, Definition>(
 export function indexOrdering(definitions: IndexDefinitions, index: IndexLayout): Ordering {
   const loneBounds = new WeakMap<Selection, LoneBound>();
   return {
-    optionNames: { where: true, ...BOUNDS },
+    optionTypes: { where: 'custom', ...BOUNDS },
     rangeOf(query) {
       const { base, bounds, fieldCount } = selectionOf(index, query);
       definitions.warnings.onQuery(index, fieldCount);

@@ -28,9 +28,9 @@ export class StoredTypes {
 
   /**
    * Resolves with the first of these consecutive types that an entry has, or with null.
-   * @param rowsMax  the number of stale rows after which to give up, or 0 for no limit
+   * @param rowsMax  the number of stale rows after which to give up. Default: no limit
    */
-  async firstOf(reader: QueryReader, types: readonly string[], rowsMax = 0): Promise<string | null> {
+  async firstOf(reader: QueryReader, types: readonly string[], rowsMax?: number): Promise<string | null> {
     const rows = this.rowsOf(types);
     if (rows === null) return null;
     for await (const [first] of scanRows(reader, this.#index, rows, { order: 'ascend', pageSize: 1 }, rowsMax))

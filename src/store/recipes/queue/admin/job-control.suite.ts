@@ -52,7 +52,7 @@ export function jobControlCases(current: () => Store): void {
       await each.addMany(kinds.map((kind) => ({ value: 'old', ...kind })));
     await queue.addMany(Array.from({ length: 110 }, (_, at) => ({ value: 'old', group: `g${at}` })));
     for (const given of [false, 'waiting', { delayed: false }, { group: undefined }])
-      await assert.rejects(queue.drain(given as never), /drain\(\) does not take/);
+      await assert.rejects(queue.drain(given as never), { code: 'invalidArgument', message: /drain\(\)/ });
     const waiter = assert.rejects(queue.result('admitted'), { code: 'jobCancelled' });
     assert.equal(await queue.drain(), 121);
     await waiter;

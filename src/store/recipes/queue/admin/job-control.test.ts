@@ -215,20 +215,15 @@ test('an update of a collection takes a TTL', () =>
     assert.equal(await counts.get('a'), null);
   }));
 
-test('pause refuses a group, and only warns of other options, as resume does of a group', async (t) => {
-  const warnings = collectWarnings(t);
+test('pause and resume refuse a group, and leave the queue as it is', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
-  for (const group of ['ada', '', 0, null, ['ada']])
-    await assert.rejects(queue.pause({ group }), { code: 'invalidArgument', message: /"group".*job\.retryAfter/ });
+  const groups = ['ada', { group: 'ada' }, { group: undefined }, { groups: ['ada'] }, true];
+  for (const group of groups) await assert.rejects(queue.pause(group), { code: 'invalidArgument' });
   assert.equal(await queue.isPaused(), false);
-  for (const options of [true, 'ada', { groups: ['ada'] }, { group: undefined }]) {
-    await queue.pause(options);
-    assert.equal(await queue.isPaused(), true);
-    await queue.resume({ group: 'ada' });
-    assert.equal(await queue.isPaused(), false);
-  }
-  assert.ok(warnings.some(({ message }) => message.startsWith('resume() ignores the option "group"')));
+  await queue.pause();
+  for (const group of groups) await assert.rejects(queue.resume(group), { code: 'invalidArgument' });
+  assert.equal(await queue.isPaused(), true);
 });
 
 test('the limit of list caps the total over all ranges, and causes no warning', async (t) => {
@@ -241,8 +236,8 @@ test('the limit of list caps the total over all ranges, and causes no warning', 
   const all = await ids();
   assert.equal(all.length, 12);
   for (let limit = 1; limit <= 13; limit += 1) assert.deepEqual(await ids({ limit }), all.slice(0, limit));
-  for (const limit of [0, undefined]) assert.deepEqual(await ids({ limit }), all);
-  for (const limit of [-1, 1.5, '2']) await assert.rejects(ids({ limit }), { code: 'invalidArgument' });
+  assert.deepEqual(await ids({ limit: undefined }), all);
+  for (const limit of [0, -1, 1.5, '2']) await assert.rejects(ids({ limit }), { code: 'invalidArgument' });
   const listing = queue.list('waiting', { limit: 2 });
   for (const _ of [1, 2]) assert.equal((await Array.fromAsync(listing)).length, 2);
   assert.deepEqual(warnings, []);

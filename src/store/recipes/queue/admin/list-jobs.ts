@@ -1,6 +1,6 @@
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
-import { wholeNumber } from '../../../client/kv/operations.ts';
+import { upperLimit } from '../../../client/kv/operations.ts';
 import type { CallOptions } from '../../../client/kv/options/call-options.ts';
 import { scan } from '../../../client/kv/scan.ts';
 import { isBlank } from '../records/job-body.ts';
@@ -8,7 +8,7 @@ import type { JobKeys, JobState } from '../records/job-keys.ts';
 import { type JobStatus, toStatus } from './job-status.ts';
 
 export interface ListJobsOptions extends CallOptions {
-  /** Maximum number of jobs. Default: 0, which lists all. */
+  /** Maximum number of jobs, at least 1. Default: no limit. */
   readonly limit?: number | undefined;
 }
 
@@ -16,12 +16,11 @@ export async function* listJobs<T>(
   store: KeyValueStore,
   keys: JobKeys,
   state: JobState,
-  { limit, signal, ...undeclared }: ListJobsOptions,
+  { limit, signal }: ListJobsOptions,
 ): AsyncGenerator<JobStatus<T>> {
-  // Programs may rely on the options of `range`, such as `order`, which have always taken effect here.
-  const options = { ...undeclared, signal };
+  const options = { signal };
   // The scans have no limit, because a job that is skipped below does not count.
-  let remaining = wholeNumber(limit, 'limit') || Number.POSITIVE_INFINITY;
+  let remaining = upperLimit(limit, 'limit') || Number.POSITIVE_INFINITY;
   const scans = keys.stateRanges(state).map((range) => scan(store, range, options));
   // A blocked job's position starts with its group, so it cannot be compared with the others.
   const positionOf = ({ keyText }: KeyValue): string => {

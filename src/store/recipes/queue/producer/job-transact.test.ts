@@ -125,5 +125,5 @@ test('the condition that store.transact takes is refused, and not ignored', () =
     const queue = store.queue('q', { attempts: 1 });
     await using lock = await store.lock('lock');
     await using _worker = queue.work((job) => job.transact((tx) => tx.put('k', ''), { if: lock.holds }), QUIET);
-    await assert.rejects(queue.result(await queue.add(1)), /does not take "if"/);
+    await assert.rejects(queue.result(await queue.add(1)), /has no option "if"/);
   }));

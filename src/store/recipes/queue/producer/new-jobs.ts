@@ -1,5 +1,6 @@
 /** Validates new jobs, and builds the transactions that add them. */
 
+import type { OptionTypes } from '../../../../kernel/options.ts';
 import { describe } from '../../../../kernel/text/describe-value.ts';
 import type { FailedJob, JobProgress } from '../../../api/calls/job-record.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
@@ -7,15 +8,7 @@ import type { Clock } from '../../../client/kv/clock.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 import { toJson } from '../../../client/kv/json-value.ts';
 import { compare, op, positive, type Txn, wholeNumber } from '../../../client/kv/operations.ts';
-import type { CallOptions } from '../../../client/kv/options/call-options.ts';
-import {
-  intendedOption,
-  type OptionNames,
-  unknownNames,
-  warnOfUnknownOptions,
-} from '../../../client/kv/options/unknown-options.ts';
-import { refuseFilter } from '../../../client/kv/options/unsafe-options.ts';
-import { warnOnce } from '../../../client/kv/warnings.ts';
+import { checkOptions } from '../../../client/kv/options/check-options.ts';
 import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { appendToGroup } from '../groups.ts';
 import type { ProducerSpan } from '../job-spans.ts';
@@ -30,19 +23,19 @@ export interface AddOptions {
    * Idempotency key. Nothing is added if a job with this id exists or completed within the last hour. A number is
    * converted to a string. Default: a new unique id.
    */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /** Delay in milliseconds before the job can start. It is rounded up, and a negative one counts as 0. Default: 0. */
-  readonly delayMs?: number;
+  readonly delayMs?: number | undefined;
   /** Jobs with a higher number start first. An integer from -9,999,999 to 9,999,999. Default: 0. */
-  readonly priority?: number;
+  readonly priority?: number | undefined;
   /** Time limit for each attempt, in milliseconds. Default: the `timeoutMs` of the worker's queue. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * The jobs of a group start in the order in which they were added, and each waits until the one before it has
    * completed, been cancelled or failed for good. With a `groupConcurrency` above 1, they may start in another order.
    * It cannot be combined with `priority`.
    */
-  readonly group?: string;
+  readonly group?: string | undefined;
 }
 
 export interface DebounceOption {
@@ -73,22 +66,17 @@ export interface Addition {
   readonly debounced: DebouncedJob | null;
 }
 
-type JobOptions = AddOptions & DebounceOption;
+export type JobOptions = AddOptions & DebounceOption;
 
-const JOB_OPTIONS: OptionNames<JobOptions> = {
-  id: true,
-  delayMs: true,
-  priority: true,
-  timeoutMs: true,
-  group: true,
-  debounceKey: true,
+export const JOB_OPTIONS: OptionTypes<JobOptions> = {
+  id: 'custom',
+  delayMs: 'number',
+  priority: 'number',
+  timeoutMs: 'number',
+  group: 'custom',
+  debounceKey: 'custom',
 };
-const ADD_OPTIONS: OptionNames<JobOptions & DuplicateOption & CallOptions> = {
-  ...JOB_OPTIONS,
-  onDuplicate: true,
-  signal: true,
-};
-const NEW_JOB_FIELDS: OptionNames<NewJob<unknown> & DebounceOption> = { value: true, ...JOB_OPTIONS };
+const NEW_JOB_FIELDS: OptionTypes<NewJob<unknown> & DebounceOption> = { value: 'custom', ...JOB_OPTIONS };
 
 export const DELAY_MS_MAX: number = 100 * 365 * 86_400_000;
 
@@ -110,8 +98,6 @@ export class NewJobs {
   }
 
   one(value: unknown, options: JobOptions, span: ProducerSpan): Addition {
-    refuseFilter('add', options);
-    warnOfAddMistakes(value, options);
     const addition = this.#build(toJson(value, "a job's value"), options, span);
     span.describe([knownId(addition)]);
     return addition;
@@ -136,9 +122,8 @@ export class NewJobs {
   #buildAt(job: NewJob<unknown>, index: number, origin: Origin): Addition {
     if (typeof job !== 'object' || job === null || !('value' in job))
       throw new InvalidArgumentError(`jobs[${index}] must be an object such as { value, id }: got ${describe(job)}`);
-    refuseFilter('addMany', job);
-    warnOfUnknownOptions('addMany', job, NEW_JOB_FIELDS);
     try {
+      checkOptions('a job', job, NEW_JOB_FIELDS);
       return this.#build(toJson(job.value, "a job's value"), job, origin);
     } catch (cause) {
       if (!(cause instanceof InvalidArgumentError)) throw cause;
@@ -148,7 +133,7 @@ export class NewJobs {
   }
 
   #build(json: string, options: JobOptions, { traceparent, deadLetterOf }: Origin): Addition {
-    const { id: chosenId = null, priority = 0, timeoutMs } = options;
+    const { id: chosenId, priority = 0, timeoutMs } = options;
     const delayMs = toDelayMs(options.delayMs);
     if (chosenId === '') throw new InvalidArgumentError("a job's id must not be empty: omit id to generate one");
     if (!Number.isInteger(priority) || Math.abs(priority) > PRIORITY_MAX) {
@@ -164,11 +149,11 @@ export class NewJobs {
     const keys = this.#keys;
     const [addedMicros, positionMicros] = [wallMicros(this.#clock), distinctMicros(this.#clock)];
     const micros = delayMs === 0 ? positionMicros : addedMicros + delayMs * 1_000;
-    const id = chosenId === null ? generateId(this.#clock, positionMicros) : toId(chosenId);
+    const id = chosenId === undefined ? generateId(this.#clock, positionMicros) : toId(chosenId);
     const body = op.put(keys.body(id), toBody(id, json, { micros, priority }));
     const progress: JobProgress = {
       attempts: 0,
-      ...(chosenId !== null && { named: true as const }),
+      ...(chosenId !== undefined && { named: true as const }),
       ...(priority !== 0 && { priority }),
       ...(timeoutMs !== undefined && { timeoutMs: positive(timeoutMs, 'timeoutMs') }),
       ...this.#carried,
@@ -190,18 +175,14 @@ export class NewJobs {
     const txn = () => ({ compares: [compare.version(body.key).equals(0)], success: [body, ...enqueue()] });
     const debounced =
       debounceKey === undefined ? null : toDebounced(debounceKey, { json, id, micros: positionMicros, progress });
-    return { id, isIdGenerated: chosenId === null, txn, debounced };
+    return { id, isIdGenerated: chosenId === undefined, txn, debounced };
   }
 }
 
-function validDebounceKey({
-  debounceKey,
-  id = null,
-  group,
-}: { readonly [Name in keyof JobOptions]?: unknown }): string | undefined {
+function validDebounceKey({ debounceKey, id, group }: JobOptions): string | undefined {
   if (debounceKey === undefined) return undefined;
   const key = toId(debounceKey, 'debounceKey');
-  if (id !== null) {
+  if (id !== undefined) {
     const reason = 'because an id would drop the later values';
     throw new InvalidArgumentError(`a job with a debounceKey must have no id, ${reason}: got ${describe(id)}`);
   }
@@ -230,26 +211,4 @@ export function toDelayMs(delayMs: number = 0): number {
 export function validDelay(delayMs: number, what: string): number {
   if (wholeNumber(delayMs, what) <= DELAY_MS_MAX) return delayMs;
   throw new InvalidArgumentError(`${what} must be at most ${DELAY_MS_MAX} (100 years): got ${delayMs}`);
-}
-
-/**
- * Warns about unknown options. BullMQ's `add(name, data)` gets its own warning, because here it would store the name
- * and drop the data.
- */
-function warnOfAddMistakes(value: unknown, options: AddOptions): void {
-  if (typeof value !== 'string' || !isLikeJobData(options)) {
-    warnOfUnknownOptions('add', options, ADD_OPTIONS);
-    return;
-  }
-  const fields = typeof options === 'object' ? unknownNames(options, ADD_OPTIONS).slice(0, 5) : [];
-  const ignored = fields.length === 0 ? '' : `, and ignores ${fields.map((name) => `"${name}"`).join(', ')}`;
-  const message =
-    `add(value, options) takes no job name: it stores the first argument as the job's value${ignored}. ` +
-    'Write add({ name, data }); the options are id (which deduplicates jobs), debounceKey, group, delayMs, priority, timeoutMs, onDuplicate and signal';
-  warnOnce('unknownOption', `add with a name ${fields[0]}`, message);
-}
-
-function isLikeJobData(options: AddOptions): boolean {
-  if (typeof options !== 'object' || Array.isArray(options)) return true;
-  return unknownNames(options, ADD_OPTIONS).some((name) => intendedOption(name, ADD_OPTIONS) === null);
 }

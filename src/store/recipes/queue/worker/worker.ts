@@ -5,10 +5,12 @@
  * - An attempt, and its completion or failure: `attempt/job-runner.ts`
  * - A crash: `recovery/stalled-jobs.ts`
  */
+import { isObject } from '../../../../kernel/is-object.ts';
+import type { OptionTypes } from '../../../../kernel/options.ts';
 import { onAbort } from '../../../api/calls/abort.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
 import { wholeNumber } from '../../../client/kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../../../client/kv/options/check-options.ts';
 import { isUnanswered } from '../../../client/kv/outage-errors.ts';
 import { inBackground } from '../../../client/kv/traces.ts';
 import { retryTransient } from '../../retry.ts';
@@ -39,7 +41,7 @@ export interface Worker<T = unknown, Result = unknown> extends AsyncDisposable {
    * That error is then the signal's reason.
    */
   readonly signal: AbortSignal;
-  /** Stops taking jobs, and resolves when the running ones have finished. */
+  /** Stops taking jobs, and resolves when the running ones have finished. It can be a listener, as for `SIGTERM`. */
   close(options?: CloseOptions): Promise<void>;
   /** Adds a listener. If a listener throws, the error becomes a process warning. */
   on<Event extends keyof WorkerEvents>(
@@ -66,7 +68,7 @@ export interface WorkerConfig<T> extends RunnerConfig<T> {
   readonly background?: (signal: AbortSignal) => Promise<void>;
 }
 
-const CLOSE_OPTIONS: OptionNames<CloseOptions> = { timeoutMs: true, signal: true };
+const CLOSE_OPTIONS: OptionTypes<CloseOptions> = { timeoutMs: 'number', signal: 'signal' };
 const RETRY_DELAY_MS = 100;
 /** An error that the worker survives is reported again after this time. */
 const REPORT_INTERVAL_MS = 60_000;
@@ -112,9 +114,15 @@ export class QueueWorker<T> implements Worker<T> {
     return this.#stopped.signal;
   }
 
-  async close(options?: CloseOptions): Promise<void> {
-    warnOfUnknownOptions('close', options, CLOSE_OPTIONS);
-    const { timeoutMs, signal } = options ?? {};
+  /** Whether the worker has been closed, or an error has stopped it. Jobs may still be running. */
+  get isClosing(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  async close(given?: CloseOptions): Promise<void> {
+    const options = isCloseOptions(given) ? given : {};
+    checkOptions('close()', options, CLOSE_OPTIONS);
+    const { timeoutMs, signal } = options;
     wholeNumber(timeoutMs, 'timeoutMs');
     this.#stopping.abort();
     this.#session?.wake();
@@ -266,4 +274,9 @@ export class QueueWorker<T> implements Worker<T> {
     if (onError === undefined) warnOfFailure('workerFailed', `the worker of ${label} ${state}`, error);
     else callListener(`onError of ${label}`, () => onError(error, undefined));
   }
+}
+
+/** False for what a listener gets, such as the name of a signal, an exit code, an event or an error. */
+function isCloseOptions(given: unknown): given is CloseOptions {
+  return isObject(given) && ((given.constructor?.name ?? 'Object') === 'Object' || 'timeoutMs' in given);
 }

@@ -14,7 +14,8 @@ import { asHandleOf, requireOwnOperations } from '../../../../client/kv/handles.
 import { toJson } from '../../../../client/kv/json-value.ts';
 import type { Lease } from '../../../../client/kv/lease.ts';
 import { compare, op } from '../../../../client/kv/operations.ts';
-import { checkWriteOptions } from '../../../../client/kv/options/unsafe-options.ts';
+import { refuseOptions } from '../../../../client/kv/options/check-options.ts';
+import { checkOperations } from '../../../../client/kv/options/txn-shape.ts';
 import { traced } from '../../../../client/kv/traces.ts';
 import { guarded, isGuardFailure, isTooLarge } from '../../../../client/kv/transact/commit-if.ts';
 import { asWrite, warnIfInBody } from '../../../../client/kv/transact/outside-writes.ts';
@@ -157,13 +158,14 @@ export class HeldJob<T> implements Job<T> {
   }
 
   async doneWith(result: unknown, ...operations: Operation[]): Promise<void> {
+    checkOperations('the operations of done()', operations);
     await asWrite(this.#context.store, 'job.done() or job.transact()', () =>
       this.#endByHandler({ type: 'completed', result }, { operations }),
     ).catch((error) => rejectForCaller(error, this.signal));
   }
 
-  async transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options?: unknown): Promise<R> {
-    checkWriteOptions('job.transact', options, {});
+  async transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, surplus?: unknown): Promise<R> {
+    refuseOptions('job.transact()', surplus);
     const { store } = this.#context;
     const { signal } = this;
     warnIfInBody(store, 'job.done() or job.transact()');

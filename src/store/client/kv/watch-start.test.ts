@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { op, open, RefusedError, UnavailableError } from '../../../exports/coterie.ts';
+import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
+import { BackedStore } from '../../facade/backed-store.ts';
+import { isIdempotent } from '../../machine/validate.ts';
+import { outliving } from '../../recipes/embedded.fixture.ts';
+import { take } from './take.fixture.ts';
+
+const ANY_VALUE = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } };
+const ALL = { prefix: '' };
+const keysOf = async (changes, count) => (await take(changes, count)).map(({ keyText }) => keyText);
+
+/** Opens a store whose requests for the revision first wait for `beforeRead`, and whose writes then wait for `afterWrite`. */
+async function openDelayed({ beforeRead, afterWrite = async () => {}, onStream = () => {} }) {
+  const backend = await EmbeddedBackend.start(null, 'a');
+  return new BackedStore({
+    ...outliving(backend),
+    call: (request, signal) =>
+      request.type === 'txn' && isIdempotent(request)
+        ? beforeRead().then(() => backend.call(request, signal))
+        : backend.call(request, signal).finally(afterWrite),
+    watch: (request, signal) => onStream() ?? backend.watch(request, signal),
+    close: () => backend.close(),
+  });
+}
+
+const STREAMS = {
+  'a watch': [(store) => store.watch(ALL), (store, value) => store.put('k', `${value}`), ({ kv }) => kv.json()],
+  "a collection's watch": [
+    (store) => store.collection('c/', ANY_VALUE).watch(),
+    (store, value) => store.collection('c/', ANY_VALUE).put('k', value),
+    ({ value }) => value,
+  ],
+  'a subscription': [
+    (store) => store.topic('t').subscribe(),
+    (store, value) => store.topic('t').publish(value),
+    ({ value }) => value,
+  ],
+};
+
+for (const [name, [start, write, valueIn]] of Object.entries(STREAMS)) {
+  test(`${name} delivers what was written between its call and its loop, and nothing earlier`, async () => {
+    await using store = await open(':memory:');
+    await write(store, 0);
+    const items = start(store);
+    for (const value of [1, 2]) await write(store, value);
+    assert.deepEqual((await take(items, 2)).map(valueIn), [1, 2]);
+  });
+
+  test(`${name} delivers the writes that overtake its request for the revision`, async () => {
+    const reads = Promise.withResolvers();
+    await using store = await openDelayed({ beforeRead: () => reads.promise });
+    await write(store, 0);
+    const items = start(store);
+    for (const value of [1, 2]) await write(store, value);
+    reads.resolve();
+    assert.deepEqual((await take(items, 2)).map(valueIn), [1, 2]);
+  });
+
+  test(`${name} opens no stream and reports no error before its loop`, async () => {
+    const streams = [];
+    const beforeRead = () => Promise.reject(new RefusedError('permissionDenied', 'denied'));
+    await using store = await openDelayed({ beforeRead, onStream: () => void streams.push('opened') });
+    const items = start(store);
+    await setImmediate();
+    assert.deepEqual(streams, []);
+    await assert.rejects(take(items, 1), { code: 'permissionDenied' });
+  });
+}
+
+test('a watch waits for the response to a write that its revision may already include', async () => {
+  const [executed, responses] = [Promise.withResolvers(), Promise.withResolvers()];
+  const afterWrite = () => executed.resolve() ?? responses.promise;
+  await using store = await openDelayed({ beforeRead: () => executed.promise, afterWrite });
+  const keys = keysOf(store.watch(ALL), 1);
+  const put = store.put('first', '');
+  await executed.promise;
+  await setImmediate();
+  responses.resolve();
+  await put;
+  await store.put('second', '');
+  assert.deepEqual(await keys, ['first']);
+});
+
+test('a watch that was called in an outage delivers the writes that followed, through any view of the store', async () => {
+  let isDown = true;
+  const beforeRead = async () => assert.ok(!isDown, new UnavailableError('not executed'));
+  await using store = await openDelayed({ beforeRead });
+  const changes = store.namespace('a/').watch(ALL);
+  await setImmediate();
+  isDown = false;
+  await store.increment('a/counter');
+  await store.namespace('a/').put('last', '');
+  assert.deepEqual(await keysOf(changes, 2), ['counter', 'last']);
+});
+
+test('a write that changes nothing does not move the start of a watch before its call', async () => {
+  const reads = Promise.withResolvers();
+  await using store = await openDelayed({ beforeRead: () => reads.promise });
+  await store.put('earlier', '');
+  const changes = store.watch(ALL);
+  await store.delete('missing');
+  await store.put('earlier', '', { ifAbsent: true });
+  await store.commit({ success: [op.txn({ success: [op.delete('earlier')] })] });
+  reads.resolve();
+  const [change] = await take(changes, 1);
+  assert.equal(change.type, 'delete');
+});
+
+test('a watch with `initial` yields the keys as they were at its call, and then their changes', async () => {
+  await using store = await open(':memory:');
+  await store.put('k', '1');
+  const changes = store.watch('k', { initial: true });
+  await store.put('k', '2');
+  assert.deepEqual(
+    (await take(changes, 2)).map(({ kv }) => kv.valueText),
+    ['1', '2'],
+  );
+});
+
+test('a second loop over a watch starts when that loop does', async () => {
+  await using store = await open(':memory:');
+  const changes = store.watch(ALL);
+  await store.put('first', '');
+  assert.deepEqual(await keysOf(changes, 1), ['first']);
+  const keys = keysOf(changes, 1);
+  await store.put('second', '');
+  assert.deepEqual(await keys, ['second']);
+});

@@ -1,0 +1,122 @@
+/**
+ * Finds the first revision of a watch, so that it starts at the call of `watch()`, however late its loop begins.
+ *
+ * The call asks the store for its revision. But a write that follows the call can overtake that request, and the watch
+ * would then start after it. So the watch starts no later than the writes that this client has sent since the call.
+ */
+import { onAbort } from '../../api/calls/abort.ts';
+import type { StoreRefusal } from '../../api/command_pb.ts';
+import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import type { ResponseTo } from '../../api/response.ts';
+import type { Backend, ClientRequest } from '../backends/backend.ts';
+import { RefusedError } from './errors.ts';
+
+type Response = ResponseTo<ClientRequest> | StoreRefusal;
+
+/** Resolves with the first revision of a watch. After a rejection, the next call asks the store again. */
+export type WatchStart = (signal: AbortSignal) => Promise<number>;
+
+/** Every store can start watches, but that is not part of its public type. */
+export interface WatchStarter {
+  /** @param key  one of the watched keys, which the user must be allowed to read */
+  requestStart(key: Uint8Array): WatchStart;
+}
+
+/**
+ * Requests the start of a watch now. Returns a function that gives that start to the first iteration. Each further
+ * iteration is a new watch, which starts when it does.
+ */
+export function startsFromNow(store: object, key: Uint8Array): () => WatchStart {
+  const starter = store as WatchStarter;
+  const unused = [starter.requestStart(key)];
+  return () => unused.pop() ?? starter.requestStart(key);
+}
+
+/** A linked list, of which the client keeps only the end. A watch keeps the rest until it knows its start. */
+interface SentWrite {
+  /** The write's revision, or Infinity if it is not known to have changed a key. A promise until the write has ended. */
+  revision: number | Promise<number>;
+  next: SentWrite | null;
+}
+
+/** Belongs to a store and all its namespaces. */
+export class WatchStarts {
+  #lastWrite: SentWrite = { revision: Number.POSITIVE_INFINITY, next: null };
+  /** The number of the latest watch, until a write sent after it has changed a key. Later writes cannot precede that one. */
+  #waitingWatch: number | null = null;
+  #watchCount = 0;
+
+  /** Whether `onWrite` must be called for a write that is sent now. */
+  get needsWrites(): boolean {
+    return this.#waitingWatch !== null;
+  }
+
+  onWrite(response: Promise<Response>): void {
+    const watch = this.#waitingWatch;
+    const onEnded = (revision: number): number => {
+      if (Number.isFinite(revision) && this.#waitingWatch === watch) this.#waitingWatch = null;
+      write.revision = revision;
+      return revision;
+    };
+    const write: SentWrite = {
+      revision: response.then(revisionOfChange, () => Number.POSITIVE_INFINITY).then(onEnded),
+      next: null,
+    };
+    this.#lastWrite.next = write;
+    this.#lastWrite = write;
+  }
+
+  /** Sends a request, but opens no stream, and reports a failure to nobody. */
+  request(backend: Backend, key: Uint8Array): WatchStart {
+    this.#watchCount += 1;
+    this.#waitingWatch = this.#watchCount;
+    /** The last write before the watch. Null once the start is known. */
+    let before: SentWrite | null = this.#lastWrite;
+    const ask = async (signal: AbortSignal): Promise<number> => {
+      const next = (await currentRevision(backend, key, signal)) + 1;
+      const first = Math.min(next, await this.#firstRevisionAfter(before));
+      before = null;
+      return first;
+    };
+    const abandoned = new AbortController();
+    let start: Promise<number | null> = ask(abandoned.signal).catch(() => null);
+    return async (signal) => {
+      const stopListening = onAbort(signal, () => abandoned.abort());
+      const first = (await start.finally(stopListening)) ?? (await ask(signal));
+      start = Promise.resolve(first);
+      return first;
+    };
+  }
+
+  /** Waits only for the writes that have been sent so far. */
+  async #firstRevisionAfter(before: SentWrite | null): Promise<number> {
+    const last = this.#lastWrite;
+    let first = Number.POSITIVE_INFINITY;
+    for (let write = before; write?.next && write !== last; write = write.next) {
+      const { revision } = write.next;
+      first = Math.min(first, typeof revision === 'number' ? revision : await revision);
+    }
+    return first;
+  }
+}
+
+function revisionOfChange(response: Response): number {
+  return response.type !== 'refused' && hasChangedKey(response) ? response.revision : Number.POSITIVE_INFINITY;
+}
+
+/** A response to any other request has the revision of an earlier write. */
+function hasChangedKey(response: Response): boolean {
+  if (response.type === 'txn') return response.responses.some(hasChangedKey);
+  return response.type === 'delete' ? response.deleted > 0 : response.type === 'put' || response.type === 'increment';
+}
+
+/**
+ * Fetches the revision without reading a key, so that a watch gets its start revision even while its shard is down. The
+ * read in the failure branch never runs. It has the permission checked, and makes the transaction linearizable in etcd,
+ * which treats an empty one as serializable.
+ */
+export async function currentRevision(backend: Backend, key: Uint8Array, signal: AbortSignal): Promise<number> {
+  const response = await backend.call(TxnRequest.of({ failure: [RangeRequest.of({ key, keysOnly: true })] }), signal);
+  if (response.type === 'refused') throw new RefusedError(response.code, response.message);
+  return response.revision;
+}
