@@ -31,7 +31,7 @@ Version: ${VERSION.replace('-', '~')}
 Architecture: ${ARCHITECTURE}
 Maintainer: The Coterie authors
 Installed-Size: ${sizeKiB}
-Depends: libatomic1, libc6 (>= 2.34), libgcc-s1, libstdc++6 (>= 11), passwd
+Depends: libatomic1, libc6 (>= 2.34), libgcc-s1, libstdc++6 (>= 11), libsystemd0, passwd
 Section: database
 Priority: optional
 Description: fault-tolerant, strongly consistent, sharded key-value store

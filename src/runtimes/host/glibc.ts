@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { requireInstallation } from './installation.ts';
 
-/** The part of koffi that calls a C function. */
-interface Koffi {
-  load(library: string): { func(prototype: string): (...parameters: (number | bigint)[]) => number };
+/** The part of koffi's libraries that calls a C function. */
+interface Library {
+  func(prototype: string): (...parameters: (number | bigint | string)[]) => number;
 }
 
 interface Glibc {
@@ -22,14 +22,18 @@ export const MADV_NORMAL = 0;
 export const MADV_RANDOM = 1;
 export const MADV_DONTNEED = 4;
 
+/** Loads a shared library. Throws if the library or koffi is missing. */
+export function loadLibrary(name: string): Library {
+  return requireInstallation()('koffi').load(name);
+}
+
 /** Undefined until the first use. */
 let loaded: Glibc | null | undefined;
 
 export function loadGlibc(): Glibc | null {
   if (loaded !== undefined) return loaded;
   try {
-    const koffi: Koffi = requireInstallation()('koffi');
-    const library = koffi.load('libc.so.6');
+    const library = loadLibrary('libc.so.6');
     loaded = {
       mallocTrim: library.func('int malloc_trim(size_t pad)'),
       madvise: library.func('int madvise(uintptr_t address, size_t length, int advice)'),

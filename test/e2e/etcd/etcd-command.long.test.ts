@@ -247,7 +247,7 @@ describe('coterie etcd', () => {
     assert.match(stderr, /another cluster\. If ".*" was restored, keep it: .*same file/);
   });
 
-  it('tells systemd that it is ready, from its main process', { skip: skipWithout('python3', 'perl') }, async (t) => {
+  it('tells systemd that it is ready, from its main process', { skip: skipWithout('python3') }, async (t) => {
     t.after(() => Program.killAll());
     // Like systemd, this starts the service and reads the sender's process id from the datagram's credentials.
     const manager = `

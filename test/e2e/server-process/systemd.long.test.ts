@@ -41,7 +41,7 @@ async function serve(...flags: string[]) {
 }
 
 describe('serve under systemd', {
-  skip: process.platform !== 'linux' ? 'needs Linux' : skipWithout('python3', 'perl'),
+  skip: process.platform !== 'linux' ? 'needs Linux' : skipWithout('python3'),
 }, () => {
   it('reports readiness, has its own name, ignores SIGUSR1, and gives no advice for a terminal', async () => {
     const { stdout, stderr } = await serve();
