@@ -3,7 +3,7 @@ import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shel
 import { authService, type Permission, PermissionType } from '../../../store/api/auth_pb.ts';
 import type { Method } from '../../../store/api/codec.ts';
 import { isUnbounded } from '../../../store/api/span.ts';
-import { withoutTrailingLines } from '../../../store/client/backends/password.ts';
+import { normalizePassword } from '../../../store/client/backends/password.ts';
 import { connectBackend } from '../../../store/client/connection.ts';
 import { bytesToJson, prefixEnd, toText } from '../../../store/client/kv/bytes.ts';
 import { toKeyRange } from '../../../store/client/kv/selection.ts';
@@ -173,7 +173,7 @@ function command<Request, Response>(
 async function withPassword(given: Arguments, terminal: Terminal): Promise<{ name: string; password: string }> {
   const { name } = named(given);
   const typed = await terminal.askHidden?.([`Password for ${printable(name)}: `, 'Repeat the password: ']);
-  const password = typed ? confirmedPassword(typed) : withoutTrailingLines(await terminal.input());
+  const password = normalizePassword(typed ? confirmedPassword(typed) : await terminal.input());
   if (password === '') throw new UsageError("expected a password on stdin, but stdin was empty: add '< FILE'");
   return { name, password };
 }
