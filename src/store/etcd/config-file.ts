@@ -1,13 +1,14 @@
 /** Reads the YAML file of etcd's `--config-file`. */
 
+import { parse } from 'yaml';
 import { errorMessage } from '../../kernel/realms.ts';
-import { type DecodedText, decodeText } from '../../runtimes/host/decode-text.ts';
+import { splitLines } from '../../kernel/text/text-file.ts';
+import { decodeText, NOT_UTF8 } from '../../runtimes/host/decode-text.ts';
 import { readLimited } from '../../runtimes/host/read-limited.ts';
 import { EtcdConfigError } from './errors.ts';
 import { FlagValues } from './flag-values.ts';
 import { type FlagName, SPELLINGS, typeOf } from './flags.ts';
 import { parseGoInteger } from './go-values.ts';
-import { readGoYaml, type YamlValue } from './go-yaml.ts';
 
 /** The flag for each field of the two TLS sections. */
 const SECTIONS = new Map<string, Readonly<Record<string, FlagName>>>([
@@ -44,20 +45,18 @@ const SECTIONS = new Map<string, Readonly<Record<string, FlagName>>>([
 /** Top-level fields that no flag corresponds to. */
 const IGNORED_FIELDS = ['discovery-config', 'grpc-additional-server-options', 'socket-options'];
 
-const FILE_BYTES_MAX = 10 * 2 ** 20;
+/** The parser takes up to several kilobytes of memory for each byte. */
+const FILE_BYTES_MAX = 64 * 2 ** 10;
 
 /** Unknown fields only cause a warning, because etcd ignores them too. */
 export async function readConfigFile(file: string): Promise<FlagValues> {
-  const { text, invalidLine } = await readConfigText(file);
+  const text = await readConfigText(file);
   const values = new FlagValues({ isFromFile: true });
-  const warn = (problem: string): void => void values.warnings.push(`in "${file}": ${problem}`);
-  if (invalidLine !== null)
-    warn(`line ${invalidLine} is not UTF-8, so its accents are misread: save the file as UTF-8`);
-  const set = (name: FlagName, spelling: string, path: string, value: YamlValue): void => {
+  const set = (name: FlagName, spelling: string, path: string, value: unknown): void => {
     const source = `${path} in "${file}"`;
     values.set(name, { text: toFlagText(name, value, source), spelling, source });
   };
-  for (const [field, value] of fieldsOf(parseYaml(text, file, warn), `the config file "${file}"`)) {
+  for (const [field, value] of fieldsOf(parseYaml(text, file), `the config file "${file}"`)) {
     const section = SECTIONS.get(field);
     const name = SPELLINGS.get(field);
     if (section !== undefined) {
@@ -84,24 +83,34 @@ export async function readConfigFile(file: string): Promise<FlagValues> {
   return values;
 }
 
-function parseYaml(text: string, file: string, warn: (problem: string) => void): YamlValue {
+/** Scalars stay strings, because the flag decides their type: `name: 010` is not a number. */
+function parseYaml(text: string, file: string): unknown {
   try {
-    return readGoYaml(text, warn);
+    // The parser would not end a comment at a lone CR.
+    return parse(splitLines(text).join('\n'), {
+      schema: 'failsafe',
+      customTags: ['null'],
+      merge: true,
+      uniqueKeys: false,
+      mapAsMap: true,
+      logLevel: 'error',
+    });
   } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-    throw new EtcdConfigError(`the config file "${file}" is not valid YAML: ${error.message}`);
+    // The rest of the message quotes the file, which may have a password.
+    const [problem] = errorMessage(error).split(':\n');
+    throw new EtcdConfigError(`the config file "${file}" is not valid YAML: ${problem}`);
   }
 }
 
 /** Returns the fields of a mapping that have a value. Their names are in lower case, because etcd ignores the case. */
-function fieldsOf(mapping: YamlValue, what: string): [string, YamlValue][] {
+function fieldsOf(mapping: unknown, what: string): [string, unknown][] {
   if (isUnset(mapping)) return [];
   if (!(mapping instanceof Map)) throw new EtcdConfigError(`${what} must consist of fields, such as "name: value"`);
   const spellings = new Map<string, string>();
-  const fields: [string, YamlValue][] = [];
+  const fields: [string, unknown][] = [];
   for (const [spelling, value] of mapping) {
     if (isUnset(value)) continue;
-    const name = spelling.toLowerCase();
+    const name = String(spelling).toLowerCase();
     const earlier = spellings.get(name);
     if (earlier !== undefined) throw new EtcdConfigError(`${what} has both ${earlier} and ${spelling}: remove one`);
     spellings.set(name, spelling);
@@ -110,18 +119,20 @@ function fieldsOf(mapping: YamlValue, what: string): [string, YamlValue][] {
   return fields;
 }
 
-function isUnset(value: YamlValue): boolean {
+function isUnset(value: unknown): boolean {
   return value === null || value === '';
 }
 
 /** Converts a field's value to the syntax of the command line. */
-function toFlagText(name: FlagName, value: YamlValue, source: string): string {
+function toFlagText(name: FlagName, value: unknown, source: string): string {
   const type = typeOf(name);
   if (type === 'list' && Array.isArray(value) && value.every((item) => item === null || typeof item === 'string'))
     return value.join(',');
   if (typeof value !== 'string') {
     const expected = type === 'list' ? 'a single value, or a list of those' : 'a single value';
-    throw new EtcdConfigError(`${source} must be ${expected}: got ${Array.isArray(value) ? 'a list' : 'fields'}`);
+    throw new EtcdConfigError(
+      `${source} must be ${expected}: got ${Array.isArray(value) ? 'a list' : 'fields or a tagged value'}`,
+    );
   }
   if (type === 'string' || type === 'list') return value;
   if (type === 'boolean') return value.replace(/^(y|yes|on)$/i, 'true').replace(/^(n|no|off)$/i, 'false');
@@ -157,10 +168,11 @@ function refuseMisplaced(name: FlagName, file: string): void {
   }
 }
 
-async function readConfigText(file: string): Promise<DecodedText> {
-  try {
-    return decodeText(await readLimited(file, FILE_BYTES_MAX));
-  } catch (cause) {
+async function readConfigText(file: string): Promise<string> {
+  const bytes = await readLimited(file, FILE_BYTES_MAX).catch((cause) => {
     throw new EtcdConfigError(`cannot read the config file "${file}": ${errorMessage(cause)}`, { cause });
-  }
+  });
+  const text = decodeText(bytes);
+  if (text === null) throw new EtcdConfigError(`cannot read the config file "${file}": ${NOT_UTF8}`);
+  return text;
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { runRecorded } from '../../cli/recorded-terminal.fixture.ts';
+import { savedForms } from '../../runtimes/host/encodings.fixture.ts';
 import { parseConfig } from './config.ts';
 import { FLAG_NAMES } from './flags.ts';
 import { parseGoDuration, parseGoInteger } from './go-values.ts';
@@ -157,23 +158,28 @@ describe("etcd's config file", () => {
     );
   });
 
-  it('may be any YAML that etcd accepts', async () => {
-    for (const [text, name, warning = /^$/] of [
-      ['---\nname: a\n---\n', 'a'],
-      ['name: a\n---\nname: [b\n', 'a', /only the first YAML document.*line 2/],
-      ['name: a\rcors: b\r', 'a'],
-      ['name: "null"#comment', 'null'],
+  it('is the same however it is saved', async () => {
+    for (const [form, bytes] of savedForms('name: é\n# comment\ncors:\n  - a\n  - b\ndata-dir: d\n')) {
+      const values = await readFlags(['--config-file', fileOf(bytes)], {});
+      const found = [values.text('name'), values.list('cors'), values.text('data-dir'), values.warnings];
+      assert.deepEqual(found, ['é', ['a', 'b'], 'd', []], form);
+    }
+  });
+
+  it('may have merge keys, repeated fields and any form of a number', async () => {
+    for (const [text, name] of [
+      ['---\nname: a\n', 'a'],
+      ['# comment\rname: a\rcors: b\r', 'a'],
+      ['name: "null" # comment', 'null'],
+      ['name: 010', '010'],
       ['name: a\nname: ~', undefined],
-      ['name: "it\\\'s\nlong"', "it's long"],
-      ['name: !!binary YQ==', 'a'],
-      ['cipher-suites: [\nA,\n\tB\n]\nname: a', 'a'],
+      ['cipher-suites: [\n  A,\n  B\n]\nname: a', 'a'],
       ['socket-options: [&x {name: a}, &y {name: b}]\n<<: [*x, *y]', 'a'],
-      ['name: a\n<<: {name: b}', 'b', /a later << overrides name/],
-      [`cors: &x a\ncipher-suites: [${'*x, '.repeat(200)}]\nname: *x`, 'a'],
+      ['<<: {name: b}\nname: a', 'a'],
+      ['cors: &x a\nname: *x', 'a'],
     ]) {
       const values = await readFlags(['--config-file', fileOf(text)], {});
-      assert.equal(values.text('name'), name, text);
-      assert.match(values.warnings.join(), warning, text);
+      assert.deepEqual([values.text('name'), values.warnings], [name, []], text);
     }
     for (const number of ['8', '08', '010', '8.0', '8.', '.8e1', '80e-1', '+0x_8']) {
       const file = fileOf(`max-txn-ops: ${number}\nwatch-progress-notify-interval: ${number}`);
@@ -189,11 +195,11 @@ describe("etcd's config file", () => {
   it('is limited in its nesting, its length and the expansion of its aliases', async () => {
     const levels = [...'bcdefghijk'].map((name, at) => `${name}: &${name} [${`*${'abcdefghij'[at]}, `.repeat(9)}]`);
     for (const [text, message] of [
-      [`name: ${'['.repeat(10_000)}`, /nested more than 200 levels deep at line 1/],
-      ['- '.repeat(10_000), /nested more than 200 levels/],
-      [`name: [${'1,'.repeat(100_000)}]`, /too long/],
-      [['a: &a x', ...levels].join('\n'), /aliases expand to more than/],
-      ['a: &a [*a]', /alias \*a has no complete anchor/],
+      [`name: ${'['.repeat(10_000)}`, /is not valid YAML/],
+      ['- '.repeat(10_000), /is not valid YAML/],
+      [`name: [${'1,'.repeat(100_000)}]`, /limit of 65536 bytes/],
+      [['a: &a x', ...levels].join('\n'), /Excessive alias count/],
+      ['cors: &a [*a]', /must be a single value/],
     ])
       await assert.rejects(readFlags(['--config-file', fileOf(text)], {}), { code: 'wrongUse', message });
   });
@@ -207,9 +213,11 @@ describe("etcd's config file", () => {
   it('is refused if it is malformed, or has a TLS setting where etcd would not read it', async () => {
     for (const [text, message] of [
       ['name: [', /is not valid YAML/],
-      ['cors: [a\nname: b\n', /from line 1 is never closed/],
-      ['cors: a\nname: "b\nproxy: off\n', /from line 2 is never closed/],
-      ['cors: a\nname: b: c\n', /at line 2$/],
+      ['cors: [a\nname: b\n', /end with a \] at line 2, column 1$/],
+      ['cors: a\nname: "b\nproxy: off\n', /Missing closing "quote at line 4/],
+      ['cors: a\nname: b: c\n', /at line 2, column 7$/],
+      ['name: a\n---\nname: b\n', /multiple documents/],
+      ['name: !!binary YQ==', /got fields or a tagged value/],
       ['- a', /must consist of fields/],
       ['name: {a: b}', /name in ".*" must be a single value/],
       ['snapshot-count: many', /snapshot-count in ".*" must be an integer/],
