@@ -1,9 +1,9 @@
-/** Runs the conversion that `collection import` suggests for CSV. */
+/** Runs the conversion of CSV that docs/operations/collections.md gives. */
 import assert from 'node:assert/strict';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { servedCollections, stdin } from '../../src/cli/commands/collections/served-collections.fixture.ts';
+import { servedCollections } from '../../src/cli/commands/collections/served-collections.fixture.ts';
 import { execute } from '../support/command.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { PACKAGES, skip } from './packages.ts';
@@ -17,22 +17,19 @@ const ROWS = [
 const csv = (delimiter) =>
   ROWS.map((row) => `${row.map((field) => `"${field.replaceAll('"', '""')}"`).join(delimiter)}\r\n`).join('');
 
-for (const { title, bytes, isPiped } of [
-  { title: 'commas from a pipe', bytes: Buffer.from(csv(',')), isPiped: true },
-  { title: 'semicolons after a byte order mark', bytes: Buffer.from(`\ufeff${csv(';')}`) },
-  { title: 'tabs in UTF-16', bytes: Buffer.from(`\ufeff${csv('\t')}`, 'utf16le') },
+for (const { title, text, converter } of [
+  { title: 'commas', text: csv(','), converter: 'csv2json' },
+  { title: "Excel's CSV UTF-8 with semicolons", text: `\ufeff${csv(';')}`, converter: "dsv2json -r ';'" },
+  { title: 'tabs', text: csv('\t'), converter: 'tsv2json' },
 ]) {
-  test(`the suggested command converts ${title} to documents that can be imported`, { skip }, async (t) => {
+  test(`the manual's command converts ${title} to documents that can be imported`, { skip }, async (t) => {
     const cwd = temporaryDirectory(t);
     symlinkSync(PACKAGES, join(cwd, 'node_modules'));
-    const file = join(cwd, "user's$data");
-    writeFileSync(file, bytes);
-    const { stderr } = await cli(`collection import users/ ${isPiped ? '-' : file}`, stdin(bytes));
-    const [command] = stderr.match(/npx .*/);
-    const env = { npm_config_offline: 'true' };
-    const converted = await execute('sh', ['-c', command], { cwd, env, input: isPiped ? String(bytes) : '' });
+    writeFileSync(join(cwd, 'users.csv'), text);
+    const command = `npx -p d3-dsv ${converter} users.csv -n -o users.csv.jsonl`;
+    const converted = await execute('sh', ['-c', command], { cwd, env: { npm_config_offline: 'true' } });
     assert.equal(converted.code, 0, converted.stderr);
-    await cli(`collection import users/ ${isPiped ? '-' : `${file}.jsonl`} --key-field id`, stdin(converted.stdout));
+    await cli(`collection import users/ ${join(cwd, 'users.csv.jsonl')} --key-field id`);
     assert.deepEqual((await store.get('users/007')).json(), { id: '007', 'full name': NAME });
   });
 }

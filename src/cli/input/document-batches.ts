@@ -1,126 +1,93 @@
-/**
- * Splits a file of any size into JSON documents. They may be JSON Lines, indented objects one after another, or the
- * elements of an array. Only strings and brackets are followed here, so the caller must validate each document.
- */
+/** Splits the input of an import into JSON texts. The caller must validate each of them. */
+import { errorMessage } from '../../kernel/realms.ts';
+import { type JsonRecord, jsonRecords, startsWholeJson } from '../../kernel/text/json-records.ts';
+import { NOT_UTF8 } from '../../runtimes/host/decode-text.ts';
 import { UsageError } from '../command.ts';
-import { decodeLine, LINE_BYTES_MAX, type Line, textChunks } from './line-batches.ts';
+import { LINE_BYTES_MAX, type Line, lineBatches } from './line-batches.ts';
 
-/** White space, and the bytes of the byte order mark that files have in the middle if they were joined with `cat`. */
-const BLANK = ' \t\n\xef\xbb\xbf';
+/** An import gives up on an input that starts with this many malformed lines, so a later line cannot make it valid. */
+export const MALFORMED_START_MAX = 10;
+const BATCH_DOCUMENTS = 2_000;
+const NOT_JSON = 'it is not JSON: convert CSV or any other format to JSON Lines, with one object on each line';
+const TO_LINES = "convert it to JSON Lines, with jq -c '.[]' for an array, or jq -c . for indented documents";
 
 /** `number` is the line on which the document starts. */
 export interface DocumentText extends Line {
-  /** Position in the array, from 1. Absent outside an array. */
+  /** Position in an input that is not JSON Lines, from 1. */
   readonly element?: number;
 }
 
-/** A document whose end has not been read yet. */
-interface OpenDocument {
-  readonly line: number;
-  /** What earlier chunks had of the document, with one character for each byte. */
-  earlierBytes: string;
-  /** Where the rest starts in the current chunk. */
-  start: number;
-  depth: number;
-  state: 'betweenStrings' | 'inString' | 'afterBackslash';
+/** Like `lineBatches`, but first refuses an input in another encoding or format. Its first batch has a line of JSON. */
+export async function* jsonLineBatches(
+  chunks: AsyncIterable<Uint8Array>,
+  name: string,
+  advice: string,
+): AsyncGenerator<Line[]> {
+  let start: Line[] | null = [];
+  for await (const lines of lineBatches(chunks, name, advice)) {
+    if (start === null) {
+      yield lines;
+      continue;
+    }
+    start = start.concat(lines);
+    const first = start.slice(0, MALFORMED_START_MAX).find(({ text }) => text === null || startsJson(text));
+    if (first?.text === null) throw new UsageError(`cannot read ${name}: ${NOT_UTF8}`);
+    if (first !== undefined) {
+      yield start;
+      start = null;
+    } else if (start.length >= MALFORMED_START_MAX) break;
+  }
+  if (start !== null && start.length > 0) throw new UsageError(`cannot read ${name}: ${NOT_JSON}`);
 }
 
-/**
- * Yields the documents that each chunk completes.
- * @param name  names the file in errors
- */
+export function startsJson(line: string | null): boolean {
+  return /^\s*[{[]/.test(line ?? '');
+}
+
+/** JSON Lines are yielded as they arrive. An array or indented documents are first read and checked as a whole. */
 export async function* documentBatches(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
 ): AsyncGenerator<DocumentText[]> {
-  const splitter = new DocumentSplitter(name);
-  for await (const chunk of textChunks(chunks, name)) yield splitter.split(chunk);
-  yield splitter.end();
+  let isWhole: boolean | undefined;
+  let whole = '';
+  let wholeBytes = 0;
+  let lastNumber = 1;
+  for await (const lines of jsonLineBatches(chunks, name, TO_LINES)) {
+    isWhole ??= startsWholeJson(lines.find(({ text }) => startsJson(text))?.text ?? '');
+    if (!isWhole) {
+      yield lines;
+      continue;
+    }
+    for (const { number, text } of lines) {
+      if (text === null) throw new UsageError(`cannot read ${name}: ${NOT_UTF8}`);
+      wholeBytes += number - lastNumber + Buffer.byteLength(text);
+      if (wholeBytes > LINE_BYTES_MAX)
+        throw new UsageError(`${name} is longer than ${LINE_BYTES_MAX} bytes: ${TO_LINES}`);
+      whole += '\n'.repeat(number - lastNumber) + text;
+      lastNumber = number;
+    }
+  }
+  if (isWhole) yield* inBatches(recordsOf(whole, name));
 }
 
-class DocumentSplitter {
-  readonly #name: string;
-  readonly #complete: DocumentText[] = [];
-  #open: OpenDocument | null = null;
-  #line = 1;
-  #isAtLineStart = true;
-  /** Number of complete elements of the open array, or null outside an array. */
-  #elements: number | null = null;
-  /** False after an object outside an array. A later array is then a malformed document. */
-  #allowsArray = true;
-
-  constructor(name: string) {
-    this.#name = name;
-  }
-
-  split(chunk: string): DocumentText[] {
-    for (let at = 0; at < chunk.length; at += 1) {
-      const character = chunk.charAt(at);
-      if (this.#open !== null && this.#endsBefore(this.#open, character))
-        this.#finish(this.#open, chunk.slice(this.#open.start, at));
-      if (this.#open === null) this.#readBetweenDocuments(character, at);
-      if (this.#open !== null) advance(this.#open, character);
-      this.#isAtLineStart = character === '\n';
-      if (this.#isAtLineStart) this.#line += 1;
-    }
-    if (this.#open !== null) this.#keepRest(this.#open, chunk);
-    return this.#complete.splice(0);
-  }
-
-  end(): DocumentText[] {
-    if (this.#elements !== null) {
-      const where = `document ${this.#elements + 1}, on line ${this.#open?.line ?? this.#line}`;
-      throw new UsageError(`the array in ${this.#name} is not closed: the file is truncated or malformed at ${where}`);
-    }
-    if (this.#open !== null) this.#finish(this.#open, '');
-    return this.#complete.splice(0);
-  }
-
-  #endsBefore({ depth, state }: OpenDocument, character: string): boolean {
-    if (this.#elements !== null)
-      return depth === 0 && state === 'betweenStrings' && (character === ',' || character === ']');
-    if (character === '\n') return depth <= 0;
-    // A nested object is indented. Without this rule, a truncated document would swallow all that follow it.
-    return character === '{' && this.#isAtLineStart;
-  }
-
-  #readBetweenDocuments(character: string, at: number): void {
-    const isInArray = this.#elements !== null;
-    if (BLANK.includes(character) || (isInArray && character === ',')) return;
-    if (isInArray && character === ']') {
-      this.#elements = null;
-    } else if (!isInArray && character === '[' && this.#allowsArray) {
-      this.#elements = 0;
-    } else {
-      if (!isInArray && character === '{') this.#allowsArray = false;
-      this.#open = { line: this.#line, earlierBytes: '', start: at, depth: 0, state: 'betweenStrings' };
-    }
-  }
-
-  #finish({ line, earlierBytes }: OpenDocument, lastBytes: string): void {
-    if (this.#elements !== null) this.#elements += 1;
-    const text = decodeLine(earlierBytes + lastBytes);
-    this.#complete.push({ number: line, text, ...(this.#elements !== null && { element: this.#elements }) });
-    this.#open = null;
-  }
-
-  #keepRest(open: OpenDocument, chunk: string): void {
-    open.earlierBytes += chunk.slice(open.start);
-    open.start = 0;
-    if (open.earlierBytes.length <= LINE_BYTES_MAX) return;
-    const problem = `a document on line ${open.line} of ${this.#name} is longer than ${LINE_BYTES_MAX} bytes`;
-    throw new UsageError(`${problem}: check that its quotes and brackets are closed`);
+function recordsOf(text: string, name: string): Iterable<JsonRecord> {
+  try {
+    return jsonRecords(text);
+  } catch (cause) {
+    throw new UsageError(`${name} is truncated or malformed, so nothing was imported: ${errorMessage(cause)}`, {
+      cause,
+    });
   }
 }
 
-function advance(open: OpenDocument, character: string): void {
-  // JSON has no line breaks in strings, so a missing quote affects only its line.
-  if (character === '\n') open.state = 'betweenStrings';
-  else if (open.state === 'afterBackslash') open.state = 'inString';
-  else if (open.state === 'inString') {
-    if (character === '\\') open.state = 'afterBackslash';
-    if (character === '"') open.state = 'betweenStrings';
-  } else if (character === '"') open.state = 'inString';
-  else if (character === '{' || character === '[') open.depth += 1;
-  else if (character === '}' || character === ']') open.depth -= 1;
+function* inBatches(records: Iterable<JsonRecord>): Generator<DocumentText[]> {
+  const batch: DocumentText[] = [];
+  let element = 0;
+  for (const { line, text } of records) {
+    element += 1;
+    batch.push({ number: line, text, element });
+    if (batch.length === BATCH_DOCUMENTS) yield batch.splice(0);
+  }
+  yield batch;
 }

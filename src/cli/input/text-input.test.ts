@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { decode, encode } from '../../exports/kernel.ts';
-import { savedForms } from '../../runtimes/host/encodings.fixture.ts';
+import { refusedForms, savedForms } from '../../runtimes/host/encodings.fixture.ts';
 import { authService } from '../../store/api/auth_pb.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
-import { exactText, textOrLatin1 } from './text-input.ts';
+import { exactText } from './text-input.ts';
 import { readTrace } from './trace-file.ts';
 import { parseTxn } from './txn-script.ts';
 
@@ -16,24 +17,44 @@ const file = join(directory, 'input.json');
 
 test('text for the store is refused instead of changed if it is not UTF-8', () => {
   assert.equal(exactText(Buffer.from('then put a é\ufffd'), 'stdin'), 'then put a é\ufffd');
-  assert.throws(() => exactText(Buffer.of(0x0a, 0xff, 0x61), 'stdin'), { message: /^stdin is not UTF-8 at line 2/ });
+  assert.throws(() => exactText(Buffer.of(0x0a, 0xff, 0x61), 'stdin'), {
+    message: /^cannot read stdin: it is not UTF-8/,
+  });
 });
 
-test('text that is only analyzed is read as Latin-1, with a warning', () => {
-  const warnings: string[] = [];
-  const text = textOrLatin1(Buffer.from('café c\x9cur', 'latin1'), 'words.txt', (line) => warnings.push(line));
-  assert.equal(text, 'café cœur');
-  assert.match(warnings.join(), /words.txt is not UTF-8 at line 1 and is read as Latin-1/);
+test('every command refuses a file that is not UTF-8 text with the same sentence', async () => {
+  const text = '{ "name": "e" }\n';
+  for (const [name, bytes] of [...refusedForms(text), ['Latin-1', Buffer.from(text.replace('"e"', '"é"'), 'latin1')]]) {
+    writeFileSync(file, bytes);
+    for (const typed of [
+      'sim',
+      'ask',
+      'replay',
+      'get k --config',
+      'txn --file',
+      'verify --model kv',
+      'etcd --config-file',
+      'run map-reduce',
+    ]) {
+      const { stderr } = await runRecorded([...typed.split(' '), file]);
+      assert.match(stderr, /cannot read .*input\.json.: it is not UTF-8 text: save it as UTF-8/, `${typed}, ${name}`);
+    }
+  }
 });
 
-test('a transaction is the same in every encoding, and its values keep their bytes', () => {
+test('the error for a compressed backup says to unpack it', async () => {
+  writeFileSync(file, gzipSync('coterie backup\n'));
+  assert.match((await runRecorded(['restore', '--check', file])).stderr, /unpack it if it is compressed/);
+});
+
+test('a transaction is the same however the file is saved, and its values keep their bytes', () => {
   const script = '# comment\nthen put e\u0301 "\ufeffa\\r\\n"\nelse get b\n';
   for (const [name, bytes] of savedForms(script)) {
     assert.deepEqual(parseTxn(exactText(bytes, name)), parseTxn(script), name);
   }
 });
 
-test('a trace is the same in every encoding', async () => {
+test('a trace is the same however the file is saved', async () => {
   await runRecorded(['sim', 'bully', '--seed', '1', '--trace', file]);
   const text = `${readFileSync(file, 'utf8').split('\n').slice(0, 5).join('\n')}\n\n`;
   writeFileSync(file, text);
@@ -45,7 +66,7 @@ test('a trace is the same in every encoding', async () => {
   }
 });
 
-test('an error names the file and the same line in every encoding', async () => {
+test('an error names the file and the same line however the file is saved', async () => {
   for (const [typed, text] of [
     [['sim', file], '{ // comment\n"$schema": "s", "system": "./x.ts",\n"fault": [] }'],
     [['ask', file], '{ // comment\n\n? }'],

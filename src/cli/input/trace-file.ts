@@ -8,7 +8,7 @@ export async function readTrace(
   what: string,
   ErrorClass: typeof CommandFailure | typeof UsageError = UsageError,
 ): Promise<Trace> {
-  const { text } = await readText(file, what, ErrorClass);
+  const text = await readText(file, what, ErrorClass);
   try {
     return parseTrace(text);
   } catch (error) {

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
+import { refusedForms, savedForms } from '../../../runtimes/host/encodings.fixture.ts';
+import { LINE_BYTES_MAX } from '../../input/line-batches.ts';
 import { servedCollections, stdin, usersOf } from './served-collections.fixture.ts';
 
 const { store, cli } = await servedCollections();
@@ -17,16 +19,33 @@ const LAYOUTS = [compact.join('\n'), `${pretty.join('\n')}\n`, `[${compact}]\n`,
 const stored = (field: 'keyText' | 'valueText') =>
   Array.fromAsync(store.range({ prefix: 'users/' }), (kv) => kv[field]);
 
-test("each of mongoexport's layouts gives the same entries, in any encoding and however it is chunked", async () => {
+test("each of mongoexport's layouts gives the same entries, however it is saved and chunked", async () => {
   for (const layout of LAYOUTS) {
-    const fromWindows = `\ufeff${'\n'.repeat(20)}${layout}`.replaceAll('\n', '\r\n');
-    for (const bytes of [Buffer.from(layout), Buffer.from(fromWindows), Buffer.from(fromWindows, 'utf16le')]) {
+    for (const [, bytes] of savedForms(`\n${layout}`)) {
       await store.delete({ prefix: 'users/' });
       const inputChunks = () => Readable.from([...bytes].map((byte) => Buffer.of(byte)));
       assert.deepEqual(await cli(IMPORT, { inputChunks }), { code: 0, stdout: 'imported 2 entries\n', stderr: '' });
       assert.deepEqual(await stored('valueText'), compact);
     }
   }
+});
+
+test('another encoding or an archive is refused in one sentence, and nothing is imported', async () => {
+  const entryLines = '{"key":"a","value":1}\n{"key":"b","value":2}\n';
+  for (const [command, text] of [['collection import users/', entryLines], ...LAYOUTS.map((each) => [IMPORT, each])]) {
+    for (const [name, bytes] of refusedForms(text.replace('é', 'e'))) {
+      const { code, stderr } = await cli(command, stdin(bytes));
+      assert.match(stderr, /^coterie: cannot read standard input: it is not UTF-8 text.*\n$/, name);
+      assert.equal(code, 2);
+    }
+  }
+  assert.match((await cli(IMPORT, stdin(Buffer.from(LAYOUTS[3], 'latin1')))).stderr, /it is not UTF-8 text/);
+  assert.deepEqual(await stored('keyText'), []);
+});
+
+test('a line of text before the documents is refused, and the documents are imported', async () => {
+  const { stdout } = await cli(IMPORT, stdin(`connected to: localhost\n${LAYOUTS[0]}`));
+  assert.equal(stdout, 'imported 2 entries, 1 document refused\n');
 });
 
 test('without --key-field, the error for plain documents names the flag', async () => {
@@ -80,19 +99,24 @@ test('a malformed line does not affect the next', async () => {
   assert.deepEqual(stderr.match(/(?<=^coterie: line )\d+/gm).map(Number), [1, 3, 5, 7, 9, 11]);
 });
 
-test('a problem in an array names its document, and a truncated array is an error', async () => {
+test('a problem in an array names its document, and a truncated array imports nothing', async () => {
   await usersOf(store).index('email').build();
-  const { code, stderr } = await cli(IMPORT, stdin('[{"_id":1,"email":"a"},{"_id":2,"email":"a"},7,{"_id":1},'));
+  const start = '[{"_id":1,"email":"a"},{"_id":2,"email":"a"},7,{"_id":1}';
+  const truncated = await cli(IMPORT, stdin(`${start},`));
+  assert.match(truncated.stderr, /^coterie: standard input is truncated or malformed, so nothing was imported/);
+  assert.deepEqual([truncated.code, await stored('keyText')], [2, []]);
+  const { stderr } = await cli(IMPORT, stdin(`${start}]`));
   assert.match(stderr, /document 2: the index .*\n.*document 3: .* an object.*\n.*document 4: duplicate key '1'/);
-  assert.match(stderr, /is not closed: the file is truncated or malformed at document 5/);
-  assert.equal(code, 2);
 });
 
-test('an array may be longer than the longest line, but a document may not', async () => {
-  const padding = Array(18).fill(Buffer.alloc(2 ** 20, ' '));
-  const padded = (start, end) => ({
-    inputChunks: () => Readable.from([Buffer.from(start), ...padding, Buffer.from(end)]),
-  });
-  assert.equal((await cli(IMPORT, padded('[{"_id":1},', '{"_id":2}]'))).stdout, 'imported 2 entries\n');
-  assert.match((await cli(IMPORT, padded('[{"_id":1', '}]'))).stderr, /a document on line 1 .* is longer than/);
+test('an endless array is refused with the limit, on one line or on many', async () => {
+  for (const end of ['', '\n']) {
+    function* endless() {
+      yield Buffer.from('[');
+      for (;;) yield Buffer.from(`{"_id":"${'x'.repeat(2 ** 20)}"},${end}`);
+    }
+    const { stderr } = await cli(IMPORT, { inputChunks: () => Readable.from(endless()) });
+    assert.match(stderr, new RegExp(`is longer than ${LINE_BYTES_MAX} bytes: convert it to JSON Lines`));
+  }
+  assert.deepEqual(await stored('keyText'), []);
 });

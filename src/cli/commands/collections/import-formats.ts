@@ -9,8 +9,8 @@ import type { ImportLine } from '../../../store/recipes/collection/transfer/impo
 import { findUnsafeInteger } from '../../../store/recipes/collection/transfer/json-text.ts';
 import type { Arguments } from '../../arguments.ts';
 import { UsageError } from '../../command.ts';
-import { documentBatches } from '../../input/document-batches.ts';
-import { type Line, lineBatches } from '../../input/line-batches.ts';
+import { documentBatches, jsonLineBatches } from '../../input/document-batches.ts';
+import type { Line } from '../../input/line-batches.ts';
 import { printWarning } from '../../output/json.ts';
 import type { Terminal } from '../../terminal.ts';
 
@@ -72,7 +72,7 @@ function documents(keyField: string, warn: (message: string) => void): ImportFor
 /** Refuses a file that is one JSON document, some of whose lines may look like entries. */
 async function* jsonLines(chunks: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<Line[]> {
   let first: Line | undefined;
-  for await (const lines of lineBatches(chunks, name, `put each entry on its own line, and ${FROM_ARRAY}`)) {
+  for await (const lines of jsonLineBatches(chunks, name, `put each entry on its own line, and ${FROM_ARRAY}`)) {
     first ??= lines[0];
     const text = first?.text?.trim() ?? '';
     const problem = `${name} must be JSON Lines, with one entry on each line, but line ${first?.number} starts`;

@@ -7,6 +7,7 @@ import { entries, servedCollections, stdin, usersOf } from './served-collections
 const { store, cli } = await servedCollections();
 const users = usersOf(store);
 const ownerOf = async (email) => (await users.index('email').get(email))?.key;
+const NOT_JSON = /^coterie: cannot read standard input: it is not JSON: convert CSV .*\n$/;
 const problemsIn = (stderr) =>
   stderr
     .trimEnd()
@@ -131,8 +132,10 @@ test('a file of another format is a usage error, and nothing is imported', async
   for (const [text, why] of [
     ['\n[\n{"key":"a","value":1}\n]', /line 2 starts an array: .*jq -c '\.\[\]'/],
     ['{\n  "key": "a",\n  "value": 1\n}', /line 1 starts an object of several lines/],
-    ['key,value\n'.repeat(1_000), /^coterie: standard input is CSV.*csv2json -n\n$/],
-    ['no JSON\n'.repeat(1_000), /^(coterie: line .*\n){10}coterie: standard input must be JSON Lines/],
+    ['key,value\n'.repeat(1_000), NOT_JSON],
+    ['\ufeffkey;value\r\n1;"{""a"":1}"\r\n', NOT_JSON],
+    ['key\tvalue', NOT_JSON],
+    ['{no JSON\n'.repeat(1_000), /^(coterie: line .*\n){10}coterie: standard input must be JSON Lines/],
   ] as const) {
     const { code, stderr } = await cli('collection import a/', stdin(text));
     assert.match(stderr, why);

@@ -19,7 +19,7 @@ import {
   parseTransferredPrefix,
 } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
-import { MALFORMED_START_MAX, refusingCsv } from '../../input/csv.ts';
+import { MALFORMED_START_MAX } from '../../input/document-batches.ts';
 import { spool } from '../../input/spool.ts';
 import { pluralize } from '../../output/columns.ts';
 import { printResult, printWarning } from '../../output/json.ts';
@@ -41,8 +41,6 @@ interface Input {
 interface ImportRequest {
   readonly prefix: string;
   readonly input: Input;
-  /** Null unless the input is a regular file. */
-  readonly path: string | null;
   readonly format: ImportFormat;
   readonly entriesPerSecond: number | undefined;
   readonly signal: AbortSignal | undefined;
@@ -66,11 +64,11 @@ export const importCommand: Command = {
   notes: `
 Each line is an entry such as {"key":"u1","value":{"name":"Ada"}}, as 'collection export' writes it. The key is
 given without PREFIX. "expiresAt" gives the entry a TTL, and an entry that has expired is skipped. Without FILE,
-or with -, reads standard input.
+or with -, reads standard input. The input must be UTF-8.
 
 With --key-field, the input is plain documents, as mongoexport writes them: one on each line, indented, or in an
-array. Each document becomes a value. MongoDB's Extended JSON becomes plain JSON: $oid, $date and $numberDecimal
-become strings, and $numberLong a number with all its digits.
+array. The last two forms are limited to 64 MiB. Each document becomes a value. MongoDB's Extended JSON becomes
+plain JSON: $oid, $date and $numberDecimal become strings, and $numberLong a number with all its digits.
 
 The command does not know the collection's schema. It checks only that each value is JSON and fits the indexes
 that the store has.
@@ -97,9 +95,8 @@ Example:
     const source = handle === null ? standardInput(terminal) : await fileInput(handle, name);
     await using spooled = (await needsSpooling(given, source)) ? await spool(readChunks(source, signal)) : null;
     const input = spooled === null ? source : await fileInput(spooled, source.name);
-    const path = source.totalBytes === null ? null : file;
     const run = (store: Namespace): Promise<ImportCounts> =>
-      importInto(store, { prefix, input, path, format, entriesPerSecond, signal }, given, terminal);
+      importInto(store, { prefix, input, format, entriesPerSecond, signal }, given, terminal);
     const counts = await withNamespace(given, terminal, run, { signal });
     await printResult(given, terminal, counts, `${summary(counts, format)}\n`);
     return counts.refused === 0 ? EXIT.ok : EXIT.failed;
@@ -132,7 +129,7 @@ function standardInput(terminal: Terminal): Input {
 
 async function importInto(
   store: Namespace,
-  { prefix, input, path, format, entriesPerSecond, signal }: ImportRequest,
+  { prefix, input, format, entriesPerSecond, signal }: ImportRequest,
   given: Arguments,
   terminal: Terminal,
 ): Promise<ImportCounts> {
@@ -162,8 +159,7 @@ async function importInto(
     readBytes += bytes;
   });
   try {
-    const json = refusingCsv(chunks, { name: input.name, path });
-    for await (const lines of format.split(json, input.name)) await running.add(lines);
+    for await (const lines of format.split(chunks, input.name)) await running.add(lines);
   } catch (error) {
     if (running.hasSeenEntry && running.lastLine > 0) {
       const done = `the import stopped after line ${running.lastLine} (${summary(running.counts, format)})`;

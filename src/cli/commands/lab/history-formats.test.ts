@@ -31,20 +31,20 @@ test('JSON events may be in an array or indented, and have fields of their own',
   }
 });
 
-test('a damaged array is refused with its line', async () => {
+test('a damaged array is refused, and a wrong event in it with its line', async () => {
   const [begin, end] = call(0, 'write', 1).map((event) => JSON.stringify(event));
   for (const [text, message] of [
-    [`[${begin},\n${end}`, /line 2: the file ends before the '\]'/],
-    [`[${begin},\n\n{"process":`, /line 3: not a JSON value/],
-    [`[${begin},\n7]`, /line 2: expected a JSON object/],
-    [`[${begin}]\n[${end}]`, /line 2: expected nothing after/],
+    [`[${begin},\n${end}`, /not valid JSON: .*line 2/],
+    [`[${begin},\n\n{"process":`, /not valid JSON: Unexpected end/],
+    [`[${begin},\n7]`, /line 2: expected an event/],
+    [`[${begin}]\n[${end}]`, /not valid JSON: .*line 2/],
     [`[${begin},\n{"process":0,"type":"ok","f":"write","kye":1}]`, /line 2: unknown field kye: did you mean key/],
   ] as const) {
     assert.match((await verify(text, '--model register')).stderr, message);
   }
 });
 
-test('a comment is refused with its own line, in every layout', () => {
+test('a comment is refused in every layout', () => {
   const events = [...call(0, 'write', 'http://a/*b*/ # ;'), ...call(1, 'read', null, 'http://a/*b*/ # ;')];
   const oneLine = events.map((event) => JSON.stringify(event));
   const slashes = ['// a "note: {', '/* a } note */', '/* a\n{"note":1}\n*/', '/* not closed', '# a note'];
@@ -61,7 +61,9 @@ test('a comment is refused with its own line, in every layout', () => {
       for (const [index, line] of lines.entries()) {
         const commented = lines.with(index, `${line} ${comment}`).join('\n');
         for (const saved of [commented, `\ufeff${commented.replaceAll('\n', '\r\n')}`]) {
-          const message = new RegExp(`^line ${index + 1}: (JSON has no comments|an EDN comment starts with ';')`);
+          const message = new RegExp(
+            `not a JSON value|not valid JSON|^line ${index + 1}: an EDN comment starts with ';'`,
+          );
           assert.throws(() => readHistory(saved), { message }, saved);
         }
       }

@@ -4,8 +4,6 @@ import { isIP } from 'node:net';
 import { brandErrors } from '../../../kernel/error-brand.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { KEY_NOT_SHOWN, looksLikeKey } from '../../../kernel/text/key-material.ts';
-import { splitLines } from '../../../kernel/text/text-file.ts';
-import { decodeText } from '../decode-text.ts';
 import { absolutePath, workingDirectory } from '../given-path.ts';
 import { withoutRootDot } from '../net/endpoint.ts';
 
@@ -180,17 +178,13 @@ function readPemFile(path: string): Buffer {
   }
 }
 
-/** Returns the text of a PEM file or value with LF line ends, since OpenSSL does not accept CR. */
+/** Returns a PEM file or value with one character for each byte. PEM is ASCII, and what surrounds a block is ignored. */
 export function readPem(given: string | Uint8Array): string {
-  return toText(readBytes(given));
+  return readBytes(given).toString('latin1');
 }
 
 function readBytes(given: string | Uint8Array): Buffer {
   return isPath(given) ? readPemFile(given) : Buffer.from(given);
-}
-
-function toText(bytes: Buffer): string {
-  return splitLines(decodeText(bytes).text).join('\n');
 }
 
 /** Reads revocation lists as PEM. A single list may also be in DER, which is the only encoding that etcd 3.6 reads. */
@@ -198,7 +192,7 @@ function readRevocationLists(given: string | Uint8Array): string {
   const bytes = readBytes(given);
   // DER starts with a SEQUENCE tag and a length in the long form, which no text does.
   const isDer = bytes[0] === 0x30 && (bytes[1] ?? 0) > 0x80 && (bytes[1] ?? 0) <= 0x84;
-  if (!isDer) return toText(bytes);
+  if (!isDer) return bytes.toString('latin1');
   const lines = bytes.toString('base64').match(/.{1,64}/g) ?? [];
   return [`-----BEGIN ${LABELS.crl}-----`, ...lines, `-----END ${LABELS.crl}-----`].join('\n');
 }
@@ -212,7 +206,12 @@ function readBlocks(options: TlsOptions, which: keyof TlsOptions, base: string):
   if (blocksOf(text, '').length < text.split('-----BEGIN').length - 1)
     throw unusable(options, which, 'is truncated: a PEM block has no END line');
   const blocks = blocksOf(text, LABELS[which]);
-  if (blocks.length === 0) throw unusable(options, which, `has no "BEGIN ${LABELS[which]}": it must be in PEM format`);
+  if (blocks.length === 0)
+    throw unusable(
+      options,
+      which,
+      `has no "BEGIN ${LABELS[which]}": it must be in PEM format, saved as ASCII or UTF-8`,
+    );
   return blocks;
 }
 
