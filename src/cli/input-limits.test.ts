@@ -84,13 +84,13 @@ test('a string of millions of characters does not overflow the stack, and millio
   const long = `"${'a'.repeat(SCRIPT_BYTES_MAX - 100)}"`;
   await assertRefused(/"system" is missing/, 'sim', await fileWith(`{"about":${long}}`));
   await assertRefused(/line 2/, 'txn', '--file', await fileWith(`then put a ${long}\noops`));
-  await assertRefused(/at most 1000000 tokens/, 'sim', await fileWith(`[${'1,'.repeat(600_000)}]`));
+  await assertRefused(/at most 500000 commas/, 'sim', await fileWith(`[${'1,'.repeat(600_000)}]`));
 });
 
 test('a string of millions of escapes does not overflow the stack, closed or not', async () => {
   const open = `"${'\\n'.repeat(SCRIPT_BYTES_MAX / 2 - 100)}`;
   await assertRefused(/"system" is missing/, 'sim', await fileWith(`{"about":${open}"}`));
-  await assertRefused(/unterminated string/, 'sim', await fileWith(`{"about":${open}`));
+  await assertRefused(/Unexpected end of input/, 'sim', await fileWith(`{"about":${open}`));
   await assertRefused(/line 2/, 'txn', '--file', await fileWith(`then put a ${open}"\noops`));
   await assertRefused(
     /line 1 .{1,200} is not a valid JSON string/,

@@ -93,7 +93,7 @@ test('a boolean flag takes a value, and turning it off overrides the environment
   assert.equal(JSON.parse((await runRecorded(['del', '--json=yes'])).stderr).code, 'wrongUse');
 });
 
-test('a file may have $schema and cluster as an object, in any encoding', async () => {
+test('a file may have $schema and cluster as an object, however it is saved', async () => {
   const text =
     '{\n"$schema": "./schema.json", // for editors\n"data": "é",\n"cluster": { "a": "a:1", "b": "b:1" }\n}\n';
   for (const [name, bytes] of savedForms(text)) {

@@ -29,7 +29,7 @@ export async function runWithSettings(command: Command, typed: Arguments, termin
   if (settingsOf([command]).length === 0) return command.run(typed, terminal);
   const variables = await readEnvironment(command, terminal);
   const file = typed.text('config') ?? variables.get('config')?.value;
-  const all = new Map([...(file === undefined ? [] : await readConfig(command, file, terminal)), ...variables]);
+  const all = new Map([...(file === undefined ? [] : await readConfig(command, file)), ...variables]);
   const used = [...all].filter(([name]) => command.flags[name]?.isSetting && !typed.isTyped(name));
   const values = used.flatMap(([name, setting]) => asFlag(name, command.flags[name], setting));
   try {
@@ -63,9 +63,9 @@ async function readEnvironment(command: Command, { env, warn }: Terminal): Promi
   return found;
 }
 
-async function readConfig(command: Command, file: string, { warn }: Terminal): Promise<Map<string, Setting>> {
+async function readConfig(command: Command, file: string): Promise<Map<string, Setting>> {
   const { readJson } = await import('../lab/located-json/read-json.ts');
-  const { text, invalidLine } = await readText(file, `the settings in "${file}"`, UsageError, SCRIPT_BYTES_MAX);
+  const text = await readText(file, `the settings in "${file}"`, UsageError, SCRIPT_BYTES_MAX);
   const form = 'the config file must be a JSON object, such as { "data": "./data", "record": true }';
   const { value: written, lines } = readJson(
     text,
@@ -82,11 +82,7 @@ async function readConfig(command: Command, file: string, { warn }: Terminal): P
       throw new UsageError(
         `${source}: ${name} must be ${command.flags[name]?.value ?? 'a string, a number, a boolean or a list of those'}: got ${name === 'key' ? KEY_NOT_SHOWN : JSON.stringify(value)}`,
       );
-    const joined = items.join(',');
-    if (invalidLine !== null && joined.includes('\ufffd')) {
-      warn(`coterie: warning: ${source}: ${name} is not UTF-8 and is read as '${joined}'; save the file as UTF-8`);
-    }
-    found.set(name, { value: joined, source });
+    found.set(name, { value: items.join(','), source });
   }
   return found;
 }

@@ -1,6 +1,5 @@
 import { writeFile } from 'node:fs';
 import { isAwsCallPending } from './flags/aws-credentials.ts';
-import { connectToSystemd } from './processes/systemd.ts';
 import { run } from './run.ts';
 import {
   ignoreHangupWithoutTerminal,
@@ -26,7 +25,6 @@ export async function start(): Promise<void> {
   const isServer = SERVERS.includes(typed[0] ?? '');
   if (isServer) {
     process.on('SIGUSR1', () => {}); // Node would open its debugger to every local user
-    if (typed[0] !== 'up') connectToSystemd(process.env);
     ignoreHangupWithoutTerminal();
     // Unlike `process.title`, this leaves the arguments in `ps`. Only Linux has the file.
     writeFile('/proc/self/comm', 'coterie', () => {});

@@ -13,7 +13,7 @@ function store(more: string): string {
 
 test('a scenario that cannot be run is refused with the line, what was expected and what was found', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
-    [store('  "holds": [}\n'), /^line 4, column 13: expected a value, or \], found \}$/],
+    [store('  "holds": [}\n'), /^line 4, column 13: Unexpected token RBrace found$/],
     [store('  "nodes": 4\n'), /^line 4, column 3: nodes appears twice: remove one of them$/],
     ['1e400', /^line 1, column 1: the scenario is too large to represent exactly: got 1e400; /],
     ['{}', /^line 1: the scenario: "system" is missing$/],

@@ -1,7 +1,6 @@
 import { html } from 'htm/preact';
 import { render, type VNode } from 'preact';
 import { errorMessage } from '../../kernel/realms.ts';
-import { detectEncoding } from '../../kernel/text/text-file.ts';
 import { keepFocus } from './keep-focus.ts';
 import { hideLoading, showLoading } from './loading.ts';
 import type { CourseProps } from './site/course.ts';
@@ -58,10 +57,11 @@ function showError(error: unknown): void {
 async function open(file: File): Promise<void> {
   const { showTrace, leaveRun } = await import('./debugger/show-run.ts');
   leave = leaveRun;
-  const bytes = new Uint8Array(await file.arrayBuffer());
-  const encoding = detectEncoding(bytes);
-  if (encoding === 'utf-32') throw new Error(`${file.name} is UTF-32: save it as UTF-8 and open it again`);
-  await showTrace(new TextDecoder(encoding).decode(bytes));
+  const bytes = await file.arrayBuffer();
+  const text = await Promise.try(() => new TextDecoder('utf-8', { fatal: true }).decode(bytes)).catch((cause) => {
+    throw new Error(`${file.name} is not UTF-8 text: save it as UTF-8, without compression`, { cause });
+  });
+  await showTrace(text);
 }
 
 keepFocus();

@@ -90,6 +90,6 @@ describe('coterie ask', () => {
     assert.match(folder.stderr, /it is a directory; expected a JSON file\n$/);
     const latin = join(directory, 'latin.json');
     await writeFile(latin, Buffer.from('{ "title": "d\xe9j\xe0" }', 'latin1'));
-    assert.match((await ask(latin)).stderr, /latin\.json: the question is not UTF-8/);
+    assert.match((await ask(latin)).stderr, /latin\.json': it is not UTF-8/);
   });
 });

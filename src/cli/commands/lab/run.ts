@@ -1,9 +1,7 @@
-import { isUtf8 } from 'node:buffer';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Spec } from '../../../kernel/spec.ts';
-import { detectEncoding } from '../../../kernel/text/text-file.ts';
 import type { Protocol } from '../../../lab/scenarios/protocol.ts';
 import { protocolTrial } from '../../../lab/scenarios/trial.ts';
 import type { TextFile } from '../../../protocols/entry.ts';
@@ -11,7 +9,7 @@ import { sleep } from '../../../runtimes/host/time.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { EXEC_FLAGS } from '../../flags/exec.ts';
 import { readBytes } from '../../input/files.ts';
-import { textOrLatin1 } from '../../input/text-input.ts';
+import { exactText } from '../../input/text-input.ts';
 import { CATALOGUE_FLAGS, subjectOf } from '../../modules/catalogue.ts';
 import { withExternalNodes } from '../../modules/external-nodes.ts';
 import { importModule } from '../../modules/import-module.ts';
@@ -19,7 +17,6 @@ import { protocolNamed } from '../../modules/protocol-named.ts';
 import { requireProtocol } from '../../modules/unknown-subject.ts';
 import { loopbackEndpoints } from '../../processes/fork-node.ts';
 import { ProtocolProcesses } from '../../processes/protocol-processes.ts';
-import type { Terminal } from '../../terminal.ts';
 import { SECOND_MS } from '../../values/duration.ts';
 
 export const run: Command = {
@@ -49,7 +46,7 @@ Example:
     const subject = subjectOf(given);
     const limitMs = given.duration('seconds', { bareMs: SECOND_MS, minMs: 1, maxMs: 1_000_000 * SECOND_MS });
     const interrupted = terminal.interrupted();
-    const protocol = await withFiles(external.connect(await protocolNamed(subject)), given.from(1), terminal);
+    const protocol = await withFiles(external.connect(await protocolNamed(subject)), given.from(1));
     external.stop(); // each node's process starts its own instance of the program
     const kept = given.text('data');
     const directory = kept === undefined ? await mkdtemp(join(tmpdir(), 'coterie-run-')) : resolve(kept);
@@ -78,11 +75,7 @@ Example:
 };
 
 /** Replaces the protocol's default input messages with ones built from the files named on the command line, if any. */
-async function withFiles(
-  protocol: Protocol<Spec>,
-  paths: readonly string[],
-  { warn }: Terminal,
-): Promise<Protocol<Spec>> {
+async function withFiles(protocol: Protocol<Spec>, paths: readonly string[]): Promise<Protocol<Spec>> {
   if (paths.length === 0) return protocol;
   const { fromFiles } = await importModule<{ fromFiles?: (files: readonly TextFile[]) => Protocol['inputs'] }>(
     protocol.name,
@@ -91,10 +84,9 @@ async function withFiles(
   const files = await Promise.all(
     paths.map(async (path) => {
       const bytes = await readBytes(path, 'the file', CommandFailure);
-      // A protocol may store the file's contents, so keep valid UTF-8 unchanged, including any byte order mark.
-      const isExact = detectEncoding(bytes) === 'utf-8' && isUtf8(bytes);
-      const text = isExact ? bytes.toString() : textOrLatin1(bytes, `'${path}'`, warn);
-      return { name: path, text };
+      exactText(bytes, `'${path}'`, UsageError);
+      // A protocol may store the file's contents, so keep any byte order mark.
+      return { name: path, text: bytes.toString() };
     }),
   );
   return { ...protocol, inputs: fromFiles(files) };

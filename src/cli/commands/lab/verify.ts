@@ -29,8 +29,7 @@ import {
 import { counted, grouped } from '../../../runtimes/check/counted.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, type ExitCode, UsageError } from '../../command.ts';
-import { readBytes } from '../../input/files.ts';
-import { textOrLatin1 } from '../../input/text-input.ts';
+import { readText } from '../../input/text-input.ts';
 import { locateFile } from '../../modules/import-module.ts';
 import { isFile, loadModel } from '../../modules/user-model.ts';
 import { toJsonLine } from '../../output/json.ts';
@@ -186,10 +185,7 @@ function readStdin(terminal: Terminal): Promise<string> {
 }
 
 async function readCalls(file: string, terminal: Terminal): Promise<Call[]> {
-  const text =
-    file === '-'
-      ? await readStdin(terminal)
-      : textOrLatin1(await readBytes(locateFile(file), 'the history'), `'${file}'`, terminal.warn);
+  const text = file === '-' ? await readStdin(terminal) : await readText(locateFile(file), 'the history');
   return withFileName(file, () => readHistory(text));
 }
 

@@ -218,7 +218,8 @@ export async function isBackup(handle: FileHandle): Promise<boolean> {
 
 async function checkMagic(handle: FileHandle, what: string): Promise<void> {
   if (await isBackup(handle)) return;
-  const remedy = "give a file written by 'coterie backup' or by 'etcdctl snapshot save'";
+  const remedy =
+    "give a file written by 'coterie backup' or by 'etcdctl snapshot save', and unpack it if it is compressed";
   throw new BackupError('backupFormat', `${what} is not a backup, or its header is damaged: ${remedy}`);
 }
 

@@ -2,8 +2,6 @@
 
 import { open } from 'node:fs/promises';
 import { FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
-import { describePacking, PACKING_BYTES } from '../../../runtimes/host/packed-file.ts';
-import { bytesAt } from '../../../runtimes/host/read-at.ts';
 import { isBbolt } from '../../etcd/snapshot/bbolt.ts';
 import { checkEtcdSnapshot, type SnapshotOptions } from '../../etcd/snapshot/snapshot.ts';
 import { BackupError, checkBackup, explainFileError, isBackup } from '../file/backup-file.ts';
@@ -58,7 +56,7 @@ export async function checkRestoreFile(file: string, options: SnapshotOptions): 
   };
 }
 
-/** @throws BackupError  if the file must first be unpacked or saved */
+/** @throws BackupError  if the file is a pipe */
 async function isEtcdSnapshot(file: string): Promise<boolean> {
   await using handle = await open(file);
   if ((await handle.stat()).isFIFO())
@@ -67,7 +65,5 @@ async function isEtcdSnapshot(file: string): Promise<boolean> {
       `"${file}" is a pipe, but a restore reads it more than once: save it to a file, or give - and pipe it to standard input`,
     );
   if (await isBackup(handle)) return false;
-  const packing = describePacking(await bytesAt(handle, 0, PACKING_BYTES));
-  if (packing !== null) throw new BackupError('backupFormat', `"${file}" ${packing}`);
   return await isBbolt(handle);
 }
