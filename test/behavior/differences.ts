@@ -1,5 +1,5 @@
 /** Where a program is meant to behave differently than on the last release. */
-import type { Mode, Outcomes } from './programs.ts';
+import { MODES, type Mode, type Outcomes } from './programs.ts';
 
 export interface Difference {
   readonly program: string;
@@ -9,4 +9,17 @@ export interface Difference {
   readonly reason: string;
 }
 
-export const DIFFERENCES: readonly Difference[] = [];
+export const DIFFERENCES: readonly Difference[] = [
+  {
+    program: 'calls that cannot do what they say',
+    modes: MODES,
+    now: {
+      unknownOption: 'invalidArgument',
+      undefinedCondition: 'invalidArgument',
+      noLimit: 'invalidArgument',
+      emptyPrefix: 'invalidArgument',
+      takenLock: null,
+    },
+    reason: 'They ignored an argument, acted on every key, or ran without the lock.',
+  },
+];

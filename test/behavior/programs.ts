@@ -53,6 +53,21 @@ export const PROGRAMS: Record<string, (context: Context) => Promise<Outcomes>> =
     return { first: await read(), second: await read() };
   },
 
+  async 'calls that cannot do what they say'(context) {
+    const store = await context.open();
+    const outcome = (call: () => Promise<unknown>) => Promise.try(call).then(() => 'ok', codeOf);
+    const view = store.namespace('arguments/');
+    await using _held = await store.lock('arguments-lock');
+    return {
+      unknownOption: await outcome(() => view.put('key', 'value', { ttl: 60 })),
+      undefinedCondition: await outcome(() => view.put('key', 'value', { if: undefined })),
+      undefinedOption: await outcome(() => view.put('key', 'value', { ttlMs: undefined })),
+      noLimit: await outcome(() => Array.fromAsync(view.range({ prefix: '' }, { limit: 0 }))),
+      emptyPrefix: await outcome(() => view.delete({ prefix: '' })),
+      takenLock: await store.lock('arguments-lock', { ifAvailable: true }, () => 'ran'),
+    };
+  },
+
   async 'bursts of writes that are followed by work'(context) {
     const store = await context.open();
     const write = () => burst(context, 2_000, (at) => store.put(`writes/${at}`, 'value'));
