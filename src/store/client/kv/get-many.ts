@@ -88,8 +88,8 @@ function readBatch(store: ReadSender, request: TxnRequest, options: ReadOptions)
   });
 }
 
-export function getManyRequest(keys: readonly Bytes[], revision: number): TxnRequest {
-  return { type: 'txn', compares: [], success: keys.map((key) => getRequest(toKey(key), revision)), failure: [] };
+export function getManyRequest(keys: readonly Uint8Array[], revision: number): TxnRequest {
+  return { type: 'txn', compares: [], success: keys.map((key) => getRequest(key, revision)), failure: [] };
 }
 
 export function firstKeyOf(response: OperationResponse): RawKeyValue | null {

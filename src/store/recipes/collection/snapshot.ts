@@ -5,7 +5,7 @@ import type { OptionTable } from '../../../kernel/options.ts';
 import { compareBytes } from '../../api/byte-string.ts';
 import type { OperationResponse } from '../../api/kv_pb.ts';
 import { isUnbounded, successor } from '../../api/span.ts';
-import type { Bytes } from '../../client/kv/bytes.ts';
+import { type Bytes, toKey } from '../../client/kv/bytes.ts';
 import { type RawKeyValue, type ReadSender, rangePages, readSenderOf } from '../../client/kv/direct-reads.ts';
 import { RefusedError } from '../../client/kv/errors.ts';
 import { firstKeyOf, getMany, getManyRequest } from '../../client/kv/get-many.ts';
@@ -142,7 +142,11 @@ class Snapshot implements QueryReader {
     if (keys.length === 0) return [];
     const { consistency, signal } = this.#options;
     if (this.#revision > 0) return await getMany(this.#sender, keys, { consistency, signal, revision: this.#revision });
-    const { revision, responses } = await this.#sender.sendRead(getManyRequest(keys, 0), this.#options);
+    const request = getManyRequest(
+      keys.map((key) => toKey(key)),
+      0,
+    );
+    const { revision, responses } = await this.#sender.sendRead(request, this.#options);
     this.#revision = revision;
     return responses.map(firstKeyOf);
   }
