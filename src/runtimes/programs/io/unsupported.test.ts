@@ -51,6 +51,19 @@ describe('calls that depend on the real world', () => {
     }
   });
 
+  it("include node:sqlite's database by each of its names, also through import", async () => {
+    for (const name of ['Database', 'DatabaseSync'].filter((each) => each in process.getBuiltinModule('node:sqlite'))) {
+      for (const module of [`require('node:sqlite')`, `(await import('node:sqlite'))`]) {
+        const path = entry(`(async () => new (${module}.${name})(out))()`);
+        await assert.rejects(
+          simulated(({ start }) => start('web', path)),
+          /node:sqlite cannot be simulated/,
+        );
+        assert.equal(fs.existsSync(join(directory, 'out')), false);
+      }
+    }
+  });
+
   it('really happen on a machine that starts from a function, with one warning for each line', async (t) => {
     const warn = t.mock.method(process, 'emitWarning', () => {});
     const path = join(directory, 'log');

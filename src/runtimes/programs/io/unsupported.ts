@@ -52,7 +52,10 @@ export function replaceUnsupported(replacements: Replacements): void {
   }
   replaceBroadcastChannel(replacements);
   const sqlite = loadIfAvailable('node:sqlite');
-  if (sqlite !== undefined) replacements.construct(sqlite, 'DatabaseSync', refusing('node:sqlite', FAKE_ADVICE));
+  if (sqlite !== undefined) {
+    const refused = replacements.construct(sqlite, 'DatabaseSync', refusing('node:sqlite', FAKE_ADVICE));
+    if ('Database' in sqlite) replacements.value(sqlite, 'Database', refused); // the same class, by its newer name
+  }
   replaceFileWrites(replacements);
 }
 
