@@ -36,6 +36,11 @@ const KEY_BYTES_MIN = 16;
  */
 export function sealBy(key: Uint8Array | undefined): Seal {
   if (key === undefined) return CHECKSUM;
+  if (typeof key !== 'string' && !isBytes(key))
+    throw new OptionError(
+      'invalidArgument',
+      `a shared key must be a Uint8Array: got ${key === null ? 'null' : typeof key}`,
+    );
   if (!(key.length >= KEY_BYTES_MIN)) {
     throw new OptionError('outOfRange', `a shared key must have at least ${KEY_BYTES_MIN} bytes: got ${key.length}`);
   }

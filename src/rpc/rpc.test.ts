@@ -273,7 +273,7 @@ test('what a client or a server cannot be opened with is said by option', async 
     ],
     [RpcClient.open({ server: LOCAL, agreement: { retry: { ...retry, tries: 0 } } }), 'badAgreement', /"tries":0/],
     [
-      RpcClient.open({ server: LOCAL, identity: { name: 'x'.repeat(300), directory: '' } }),
+      RpcClient.open({ server: LOCAL, identity: { name: 'x'.repeat(300), directory: 'never-created' } }),
       'outOfRange',
       /identity\.name is too long/,
     ],

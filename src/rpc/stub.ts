@@ -8,9 +8,11 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import { MethodOptions_IdempotencyLevel as Idempotency } from '@bufbuild/protobuf/wkt';
+import type { OptionTypes } from '../kernel/options.ts';
 import type { CallOptions, IncomingCall, MethodDefinition, ServiceDefinition } from './call.ts';
 import type { Caller } from './client.ts';
 import { RejectedError, ServerFailureError } from './errors.ts';
+import { checkOptions } from './options.ts';
 
 /** A typed client stub. Each method of the service is an async function that rejects with a `CallError`. */
 export type Client<Service extends DescService> = {
@@ -36,6 +38,7 @@ export interface ServeOptions {
   readonly replyBytesMaxOf?: Readonly<Record<string, number>>;
 }
 
+const SERVE_OPTIONS: OptionTypes<ServeOptions> = { replyBytesMax: 'number', replyBytesMaxOf: 'object' };
 const REPLY_BYTES = 1_024;
 
 /** Returns a method's full name, `package.Service/Method`. */
@@ -77,8 +80,12 @@ export function createClient<Service extends DescService>(service: Service, call
 export function createService<Service extends DescService>(
   service: Service,
   handlers: Handlers<Service>,
-  { replyBytesMax = REPLY_BYTES, replyBytesMaxOf = {} }: ServeOptions = {},
+  options: ServeOptions = {},
 ): ServiceDefinition {
+  checkOptions('createService()', options, SERVE_OPTIONS);
+  const { replyBytesMax = REPLY_BYTES, replyBytesMaxOf = {} } = options;
+  const sizes = Object.fromEntries(service.methods.map(({ localName }) => [localName, 'number'] as const));
+  checkOptions('"replyBytesMaxOf"', replyBytesMaxOf, sizes);
   const byName = handlers as unknown as Readonly<Record<string, Handler>>;
   const methods = unaryMethods(service).map((method): [string, MethodDefinition] => {
     const handler = byName[method.localName];

@@ -1,7 +1,8 @@
 import type { Json } from '../../kernel/data/json.ts';
 import { print } from '../../kernel/data/print.ts';
+import type { OptionTypes } from '../../kernel/options.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
-import { checkFields } from '../../runtimes/check/known-fields.ts';
+import { invalidArgument, requireOptions } from '../../kernel/require-options.ts';
 import { isTexts } from '../scenarios/fields.ts';
 import { writeJson } from './exact-json.ts';
 import type { ExternalOptions } from './external-process.ts';
@@ -11,6 +12,8 @@ export interface Declaration {
   readonly config: Json;
   readonly options: ExternalOptions;
 }
+
+const OPTIONS: OptionTypes<Pick<ExternalOptions, 'clock' | 'peers'>> = { clock: 'boolean', peers: 'array' };
 
 const declarations = new WeakMap<NodeDefinition, Declaration>();
 
@@ -26,11 +29,9 @@ const declarations = new WeakMap<NodeDefinition, Declaration>();
  */
 export function external(config: Json = {}, options: ExternalOptions = {}): NodeDefinition {
   writeJson(config, 'config');
-  const { clock = false, peers = [] } = options;
-  checkFields('the second argument of external()', options, ['clock', 'peers']);
-  if (typeof clock !== 'boolean' || !isTexts(peers)) {
-    throw new TypeError(`in external(), 'clock' must be a boolean and 'peers' a list of names: got ${print(options)}`);
-  }
+  requireOptions('external()', options, OPTIONS);
+  if (!isTexts(options.peers ?? []))
+    throw invalidArgument(`peers must be a list of names: got ${print(options.peers)}`);
   const definition: NodeDefinition = ({ node }) => {
     throw new Error(`node '${node}' is external and has no program: run check, sim, run or studio with --exec COMMAND`);
   };

@@ -1,3 +1,5 @@
+import type { OptionTypes } from '../../kernel/options.ts';
+import { requireOptions } from '../../kernel/require-options.ts';
 import type { Operation } from './history.ts';
 import { Search, type SearchResult } from './search.ts';
 import type { SequentialModel } from './sequential-model.ts';
@@ -16,6 +18,8 @@ export interface SearchLimits {
    */
   readonly shouldStop?: (progress: SearchProgress) => boolean;
 }
+
+const LIMITS: OptionTypes<SearchLimits> = { placements: 'number', shouldStop: 'function' };
 
 /** The progress of a linearizability check, as passed to `shouldStop`. */
 export interface SearchProgress {
@@ -65,8 +69,10 @@ export interface Counterexample<S, I, O> {
 export function checkLinearizability<S, I, O>(
   operations: readonly Operation<I, O>[],
   model: SequentialModel<S, I, O>,
-  { placements = PLACEMENTS_DEFAULT, shouldStop }: SearchLimits = {},
+  limits: SearchLimits = {},
 ): LinearizabilityResult<S, I, O> {
+  requireOptions('checkLinearizability()', limits, LIMITS);
+  const { placements = PLACEMENTS_DEFAULT, shouldStop } = limits;
   const orders = new Map<string, readonly Operation<I, O>[]>();
   const parts = partitionHistory(operations, model);
   let done = 0;

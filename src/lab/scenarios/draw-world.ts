@@ -50,7 +50,8 @@ export function drawWorld(setting: Setting, protocol: Protocol, random: Random, 
   const nodes = [...protocol.nodes.keys()];
   const domains = nodesOfDomains(setting.domains, nodes);
   const { driftPpm } = protocol;
-  const drawn = swarm(random, { driftPpm, ...bounds, nodes, domains, faultsUntilMs: durationMs });
+  const { crashing: _crashing, crashesMax: _crashesMax, aimedFaultsMax: _aimed, ...swarmBounds } = bounds;
+  const drawn = swarm(random, { driftPpm, ...swarmBounds, nodes, domains, faultsUntilMs: durationMs });
   const { crashing, crashesMax } = crashLimitsOf(setting, protocol);
   const corruption = protocol.toleratesCorruption && { corruption: drawCorruption(random.fork('corruption')) };
   return withoutKinds(

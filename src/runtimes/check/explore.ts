@@ -6,7 +6,7 @@ import { collisionProbability, type Fingerprint } from './fingerprint.ts';
 import { BestFirst, type Frontier, type FrontierEntry, Queue, Stack } from './frontier.ts';
 import { Graph, NOWHERE } from './graph.ts';
 import { type Divergence, lastState, type Model, type PrintedModel, printed, type Run } from './model.ts';
-import { Deadline, type Options } from './options.ts';
+import { checkSearchOptions, Deadline, type Options } from './options.ts';
 import { PackedQueue } from './packed-queue.ts';
 import { ReportInterval } from './report-interval.ts';
 import type { Counts, Cut, Progress, Result } from './result.ts';
@@ -20,6 +20,7 @@ import { RandomWalks } from './walk.ts';
  * @throws NondeterminismError  if the model, a process or a property is not deterministic
  */
 export function explore<S, A>(model: Model<S, A>, options: Options<S, A> = {}): Result<S, A> {
+  checkSearchOptions('explore()', options);
   const restore = installTraps();
   try {
     const search = exploration(model, options);
@@ -36,6 +37,7 @@ export type Exploration<S, A> = Generator<Progress, Result<S, A>, boolean>;
 
 /** Like `explore`, but yields every few milliseconds so that the caller can do other work or cancel the search. */
 export function exploration<S, A>(model: Model<S, A>, options: Options<S, A> = {}): Exploration<S, A> {
+  checkSearchOptions('exploration()', options);
   const { search = 'bfs' } = options;
   const checked = withRepeatedSteps(printed(model));
   return guardedSearch(checked, () =>

@@ -1,4 +1,7 @@
 import { unguarded } from '../../kernel/determinism/guard.ts';
+import type { OptionTypes } from '../../kernel/options.ts';
+import { invalidArgument, requireOptions } from '../../kernel/require-options.ts';
+import { describe } from '../../kernel/text/describe-value.ts';
 import type { Run } from './model.ts';
 import type { Progress } from './result.ts';
 
@@ -50,6 +53,32 @@ export interface Options<S, A> {
   readonly onProgress?: (progress: Progress) => boolean;
 }
 
+const OPTIONS: OptionTypes<Options<never, never>> = {
+  search: 'custom',
+  from: 'object',
+  limits: 'object',
+  clock: 'function',
+  violations: ['first', 'all'],
+  onProgress: 'function',
+};
+const LIMITS: OptionTypes<Limits> = { states: 'number', depth: 'number', ms: 'number' };
+const WALK: OptionTypes<WalkSearch> = { type: ['walk'], seed: 'custom', walks: 'number' };
+const BEST_FIRST: OptionTypes<BestFirstSearch<never>> = { type: ['best'], score: 'function' };
+
+export function checkSearchOptions<S, A>(subject: string, options: Options<S, A>): void {
+  requireOptions(subject, options, OPTIONS);
+  requireOptions('"limits"', options.limits, LIMITS);
+  const { search = 'bfs' } = options;
+  if (search === 'bfs' || search === 'dfs') return;
+  if (search?.type !== 'walk' && search?.type !== 'best')
+    throw invalidArgument(
+      `search must be 'bfs', 'dfs', or an object whose type is 'best' or 'walk': got ${describe(search)}`,
+    );
+  if (search.type === 'walk' && typeof search.seed !== 'number' && typeof search.seed !== 'string')
+    throw invalidArgument(`search.seed must be a number or a string: got ${describe(search.seed)}`);
+  requireOptions('"search"', search, search.type === 'walk' ? WALK : BEST_FIRST);
+}
+
 /** The time limit of a search, measured with the `clock` option. Throws if `limits.ms` is set without a clock. */
 export class Deadline {
   readonly #clock: () => number;
@@ -57,7 +86,7 @@ export class Deadline {
 
   constructor({ limits, clock }: Pick<Options<never, never>, 'limits' | 'clock'>) {
     if (limits?.ms !== undefined && clock === undefined) {
-      throw new Error('limits.ms requires a clock: pass clock: () => performance.now()');
+      throw invalidArgument('limits.ms requires a clock: pass clock: () => performance.now()');
     }
     this.#clock = clock === undefined ? () => 0 : () => unguarded(clock);
     this.#at = this.#clock() + (limits?.ms ?? Number.POSITIVE_INFINITY);

@@ -9,6 +9,7 @@ import { EventQueue } from '../../kernel/event-queue.ts';
 import type { Resident, SentMessage } from '../../kernel/node.ts';
 import type { AnyProcess, Effect, Event, Message, StepContext } from '../../kernel/process.ts';
 import { Random } from '../../kernel/random.ts';
+import { withDefaults } from '../../kernel/require-options.ts';
 import type { PendingTimer } from '../../kernel/timers.ts';
 import type { TraceHeader } from '../../kernel/traces/trace.ts';
 import { VERSION } from '../../kernel/version.ts';
@@ -92,7 +93,7 @@ export class Engine {
     this.#options = options;
     this.#world = world;
     this.network = new Network(options, names, random.fork('network'), this.statistics);
-    this.disk = { ...DEFAULT_DISK, ...options.disk };
+    this.disk = withDefaults(DEFAULT_DISK, options.disk);
     this.determinism = new DeterminismCheck(options);
     this.checks = new Checks(options, this.determinism);
     this.paranoid = options.paranoid ?? true;

@@ -1,4 +1,6 @@
 import type { NodeId } from '../../kernel/address.ts';
+import { invalidArgument } from '../../kernel/require-options.ts';
+import { faultProblem } from './check-options.ts';
 import { EVERY_NODE } from './domains.ts';
 import type { Slowness } from './machine.ts';
 import type { Degradation } from './network.ts';
@@ -73,6 +75,8 @@ export function lastFaultEndsAtMs(faults: readonly Fault[]): number {
 
 /** Adds a fault to a simulation's schedule. Throws if `fault.atMs` is in the past. */
 export function scheduleFault(world: Simulation, fault: Fault): void {
+  const problem = faultProblem(fault, { atMs: 'number' });
+  if (problem !== null) throw invalidArgument(problem);
   world.at(fault.atMs, () => startFault(world, fault));
 }
 
@@ -119,9 +123,11 @@ export function beginFault(
       endLater(() => world.heal(cut));
       return;
     }
-    case 'degrade':
-      endLater(world.degrade(fault.links, fault));
+    case 'degrade': {
+      const { loss, extraMs, bytesPerSecond } = fault;
+      endLater(world.degrade(fault.links, { loss, extraMs, ...(bytesPerSecond !== undefined && { bytesPerSecond }) }));
       return;
+    }
     case 'hold': {
       const hold = { share: fault.share, untilMs: world.nowMs + fault.forMs };
       endLater(world.degrade(fault.links, { loss: 0, extraMs: 0, hold }));
@@ -130,9 +136,11 @@ export function beginFault(
     case 'disconnect':
       world.disconnect(fault.links);
       return;
-    case 'slow':
-      for (const node of fault.nodes) endLater(world.slow(node, fault));
+    case 'slow': {
+      const { stepMs, bytesPerSecond = Number.POSITIVE_INFINITY } = fault;
+      for (const node of fault.nodes) endLater(world.slow(node, { stepMs, bytesPerSecond }));
       return;
+    }
     case 'slowReceiver': {
       const links = world.names.links(fault.nodes.map((node) => [EVERY_NODE, node]));
       endLater(world.degrade(links, { loss: 0, extraMs: 0, bytesPerSecond: fault.bytesPerSecond }));

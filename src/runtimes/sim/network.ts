@@ -1,5 +1,6 @@
 import type { NodeId } from '../../kernel/address.ts';
 import type { Random } from '../../kernel/random.ts';
+import { withDefaults } from '../../kernel/require-options.ts';
 import { type MessageEffects, NO_EFFECTS } from './aimed-faults.ts';
 import { drawUs, toUs } from './delay.ts';
 import type { Names } from './domains.ts';
@@ -72,13 +73,13 @@ export class Network {
     this.#random = random;
     this.#statistics = statistics;
     const { links = [], mishaps, ...common } = options;
-    this.#common = { ...DEFAULT_LINK, ...common };
+    this.#common = withDefaults(DEFAULT_LINK, common);
     this.#overrides = links;
     this.#scriptedMishaps = mishaps === undefined ? null : Map.groupBy(mishaps, ({ message }) => message);
   }
 
   configure(changes: Partial<LinkOptions>): void {
-    this.#common = { ...this.#common, ...changes };
+    this.#common = withDefaults(this.#common, changes);
     for (const [from, outgoing] of this.#links) {
       for (const [to, link] of outgoing) link.options = this.#makeLink(from, to).options;
     }
@@ -254,7 +255,7 @@ export class Network {
     const isOf = (node: NodeId, name: string | undefined): boolean =>
       name === undefined || this.#names.nodes([name]).includes(node);
     const matching = this.#overrides.filter((override) => isOf(from, override.from) && isOf(to, override.to));
-    const options = matching.length === 0 ? this.#common : Object.assign({}, this.#common, ...matching);
+    const options = matching.reduce<LinkOptions>(withDefaults, this.#common);
     const isOutside = this.#clients.has(from) || this.#clients.has(to);
     const faults = { cuts: NO_CUTS, degradations: NO_DEGRADATIONS, breaks: 0 };
     return { isOutside, options, ...faults, lastArrivalAt: 0, busyUntil: 0 };

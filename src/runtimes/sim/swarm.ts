@@ -1,6 +1,8 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { exponential, logarithm } from '../../kernel/logarithm.ts';
+import type { OptionTypes } from '../../kernel/options.ts';
 import type { Random } from '../../kernel/random.ts';
+import { requireOptions } from '../../kernel/require-options.ts';
 import type { AimedFault } from './aimed-faults.ts';
 import { type DirectedLink, type Fault, linksBetween, oneWay } from './faults.ts';
 import { type ClockOptions, DEFAULT_LINK, type DiskOptions, type NetworkOptions } from './options.ts';
@@ -29,6 +31,18 @@ export interface SwarmBounds {
   /** Whether links deliver in order, as TCP does. Default: chosen at random for each seed. */
   readonly fifo?: boolean;
 }
+
+const BOUNDS: OptionTypes<SwarmBounds> = {
+  nodes: 'array',
+  domains: 'array',
+  faultsUntilMs: 'number',
+  driftPpm: 'number',
+  skewMs: 'number',
+  jumpMs: 'number',
+  longestMs: 'number',
+  rottenDisksMax: 'number',
+  fifo: 'boolean',
+};
 
 /** Default for `SwarmBounds.longestMs`. */
 export const LONGEST_FAULT_MS = 5_000;
@@ -126,6 +140,7 @@ export interface SomeSwarm {
  * miss.
  */
 export function swarm(random: Random, bounds: SwarmBounds): Swarm {
+  requireOptions('swarm()', bounds, BOUNDS);
   return {
     network: drawNetwork(random.fork('network'), bounds),
     disk: drawDisk(random.fork('disk')),

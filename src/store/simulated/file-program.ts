@@ -1,26 +1,28 @@
 /** The life cycle of a program that starts from a file: readiness, signals, exits and restarts. */
+
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from '../../kernel/address.ts';
+import type { OptionTypes } from '../../kernel/options.ts';
 import { describe } from '../../kernel/text/describe-value.ts';
 import { loadEntry } from '../../runtimes/programs/modules/loader.ts';
 import { isLoopback } from '../../runtimes/programs/network/addresses.ts';
 import { exitIfDone, handleUncaught, SIGNAL_EXIT_BASE, sendSignal } from '../../runtimes/programs/process.ts';
 import { outsidePrograms, type Program, type ProgramFile } from '../../runtimes/programs/program.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../client/kv/options/check-options.ts';
 import { crashLoopError, type Start } from './crash-loop.ts';
 import { exitError, ProgramMachine, type RunContext } from './program-machine.ts';
 import type { SimulatedProgram, StartOptions } from './types.ts';
 
-const START_OPTIONS: OptionNames<StartOptions> = {
-  env: true,
-  args: true,
-  cwd: true,
-  preload: true,
-  port: true,
-  restart: true,
+const START_OPTIONS: OptionTypes<StartOptions> = {
+  env: 'object',
+  args: 'array',
+  cwd: 'custom',
+  preload: 'array',
+  port: 'number',
+  restart: 'boolean',
 };
 const RESTART_DELAY_MS = 1_000;
 /** Thread-pool work that goes on for longer is no longer part of a program's start. */
@@ -46,7 +48,7 @@ export class FileProgram implements SimulatedProgram {
   readonly #starts: Start[] = [];
 
   constructor(name: NodeId, file: string | URL, options: StartOptions, context: RunContext) {
-    warnOfUnknownOptions('start', options, START_OPTIONS);
+    checkOptions('start()', options, START_OPTIONS);
     const { port } = options;
     if (port !== undefined && !(Number.isInteger(port) && port > 0 && port <= PORT_MAX))
       throw new InvalidArgumentError(`port must be a number from 1 to ${PORT_MAX}: got ${describe(port)}`);
@@ -215,11 +217,11 @@ function toProgramFile(
     throw new InvalidArgumentError(
       `start() needs a path or file URL: got ${describe(file)}. For a function, use run()`,
     );
+  if (typeof directory !== 'string' && !(directory instanceof URL))
+    throw new InvalidArgumentError(`cwd must be a path or file URL: got ${describe(directory)}`);
   const cwd = toPath(directory, '.');
   if (statSync(cwd, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new InvalidArgumentError(`cwd must be a directory: got "${cwd}"`);
-  if (!Array.isArray(preload))
-    throw new InvalidArgumentError(`preload must be a list of modules: got ${describe(preload)}`);
   const path = toPath(file, cwd);
   if (outsidePrograms(() => statSync(path, { throwIfNoEntry: false }))?.isFile() !== true)
     throw new InvalidArgumentError(`start() needs the program's entry file, but "${path}" is not a file`);

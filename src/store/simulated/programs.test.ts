@@ -410,7 +410,7 @@ it('simulate refuses bad arguments by name', async () => {
   await simulate(CALM, async ({ start, run, output }) => {
     await assert.rejects(start('web', join(directory, 'absent.js')), /absent\.js" is not a file/);
     await assert.rejects(start('web', test), /For a function, use run/);
-    await assert.rejects(start('web', file(''), { port: '80' }), /port must be/);
+    await assert.rejects(start('web', file(''), { port: '80' }), /"port" of start\(\) must be a number/);
     await assert.rejects(run('web', 'web.js'), /For a file, use start/);
     assert.throws(() => output('web'), /unknown machine "web"/);
   });

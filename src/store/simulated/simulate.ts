@@ -1,5 +1,6 @@
 import { assert } from '../../kernel/assert.ts';
 import { print } from '../../kernel/data/print.ts';
+import type { OptionTypes } from '../../kernel/options.ts';
 import { describe } from '../../kernel/text/describe-value.ts';
 import { printable } from '../../kernel/text/printable.ts';
 import { givenPath } from '../../runtimes/host/given-path.ts';
@@ -7,7 +8,7 @@ import { replacePlatform } from '../../runtimes/programs/platform.ts';
 import { currentProgram } from '../../runtimes/programs/program.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../client/kv/options/check-options.ts';
 import { SIMULATED_CONNECT } from '../facade/simulated-connect.ts';
 import { runOnce, type TestFunction } from './cluster.ts';
 import type { FaultPoint } from './points/calls.ts';
@@ -25,20 +26,20 @@ import { Verdict } from './verdict.ts';
 
 const SHRINK_RUNS_MAX = 100;
 
-const SIMULATE_OPTIONS: OptionNames<SimulateOptions> = {
-  seed: true,
-  seeds: true,
-  members: true,
-  hosts: true,
-  setup: true,
-  thorough: true,
-  faults: true,
-  faultPoints: true,
-  faultKinds: true,
-  faultsUntilMs: true,
-  withinMs: true,
-  shrink: true,
-  trace: true,
+const SIMULATE_OPTIONS: OptionTypes<SimulateOptions> = {
+  seed: 'number',
+  seeds: 'number',
+  members: 'number',
+  hosts: 'object',
+  setup: 'function',
+  thorough: 'boolean',
+  faults: 'array',
+  faultPoints: 'custom',
+  faultKinds: 'array',
+  faultsUntilMs: 'number',
+  withinMs: 'number',
+  shrink: 'boolean',
+  trace: 'string',
 };
 
 /** A simulated run has failed. The message shows what led to the failure, and how to reproduce it. */
@@ -176,24 +177,22 @@ async function errorOf(
 }
 
 function checkArguments(options: Partial<SimulateOptions>, program: unknown): void {
-  if (typeof options !== 'object' || options === null || typeof program !== 'function')
+  if (options === undefined || typeof program !== 'function')
     throw new InvalidArgumentError('simulate() needs options and a function, as in simulate({}, async (cluster) => …)');
-  warnOfUnknownOptions('simulate', options, SIMULATE_OPTIONS);
-  const { seeds = 1, members = 0, faultKinds = [], hosts = {}, setup, faultsUntilMs } = options;
+  checkOptions('simulate()', options, SIMULATE_OPTIONS);
+  const { seeds = 1, members = 0, faultKinds = [], hosts = {}, faultsUntilMs, trace } = options;
   if (!Number.isInteger(seeds) || seeds < 1)
     throw new InvalidArgumentError(`seeds must be the number of seeds, at least 1: got ${describe(seeds)}`);
   if (!Number.isInteger(members) || members < 0)
     throw new InvalidArgumentError(`members must be a whole number, at least 0: got ${describe(members)}`);
-  // Tests that pass a numeric string have always run, so they are not refused.
-  if (faultsUntilMs !== undefined && !(faultsUntilMs > 0 && Number.isFinite(Number(faultsUntilMs)))) {
+  if (faultsUntilMs !== undefined && !(faultsUntilMs > 0 && Number.isFinite(faultsUntilMs))) {
     throw new InvalidArgumentError(
       `faultsUntilMs must be a finite number above 0: got ${describe(faultsUntilMs)}. For a run without faults, pass faults: [] and omit thorough`,
     );
   }
-  if (Object(hosts) !== hosts || Array.isArray(hosts) || Object.values(hosts).some((name) => typeof name !== 'string'))
+  if (trace === '') throw new InvalidArgumentError("trace must be the path of a file: got ''");
+  if (Object.values(hosts).some((name) => typeof name !== 'string'))
     throw new InvalidArgumentError(`hosts must map host names to the names of machines: got ${describe(hosts)}`);
-  if (setup !== undefined && typeof setup !== 'function')
-    throw new InvalidArgumentError(`setup must be a function: got ${describe(setup)}`);
-  if (!Array.isArray(faultKinds) || !faultKinds.every((kind) => FAULT_KINDS.includes(kind)))
+  if (!faultKinds.every((kind) => FAULT_KINDS.includes(kind)))
     throw new InvalidArgumentError(`faultKinds must be a list of ${FAULT_KINDS.join(', ')}: got ${print(faultKinds)}`);
 }

@@ -1,5 +1,4 @@
 /** Reads the option `thorough`, and splits a test into the stages that its options ask for. */
-import { describe } from '../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type PointSettings, pointSettingsOf } from './points/options.ts';
 import type { SimulateOptions } from './types.ts';
@@ -32,8 +31,6 @@ export function stagesOf(options: Partial<SimulateOptions>): Stage[] {
 }
 
 function checkThorough({ thorough = false, faults, faultKinds }: Partial<SimulateOptions>): void {
-  if (typeof thorough !== 'boolean')
-    throw new InvalidArgumentError(`thorough must be true or false: got ${describe(thorough)}`);
   if (thorough && (faultKinds ?? faults)?.length === 0) {
     const option = faultKinds === undefined ? 'faults' : 'faultKinds';
     throw new InvalidArgumentError(`thorough injects faults, but ${option}: [] asks for none: remove one of the two`);

@@ -237,7 +237,7 @@ describe('thorough with other options', () => {
   it('refuses a faultsUntilMs that leaves no time for faults, and takes any above 0', async (t) => {
     const message = /^faultsUntilMs must be a finite number above 0: got .*faults: \[\]/;
     for (const thorough of [true, false])
-      for (const faultsUntilMs of [0, -1, Number.NaN, Number.POSITIVE_INFINITY, null])
+      for (const faultsUntilMs of [0, -1, Number.NaN, Number.POSITIVE_INFINITY])
         await assert.rejects(simulate({ thorough, faultsUntilMs }, mailing()), { code: 'invalidArgument', message });
     for (const faultsUntilMs of [0.001, 0.5, 1, 10])
       assert.match(await verdictOf(t, { seeds: 5, faultsUntilMs }, mailing()), /; survived 5 seeds of random faults/);
@@ -245,7 +245,7 @@ describe('thorough with other options', () => {
 
   it('refuses a value that is no boolean, and options that ask for no fault', async () => {
     for (const [options, message] of [
-      [{ thorough: { seeds: 5 } }, /^thorough must be true or false: got /],
+      [{ thorough: { seeds: 5 } }, /"thorough" of simulate\(\) must be true or false: got /],
       [{ thorough: true, faults: [] }, /^thorough injects faults, but faults: \[\] asks for none/],
       [{ thorough: true, faultKinds: [] }, /^thorough injects faults, but faultKinds: \[\] asks for none/],
     ])

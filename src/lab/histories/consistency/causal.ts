@@ -1,3 +1,5 @@
+import type { OptionTypes } from '../../../kernel/options.ts';
+import { requireOptions } from '../../../kernel/require-options.ts';
 import type { Operation } from '../history.ts';
 import { checkLinearizability } from '../linearizability.ts';
 import { type KeyValueInput, keyValue } from '../models.ts';
@@ -20,6 +22,8 @@ export interface ConsistencyLimits {
   readonly initial?: unknown;
 }
 
+export const CONSISTENCY_LIMITS: OptionTypes<ConsistencyLimits> = { shouldStop: 'function', initial: 'custom' };
+
 /**
  * Checks a history of reads and writes for causal consistency, using the bad patterns of Bouajjani, Enea, Guerraoui and
  * Hamza, "On verifying causal consistency" (POPL 2017). A history with unique written values violates a model if and
@@ -40,6 +44,7 @@ export function checkCausalConsistency(
   model: 'weak-causal' | 'causal' | 'causal-convergence' = 'causal',
   limits: ConsistencyLimits = {},
 ): ConsistencyResult {
+  requireOptions('checkCausalConsistency()', limits, CONSISTENCY_LIMITS);
   const accesses = indexAccesses(operations, limits.initial);
   const thin = findThinAirRead(accesses, model);
   if (thin !== null) return thin;

@@ -1,8 +1,9 @@
+import { requireOptions } from '../../../kernel/require-options.ts';
 import type { Operation } from '../history.ts';
 import { inferWriteOrder } from '../order/conclude.ts';
 import { Precedence } from '../order/precedence.ts';
 import { type Accesses, indexAccesses } from './accesses.ts';
-import type { ConsistencyLimits } from './causal.ts';
+import { CONSISTENCY_LIMITS, type ConsistencyLimits } from './causal.ts';
 import {
   addReadsFrom,
   type ConsistencyResult,
@@ -47,6 +48,7 @@ export function checkSessionGuarantee(
   guarantee: SessionGuarantee,
   options: Pick<ConsistencyLimits, 'initial'> = {},
 ): ConsistencyResult {
+  requireOptions('checkSessionGuarantee()', options, CONSISTENCY_LIMITS);
   const accesses = indexAccesses(operations, options.initial);
   const thin = findThinAirRead(accesses, guarantee);
   if (thin !== null) return thin;

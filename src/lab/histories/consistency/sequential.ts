@@ -1,9 +1,10 @@
+import { requireOptions } from '../../../kernel/require-options.ts';
 import { HistoryError, type Operation } from '../history.ts';
 import { checkLinearizability } from '../linearizability.ts';
 import { findSerialOrder } from '../order/serial-order.ts';
 import type { SequentialModel } from '../sequential-model.ts';
 import { type Accesses, groupSessions, indexAccesses } from './accesses.ts';
-import { type ConsistencyLimits, causalOrder } from './causal.ts';
+import { CONSISTENCY_LIMITS, type ConsistencyLimits, causalOrder } from './causal.ts';
 import { searchInterleavings } from './interleavings.ts';
 import { type ConsistencyResult, contradiction, findThinAirRead } from './result.ts';
 
@@ -21,11 +22,13 @@ export function checkSequentialConsistency<S, I, O>(
   object: SequentialModel<S, I, O>,
   limits: ConsistencyLimits = {},
 ): ConsistencyResult {
+  requireOptions('checkSequentialConsistency()', limits, CONSISTENCY_LIMITS);
   const model = 'sequential';
   groupSessions(operations);
-  const linearizable = checkLinearizability(operations, object, { placements: 20 * operations.length, ...limits });
+  const { initial, ...others } = limits;
+  const linearizable = checkLinearizability(operations, object, { placements: 20 * operations.length, ...others });
   if (linearizable.linearizable === true) return { model, verdict: 'holds' };
-  const accesses = distinctAccesses(operations, limits.initial);
+  const accesses = distinctAccesses(operations, initial);
   return accesses === null ? searchInterleavings(operations, object, limits) : decide(accesses, limits);
 }
 

@@ -1,3 +1,5 @@
+import type { OptionTypes } from '../../../kernel/options.ts';
+import { requireOptions } from '../../../kernel/require-options.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { findCycles } from './cycles.ts';
 import { type Dependency, describeDependencies, type Observed, processOrder, realTimeOrder } from './dependency.ts';
@@ -39,6 +41,8 @@ export interface IsolationLimits {
   readonly shouldStop?: () => boolean;
 }
 
+const LIMITS: OptionTypes<IsolationLimits> = { shouldStop: 'function' };
+
 /**
  * Checks a list-append or read-write register history against an isolation level, by inferring dependencies between
  * transactions from their reads (Kingsbury and Alvaro, "Elle", 2020). Throws `HistoryError` if a value is written to a
@@ -53,6 +57,7 @@ export function checkIsolation(
   model: IsolationModel,
   limits: IsolationLimits = {},
 ): IsolationResult {
+  requireOptions('checkIsolation()', limits, LIMITS);
   const isLists = transactions.some(({ operations }) => operations.some(({ type }) => type === 'append'));
   return isLists ? checkLists(transactions, model, limits) : checkRegisters(transactions, model, limits);
 }

@@ -1,45 +1,48 @@
 import { type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { print } from '../../../kernel/data/print.ts';
-import { checkFields, checkProperties } from '../known-fields.ts';
-import type { Budgets, ProcessModelOptions } from './options.ts';
+import type { OptionTypes } from '../../../kernel/options.ts';
+import { invalidArgument, requireOptions } from '../../../kernel/require-options.ts';
+import { checkProperties } from '../known-fields.ts';
+import type { Budgets, ProcessModelOptions, Quiescence } from './options.ts';
 
-const KNOWN: { readonly [Name in keyof Required<ProcessModelOptions<unknown>>]: true } = {
-  nodes: true,
-  inputs: true,
-  inputOrder: true,
-  budgets: true,
-  network: true,
-  disk: true,
-  clocks: true,
-  timely: true,
-  quiescent: true,
-  listener: true,
-  crashing: true,
-  cuts: true,
-  symmetric: true,
-  unordered: true,
-  obsolete: true,
-  merge: true,
-  reduce: true,
-  history: true,
-  invariants: true,
-  steps: true,
-  goals: true,
-  eventually: true,
-  outcomes: true,
-  prune: true,
-  prunedFaults: true,
+const OPTIONS: OptionTypes<ProcessModelOptions<unknown>> = {
+  nodes: 'map',
+  inputs: 'array',
+  inputOrder: ['any', 'listed'],
+  budgets: 'object',
+  network: ['multiset', 'fifo', 'set'],
+  disk: ['immediate', 'explicit'],
+  clocks: ['still', 'byTimers'],
+  timely: 'boolean',
+  quiescent: 'custom',
+  listener: 'string',
+  crashing: 'array',
+  cuts: 'array',
+  symmetric: 'array',
+  unordered: 'array',
+  obsolete: 'function',
+  merge: 'boolean',
+  reduce: 'boolean',
+  history: 'object',
+  invariants: 'object',
+  steps: 'object',
+  goals: 'object',
+  eventually: 'object',
+  outcomes: 'object',
+  prune: 'function',
+  prunedFaults: 'array',
 };
+const QUIESCENCE: OptionTypes<Quiescence> = { except: 'function', timers: 'array' };
 
-export const OPTION_NAMES: readonly string[] = Object.keys(KNOWN);
+export const OPTION_NAMES: readonly string[] = Object.keys(OPTIONS);
 
-const BUDGETS: { readonly [Fault in keyof Required<Budgets>]: true } = {
-  crashes: true,
-  drops: true,
-  duplicates: true,
-  partitions: true,
-  corruptions: true,
-  timers: true,
+const BUDGETS: OptionTypes<Budgets> = {
+  crashes: 'number',
+  drops: 'number',
+  duplicates: 'number',
+  partitions: 'number',
+  corruptions: 'number',
+  timers: 'number',
 };
 
 export type FaultBudget = Exclude<keyof Budgets, 'timers'>;
@@ -47,59 +50,40 @@ export type FaultBudget = Exclude<keyof Budgets, 'timers'>;
 /** The budgets that limit faults. */
 export const FAULT_BUDGETS = Object.keys(BUDGETS).filter((name) => name !== 'timers') as readonly FaultBudget[];
 
-const ONE_OF = {
-  inputOrder: ['any', 'listed'],
-  network: ['multiset', 'fifo', 'set'],
-  disk: ['immediate', 'explicit'],
-  clocks: ['still', 'byTimers'],
-  timely: [true, false],
-  merge: [true, false],
-  reduce: [true, false],
-} as const;
-
-/** Throws if `options` has a field that is not an option of `processModel`. `what` names the object in the error. */
+/** Throws if `options` has a field that `processModel` would refuse. `what` names the object in the error. */
 export function checkOptionNames(what: string, options: unknown): void {
-  checkFields(what, options, OPTION_NAMES);
+  requireOptions(what, options, OPTIONS);
 }
 
 /** Validates the options of `processModel` at run time, since they may come from a module that was not type-checked. */
 export function checkOptions<H>(options: ProcessModelOptions<H>): void {
+  requireOptions('processModel()', options, OPTIONS);
+  if (options.quiescent !== true) requireOptions('"quiescent"', options.quiescent, QUIESCENCE);
   checkProperties('', { ...options });
-  for (const name of ['inputOrder', 'network', 'disk', 'clocks', 'timely', 'merge', 'reduce'] as const) {
-    const values: readonly unknown[] = ONE_OF[name];
-    const value = options[name];
-    if (value === undefined || values.includes(value)) continue;
-    throw new Error(`'${name}' must be ${values.join(' or ')}: found ${print(value)}`);
-  }
-  if (options.obsolete !== undefined && typeof options.obsolete !== 'function') {
-    throw new Error(`'obsolete' must be a function of a message and its receiver: found ${print(options.obsolete)}`);
-  }
   checkBudgets(options.budgets ?? {});
   const { crashing = [], cuts = [], symmetric = [], unordered = [], inputs = [], nodes } = options;
   checkNames('crashing', crashing, nodes);
-  for (const side of checkedList('cuts', cuts)) checkNames('cuts', side, nodes);
-  for (const group of checkedList('symmetric', symmetric)) checkNames('symmetric', group, nodes);
-  for (const { to } of checkedList('inputs', inputs)) checkNames('inputs', [nodeOf(to)], nodes);
-  const field = checkedList('unordered', unordered).find((name) => typeof name !== 'string');
-  if (field !== undefined) throw new Error(`'unordered' must be a list of field names: found ${print(field)}`);
+  for (const side of cuts) checkNames('cuts', side, nodes);
+  for (const group of symmetric) checkNames('symmetric', group, nodes);
+  for (const { to } of inputs) checkNames('inputs', [nodeOf(to)], nodes);
+  const field = unordered.find((name) => typeof name !== 'string');
+  if (field !== undefined) throw invalidArgument(`'unordered' must be a list of field names: found ${print(field)}`);
 }
 
 function checkBudgets(budgets: Budgets): void {
-  checkFields("'budgets'", budgets, Object.keys(BUDGETS));
+  requireOptions('"budgets"', budgets, BUDGETS);
   for (const [fault, count] of Object.entries(budgets)) {
-    const isCount = typeof count === 'number' && count >= 0 && (Number.isInteger(count) || count === Infinity);
+    const isCount = count >= 0 && (Number.isInteger(count) || count === Infinity);
     if (count === undefined || isCount) continue;
-    throw new Error(`'budgets.${fault}' must be a non-negative integer: found ${print(count)}`);
+    throw invalidArgument(`'budgets.${fault}' must be a non-negative integer: found ${print(count)}`);
   }
 }
 
 function checkNames(option: string, names: readonly NodeId[], nodes: ReadonlyMap<NodeId, unknown>): void {
-  const unknown = checkedList(option, names).find((name) => !nodes.has(name));
+  if (!Array.isArray(names)) throw invalidArgument(`'${option}' must be a list of lists: found ${print(names)}`);
+  const unknown = names.find((name) => !nodes.has(name));
   if (unknown === undefined) return;
-  throw new Error(`'${option}' names the unknown node '${unknown}'; expected one of: ${[...nodes.keys()].join(', ')}`);
-}
-
-function checkedList<T>(option: string, items: readonly T[]): readonly T[] {
-  if (Array.isArray(items)) return items;
-  throw new Error(`'${option}' must be a list: found ${print(items)}`);
+  throw invalidArgument(
+    `'${option}' names the unknown node '${unknown}'; expected one of: ${[...nodes.keys()].join(', ')}`,
+  );
 }

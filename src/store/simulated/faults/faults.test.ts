@@ -249,10 +249,9 @@ describe("the test's own faults", () => {
     );
   });
 
-  it('give a warning if their type is unknown', async (t) => {
-    const warn = t.mock.method(process, 'emitWarning', () => {});
-    await simulate({ seed: 1, faults: [{ type: 'kill', atMs: 0, nodes: ['a'] }] }, async () => {});
-    assert.match(warn.mock.calls[0].arguments[0], /unknown type "kill"/);
+  it('are refused if their type is unknown', async () => {
+    const running = simulate({ seed: 1, faults: [{ type: 'kill', atMs: 0, nodes: ['a'] }] }, async () => {});
+    await assert.rejects(running, { code: 'invalidArgument', message: /must be one of crash, .*: got 'kill'$/ });
   });
 
   it('may be written as in a scenario file', async () => {

@@ -1,28 +1,28 @@
 /** Reads the `faults` option, which may use the short forms of a scenario file. */
+
 import { print } from '../../../kernel/data/print.ts';
+import { withDefaults } from '../../../kernel/require-options.ts';
+import { faultProblem } from '../../../runtimes/sim/check-options.ts';
 import type { DirectedLink, Fault } from '../../../runtimes/sim/faults.ts';
-import { KINDS_OF } from '../../../runtimes/sim/swarm.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
-import { warnOnce } from '../../client/kv/warnings.ts';
 import type { GivenFault } from '../types.ts';
+
+/** The fields that a fault may omit, as in a scenario file. */
+const SHORT_FORMS: Partial<Record<Fault['type'], object>> = { hold: { share: 1 }, degrade: { loss: 0, extraMs: 0 } };
 
 /** @param untilMs  the time until which a fault with `everyMs` repeats */
 export function expandFaults(faults: readonly GivenFault[], untilMs: number): Fault[] {
   return faults.flatMap((given) => {
+    const problem = faultProblem(given, { atMs: 'number', everyMs: 'number' });
+    if (problem !== null) throw new InvalidArgumentError(problem);
     const { everyMs = Number.POSITIVE_INFINITY, ...fault } = given;
     if (!(fault.atMs >= 0 && everyMs > 0 && Array.isArray('links' in fault ? fault.links : fault.nodes))) {
       throw new InvalidArgumentError(
         `a fault needs atMs, a list of nodes or links, and everyMs above 0 if it repeats: got ${print(given)}`,
       );
     }
-    if (!Object.hasOwn(KINDS_OF, fault.type))
-      warnOnce(
-        'unknownOption',
-        `fault ${fault.type}`,
-        `simulate() ignores a fault of the unknown type "${fault.type}": use the types of a scenario file`,
-      );
     const links = 'links' in fault && { links: fault.links.flatMap(expandLink) };
-    const first = { ...(fault.type === 'hold' && { share: 1 }), ...fault, ...links } as Fault;
+    const first = { ...withDefaults<object>(SHORT_FORMS[fault.type] ?? {}, fault), ...links } as Fault;
     const all = [first];
     for (let atMs = first.atMs + everyMs; atMs < untilMs; atMs += everyMs) all.push({ ...first, atMs });
     return all;

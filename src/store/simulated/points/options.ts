@@ -1,9 +1,11 @@
 /** Reads the option `faultPoints`. */
+
 import { print } from '../../../kernel/data/print.ts';
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { FAULT_KINDS, type FaultKind } from '../../../runtimes/sim/swarm.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
 import type { SimulateOptions } from '../types.ts';
 import type { PointFault } from './calls.ts';
 import { faultsOfKinds, namesFault } from './choice.ts';
@@ -29,16 +31,16 @@ const SWITCHES = ['allFaults' as const, ...OPTIONAL_KINDS.map(({ option }) => op
 type KindOption = (typeof OPTIONAL_KINDS)[number]['option'];
 type PointOptions = Exclude<SimulateOptions['faultPoints'], boolean | undefined>;
 
-const POINT_OPTIONS: OptionNames<PointOptions> = {
-  allFaults: true,
-  lostCalls: true,
-  pauses: true,
-  lateCalls: true,
-  unansweredCalls: true,
-  overtakenCalls: true,
-  wrongClocks: true,
-  runsMax: true,
-  only: true,
+const POINT_OPTIONS: OptionTypes<PointOptions> = {
+  allFaults: 'boolean',
+  lostCalls: 'boolean',
+  pauses: 'boolean',
+  lateCalls: 'boolean',
+  unansweredCalls: 'boolean',
+  overtakenCalls: 'boolean',
+  wrongClocks: 'boolean',
+  runsMax: 'number',
+  only: 'string',
 };
 
 export interface PointSettings {
@@ -57,24 +59,10 @@ export function pointSettingsOf(options: Partial<SimulateOptions>): PointSetting
   const { thorough = false, faultPoints = thorough, faultKinds } = options;
   if (faultPoints === false) return null;
   const given: PointOptions = faultPoints === true ? {} : faultPoints;
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) {
-    throw new InvalidArgumentError(
-      `faultPoints must be true, false, or an object such as { allFaults: true }: got ${describe(faultPoints)}`,
-    );
-  }
-  warnOfUnknownOptions('faultPoints', given, POINT_OPTIONS);
+  checkOptions('"faultPoints"', given, POINT_OPTIONS);
   const { allFaults = thorough, runsMax = CALL_RUNS_MAX, only } = given;
-  for (const name of SWITCHES) {
-    if (given[name] !== undefined && typeof given[name] !== 'boolean')
-      throw new InvalidArgumentError(`faultPoints.${name} must be true or false: got ${describe(given[name])}`);
-  }
   if (!(runsMax >= 1 && (Number.isInteger(runsMax) || runsMax === Number.POSITIVE_INFINITY)))
     throw new InvalidArgumentError(`faultPoints.runsMax must be a whole number, at least 1: got ${describe(runsMax)}`);
-  if (only !== undefined && typeof only !== 'string') {
-    throw new InvalidArgumentError(
-      `faultPoints.only must be the name that a failure prints, such as "crash after call 3 of shop": got ${describe(only)}`,
-    );
-  }
   const isOn = switchesOf(given, defaultsOf(allFaults, options));
   const chosen = OPTIONAL_KINDS.filter(({ option }) => isOn[option]);
   const faults = [...faultsOfKinds(faultKinds ?? FAULT_KINDS), ...chosen.flatMap((kind) => kind.faults)];
