@@ -1,12 +1,13 @@
 /** Shows the differences between two values, line by line. The work and the output are bounded for any values. */
+import { diffArrays } from 'diff';
 import { type Content, type Html, html } from '../../kernel/html/template.ts';
 import { toByteString } from '../api/byte-string.ts';
 import { formatJson, inline } from './text.ts';
 
 /** A larger value is compared as a single line. */
 const SPLIT_BYTES_MAX = 64 << 10;
-/** Limits the table of the longest common subsequence. Beyond it, all lines between the first and last change differ. */
-const CELLS_MAX = 250_000;
+/** Limits lines times edits, the cost of Myers's search. Beyond it, all lines between the first and last change differ. */
+const STEPS_MAX = 500_000;
 const LINES_SHOWN = 40;
 const LINE_BYTES_SHOWN = 240;
 /** Bytes of a long line that are shown before its first difference. */
@@ -60,33 +61,15 @@ function findHunks(before: readonly string[], after: readonly string[]): Hunk[] 
   const end = commonStart(before.slice(start).reverse(), after.slice(start).reverse());
   const [old, current] = [before.slice(start, before.length - end), after.slice(start, after.length - end)];
   let context = before[start - 1];
-  const width = current.length + 1;
-  if ((old.length + 1) * width > CELLS_MAX) return [{ context, removed: old, added: current }];
-  const lengths = new Uint16Array((old.length + 1) * width);
-  const common = (i: number, j: number): number => lengths[i * width + j] ?? 0;
-  for (let i = old.length - 1; i >= 0; i -= 1)
-    for (let j = current.length - 1; j >= 0; j -= 1)
-      lengths[i * width + j] =
-        old[i] === current[j] ? common(i + 1, j + 1) + 1 : Math.max(common(i + 1, j), common(i, j + 1));
+  const changes = diffArrays(old, current, { maxEditLength: STEPS_MAX / (old.length + current.length) });
+  if (changes === undefined) return [{ context, removed: old, added: current }];
   const hunks: Hunk[] = [];
-  let hunk: Hunk | null = null;
-  for (let [i, j] = [0, 0]; i < old.length || j < current.length;) {
-    const [removed, added] = [old[i], current[j]];
-    if (removed === added) {
-      [context, hunk, i, j] = [removed, null, i + 1, j + 1];
-      continue;
-    }
-    if (hunk === null) {
-      hunk = { context, removed: [], added: [] };
-      hunks.push(hunk);
-    }
-    if (removed !== undefined && (added === undefined || common(i + 1, j) >= common(i, j + 1))) {
-      hunk.removed.push(removed);
-      i += 1;
-    } else {
-      hunk.added.push(added ?? '');
-      j += 1;
-    }
+  for (const [index, { removed, added, value }] of changes.entries()) {
+    // An addition comes after the removal that it replaces.
+    const next = changes[index + 1];
+    if (removed) hunks.push({ context, removed: value, added: next?.added ? next.value : [] });
+    else if (!added) context = value.at(-1);
+    else if (!changes[index - 1]?.removed) hunks.push({ context, removed: [], added: value });
   }
   return hunks;
 }

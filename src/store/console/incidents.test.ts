@@ -161,5 +161,7 @@ test('a difference shows the changed lines, and is short for any values', () => 
     );
   assert.deepEqual(changes('a\nb\nc\nd', 'b\nc\nx\nd\ne'), ['del a', 'ins x', 'ins e']);
   assert.match(changes(`${'a'.repeat(1e6)}old`, `${'a'.repeat(1e6)}new`).join(), /^del …a{40}old,ins …a{40}new$/);
+  assert.deepEqual(changes('a\nb\nc\nd\ne', 'x\nb\nd\ny\nz'), ['del a', 'ins x', 'del c', 'del e', 'ins y', 'ins z']);
+  assert.equal(changes('a\nb\n'.repeat(15_000), 'b\nb\na\n'.repeat(10_000)).length, 40);
   assert.equal(changes('a\n'.repeat(30_000), 'b\n'.repeat(30_000)).length, 40);
 });
