@@ -1,4 +1,5 @@
 import { EventQueue } from '../../kernel/event-queue.ts';
+import { Fifo } from '../../kernel/fifo.ts';
 
 /** A state waiting to be expanded, with its number in the visited set and its depth. */
 export interface FrontierEntry<S> {
@@ -16,23 +17,18 @@ export interface Frontier<S> {
 
 /** FIFO frontier, for breadth-first search. */
 export class Queue<S> implements Frontier<S> {
-  #incoming: FrontierEntry<S>[] = [];
-  #outgoing: FrontierEntry<S>[] = [];
+  readonly #found = new Fifo<FrontierEntry<S>>();
 
   get size(): number {
-    return this.#incoming.length + this.#outgoing.length;
+    return this.#found.length;
   }
 
   push(found: FrontierEntry<S>): void {
-    this.#incoming.push(found);
+    this.#found.push(found);
   }
 
   take(): FrontierEntry<S> | undefined {
-    if (this.#outgoing.length === 0) {
-      this.#outgoing = this.#incoming.reverse();
-      this.#incoming = [];
-    }
-    return this.#outgoing.pop();
+    return this.#found.shift();
   }
 }
 

@@ -10,14 +10,13 @@
  *   timeout  a timer that resends or fails calls. It waits for all reads, which are slow but not lost.
  *   call     a request that the node has not seen yet, so its timeout has not started. It waits for the other two.
  */
+import { Fifo } from '../../kernel/fifo.ts';
 import type { Resident } from '../../kernel/node.ts';
 import type { Event, Message, Timer } from '../../kernel/process.ts';
 import type { PendingTimer } from '../../kernel/timers.ts';
 
 /** Time per turn for all lanes together. The last event may overrun it. */
 const BUDGET_MS = 3;
-/** A lane frees the places of the events that it has handed out once there are this many. */
-const TAKEN_EVENTS_MIN = 1_024;
 
 export type Lane = 'read' | 'timeout' | 'call';
 
@@ -50,17 +49,17 @@ export interface QueuedEvent extends CallPacing {
 }
 
 export class PacedEvents {
-  readonly #lanes = { read: new Fifo(), timeout: new Fifo(), call: new Fifo() };
+  readonly #lanes = { read: new Fifo<QueuedEvent>(), timeout: new Fifo<QueuedEvent>(), call: new Fifo<QueuedEvent>() };
   /** The part of the budget that is used. */
   spentMs = 0;
 
   get size(): number {
     const { read, timeout, call } = this.#lanes;
-    return read.size + timeout.size + call.size;
+    return read.length + timeout.length + call.length;
   }
 
   get hasReads(): boolean {
-    return this.#lanes.read.size > 0;
+    return this.#lanes.read.length > 0;
   }
 
   get isBudgetUsed(): boolean {
@@ -71,9 +70,9 @@ export class PacedEvents {
   get nextLane(): Lane | null {
     if (this.isBudgetUsed) return null;
     const { read, timeout, call } = this.#lanes;
-    if (read.size > 0) return 'read';
-    if (timeout.size > 0) return 'timeout';
-    return call.size > 0 ? 'call' : null;
+    if (read.length > 0) return 'read';
+    if (timeout.length > 0) return 'timeout';
+    return call.length > 0 ? 'call' : null;
   }
 
   add(lane: Lane, queued: QueuedEvent): void {
@@ -98,44 +97,9 @@ export class PacedEvents {
   }
 
   /** Faster than an access by a variable key. */
-  #fifoOf(lane: Lane): Fifo {
+  #fifoOf(lane: Lane): Fifo<QueuedEvent> {
     const { read, timeout, call } = this.#lanes;
     if (lane === 'call') return call;
     return lane === 'read' ? read : timeout;
-  }
-}
-
-/** `Array.shift` copies a long array, and a burst can have 100,000 calls. */
-class Fifo {
-  #events: (QueuedEvent | undefined)[] = [];
-  #head = 0;
-
-  get size(): number {
-    return this.#events.length - this.#head;
-  }
-
-  get first(): QueuedEvent | undefined {
-    return this.#events[this.#head];
-  }
-
-  push(queued: QueuedEvent): void {
-    this.#events.push(queued);
-  }
-
-  shift(): QueuedEvent | undefined {
-    const { first } = this;
-    if (first === undefined) return undefined;
-    this.#events[this.#head] = undefined;
-    this.#head += 1;
-    if (this.#head >= TAKEN_EVENTS_MIN && this.#head >= this.size) {
-      this.#events = this.#events.slice(this.#head);
-      this.#head = 0;
-    }
-    return first;
-  }
-
-  clear(): void {
-    this.#events = [];
-    this.#head = 0;
   }
 }

@@ -1,5 +1,5 @@
+import { Fifo } from '../../../kernel/fifo.ts';
 import type { Call } from './call.ts';
-import { Fifo } from './fifo.ts';
 import { CALL_BYTES } from './limits.ts';
 
 /** After this many buffered requests of one call, the member serves its other clients. */

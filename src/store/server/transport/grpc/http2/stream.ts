@@ -1,5 +1,5 @@
 import { unpooled } from '../../../../../kernel/data/unpooled.ts';
-import { Fifo } from '../../fifo.ts';
+import { Fifo } from '../../../../../kernel/fifo.ts';
 import { EMPTY } from './frames.ts';
 
 const HIGH_WATER_BYTES = 64 * 1024;
@@ -49,7 +49,7 @@ export class Stream {
   expectedBytes: number | null = null;
   /** Whether the client has begun the last frame of its request. */
   isRequestComplete = false;
-  #queue = new Fifo<Uint8Array>();
+  readonly #queue = new Fifo<Uint8Array>();
   #queuedBytes = 0;
   #isClosed = false;
 
@@ -142,7 +142,7 @@ export class Stream {
 
   close(): void {
     this.#isClosed = true;
-    if (this.hasData) this.#queue = new Fifo();
+    if (this.hasData) this.#queue.clear();
     this.#queuedBytes = 0;
     this.listener?.onClosed();
   }

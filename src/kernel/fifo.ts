@@ -1,4 +1,4 @@
-/** A first-in, first-out queue for lengths that a client controls. `Array.shift` copies a long array on every call. */
+/** A first-in, first-out queue of any length. `Array.shift` copies a long array on every call. */
 export class Fifo<Item> {
   #incoming: Item[] = [];
   /** The oldest items, with the oldest last. */
@@ -6,6 +6,10 @@ export class Fifo<Item> {
 
   get length(): number {
     return this.#incoming.length + this.#outgoing.length;
+  }
+
+  get first(): Item | undefined {
+    return this.#outgoing.length > 0 ? this.#outgoing.at(-1) : this.#incoming[0];
   }
 
   push(item: Item): void {
@@ -24,5 +28,10 @@ export class Fifo<Item> {
       this.#incoming = empty;
     }
     return this.#outgoing.pop();
+  }
+
+  clear(): void {
+    this.#incoming = [];
+    this.#outgoing = [];
   }
 }
