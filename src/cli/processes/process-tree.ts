@@ -5,9 +5,11 @@
  * `timeout` and `setsid` leave theirs. So descendants are also found by their parent, and on Linux by a marker in their
  * environment, which outlasts the parent.
  */
+
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
+import { type ProcStat, readProcStat } from '../../runtimes/host/proc-stat.ts';
 import { taskkill } from '../../runtimes/host/shell/taskkill.ts';
 
 /** Grace period between SIGTERM and SIGKILL. */
@@ -99,24 +101,28 @@ function listProcesses(pauseMs: number): Promise<LiveProcess[]> {
   return nextList;
 }
 
-/** Lists only the processes that are not older than this one. See proc_pid_stat(5) for the fields. */
+/** Lists only the processes that are not older than this one. */
 function readProc(): LiveProcess[] {
-  const statOf = (pid: string) => {
-    const stat = readOrEmpty(`/proc/${pid}/stat`);
-    const [state, parent, group, ...rest] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return { state, parent: Number(parent), group: Number(group), startTime: Number(rest[16]) };
-  };
-  const own = statOf(String(process.pid));
-  if (Number.isNaN(own.startTime)) return [];
+  const own = statOf(process.pid);
+  if (own === null) return [];
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .flatMap((pid) => {
-      const { state, parent, group, startTime } = statOf(pid);
-      if (state === 'Z' || !(startTime >= own.startTime)) return [];
+      const stat = statOf(Number(pid));
+      if (stat === null || stat.state === 'Z' || !(stat.startTicks >= own.startTicks)) return [];
       const variables = readOrEmpty(`/proc/${pid}/environ`).split('\0');
       const markers = variables.find((variable) => variable.startsWith(`${MARKERS}=`)) ?? '';
-      return [{ pid: Number(pid), parent, group, markers }];
+      return [{ pid: Number(pid), parent: stat.parent, group: stat.group, markers }];
     });
+}
+
+/** Returns null if the process has ended, or /proc is not mounted. */
+function statOf(pid: number): ProcStat | null {
+  try {
+    return readProcStat(pid);
+  } catch {
+    return null;
+  }
 }
 
 function readPs(): LiveProcess[] {

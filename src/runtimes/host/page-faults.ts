@@ -2,12 +2,10 @@
  * Detects whether a thread was delayed by major page faults. LMDB maps its file into memory, so a read of a page that is
  * not in RAM is such a fault: the thread waits for the disk without making a system call.
  */
-import { readFileSync } from 'node:fs';
+import { readProcStat } from './proc-stat.ts';
 
 /** A fault that reads ahead from a busy cloud volume takes this long. Fewer faults than that explain no delay. */
 const FAULT_MS_MAX = 20;
-/** Positions in /proc/PID/stat, counted from the field after the program's name. */
-const [MAJOR_FAULTS_AT, USER_TICKS_AT] = [9, 11];
 /** The same on every Linux that Node runs on. */
 const CLOCK_TICK_MS = 10;
 
@@ -28,9 +26,8 @@ export function readThreadUsage(): ThreadUsage | null {
       const { majorPageFault, userCPUTime } = process.resourceUsage();
       return { majorFaults: majorPageFault, userMs: userCPUTime / 1_000 };
     }
-    const stat = readFileSync('/proc/thread-self/stat', 'latin1');
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ', USER_TICKS_AT + 1);
-    return { majorFaults: Number(fields[MAJOR_FAULTS_AT]), userMs: Number(fields[USER_TICKS_AT]) * CLOCK_TICK_MS };
+    const { majorFaults, userTicks } = readProcStat('thread-self');
+    return { majorFaults, userMs: userTicks * CLOCK_TICK_MS };
   } catch {
     return null; // as without /proc, without a free descriptor, or under the permission model
   }

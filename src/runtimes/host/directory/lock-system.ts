@@ -1,10 +1,12 @@
 /** What the directory lock needs to know about this machine, its processes and its file systems. */
+
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { realpath, stat, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { isError, isOutOfDescriptors } from '../disk.ts';
+import { readProcStat } from '../proc-stat.ts';
 
 /**
  * Placeholder for a value that the platform does not provide. It appears in file names that releases 0.1 and 0.2 read.
@@ -75,7 +77,7 @@ export async function locate(directory: string): Promise<Location> {
 export function processStartId(pid: number): string {
   if (process.platform === 'win32') return UNKNOWN;
   return orUnknown(() => {
-    if (IS_LINUX) return bootId() === UNKNOWN ? '' : `${bootId()}.${statusOf(pid).startTicks}`;
+    if (IS_LINUX) return bootId() === UNKNOWN ? '' : `${bootId()}.${readProcStat(pid).startTicks}`;
     const env = { TZ: 'UTC', LC_ALL: 'C' };
     return shortHash(execFileSync('/bin/ps', ['-o', 'lstart=', '-p', String(pid)], { env, encoding: 'utf8' }));
   });
@@ -88,7 +90,7 @@ export function processState(pid: number, start: string): 'alive' | 'dead' | 'un
   } catch (error) {
     if (!isError(error, 'EPERM')) return 'dead'; // EPERM: it exists, and belongs to another user
   }
-  if (orUnknown(() => String(statusOf(pid).isZombie)) === 'true') return 'dead';
+  if (orUnknown(() => String(isZombie(pid))) === 'true') return 'dead';
   const found = processStartId(pid);
   if (found === UNKNOWN || start === UNKNOWN) return 'unknown';
   return found === start ? 'alive' : 'dead';
@@ -99,11 +101,10 @@ export function isSocketBound(pid: number, name: string): boolean {
   return orUnknown(() => readFileSync(`/proc/${pid}/net/unix`, 'utf8')).includes(name);
 }
 
-/** Reads fields 3, 20 and 22 of /proc/PID/stat (proc(5)). Field 2, the command, may contain spaces and brackets. */
-function statusOf(pid: number): { readonly isZombie: boolean; readonly startTicks: string | undefined } {
-  const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return { isZombie: fields[0] === 'Z' && fields[20 - 3] === '1', startTicks: fields[22 - 3] };
+/** A main thread that has ended is a zombie too, while the other threads still run. */
+function isZombie(pid: number): boolean {
+  const { state, threads } = readProcStat(pid);
+  return state === 'Z' && threads === 1;
 }
 
 function bootId(): string {
