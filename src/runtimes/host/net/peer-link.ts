@@ -17,7 +17,9 @@
  * Each side reads from only one connection at a time, and resends nothing. So a switch may lose the messages in flight,
  * but neither reorders nor duplicates any.
  */
+
 import type { NodeId } from '../../../kernel/address.ts';
+import { exponentialBackoff } from '../../../kernel/backoff.ts';
 import type { Log } from '../log.ts';
 import { defer } from '../time.ts';
 import { type Connection, SilenceError } from './connection.ts';
@@ -272,7 +274,7 @@ export class PeerLink {
       });
     this.#lastReason = reason;
     if (this.#dialling !== null) return;
-    const backOffMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures);
+    const backOffMs = exponentialBackoff(RETRY_MS_MIN, this.#failures, RETRY_MS_MAX);
     this.#failures += 1;
     if (this.#onAnswer !== null && this.#failures < this.endpoints.length) return this.dial();
     this.endContact(false);

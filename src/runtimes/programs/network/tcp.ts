@@ -7,6 +7,7 @@
  * There is no TIME-WAIT state. A finished connection is forgotten, and the `rst` that answers a late segment is harmless,
  * because its receiver already has all of the data and the `fin`.
  */
+import { exponentialBackoff } from '../../../kernel/backoff.ts';
 import type { Endpoint } from './addresses.ts';
 import { Deadline } from './deadline.ts';
 import type { ControlSegment, Segment, TcpHeader } from './packet.ts';
@@ -283,7 +284,7 @@ export class TcpConnection {
   #setRetransmission(): void {
     if (this.state === 'closed') return;
     const { firstMs } = RETRANSMISSION[this.state];
-    this.#retransmission.set(Math.min(firstMs * 2 ** this.#timeoutCount, RETRANSMIT_MAX_MS));
+    this.#retransmission.set(exponentialBackoff(firstMs, this.#timeoutCount, RETRANSMIT_MAX_MS));
   }
 
   #transmit({ sequence, bytes }: Piece): void {
