@@ -1,4 +1,4 @@
-/** A minimal TypeScript scanner. It separates code from comments and strings, which is enough to find imports. */
+/** Separates code from comments and strings, in TypeScript, Go and Java. That is enough to colour it and find imports. */
 
 type Piece = 'comment' | 'text';
 

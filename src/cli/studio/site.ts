@@ -5,6 +5,7 @@ import { assert } from '../../kernel/assert.ts';
 import { imports, withoutComments } from '../../lab/source-text.ts';
 import { parseScenario } from '../../store/verification/parse-scenario.ts';
 import type { ServedSource } from '../../studio/source/file.ts';
+import { withoutTypes } from '../modules/import-module.ts';
 import { addressOf, modulePathOf } from './addresses.ts';
 import { studioBundle } from './bundle.ts';
 import { HANDOUT_ADDRESSES, handoutPage } from './handouts.ts';
@@ -57,7 +58,7 @@ function sourceOf(address: string, own: UserModules | null): ServedSource | null
 function packagedSource(address: string): ServedSource | null {
   const text = packagedSources().get(address);
   const name = address.replace(/^src\/(?:protocols\/)?/, '').replace(/js$/, 'ts');
-  return text === undefined ? null : { name, text, imports: [] };
+  return text === undefined ? null : { name, text, script: withoutTypes(text), imports: [] };
 }
 
 /** Returns the sources of the catalogue and the store together, because a protocol can consist of a hundred modules. */

@@ -61,7 +61,12 @@ export class UserModules {
     const { file, parsed } = found;
     const imported = parsed.imports.flatMap(({ specifier }) => resolveImport(specifier, file) ?? []);
     const name = relative(this.#root, file).replaceAll(sep, '/');
-    return { name, text: parsed.source, imports: imported.map((each) => encodePath(this.#addressOf(each))) };
+    return {
+      name,
+      text: parsed.source,
+      script: parsed.code,
+      imports: imported.map((each) => encodePath(this.#addressOf(each))),
+    };
   }
 
   /** The import graph is walked for each request, so edits take effect without a restart. */

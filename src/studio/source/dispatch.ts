@@ -2,8 +2,8 @@
  * Finds the branches of a method that are selected by the type of a message or timer. It evaluates only tests of that
  * type, such as `switch (message.type)` and `if (timer === 'election')`. Any other condition may go either way.
  */
-import type { SourceFile } from './file.ts';
-import { inside, type MethodSyntax, type Span, type Statement, split, statementsIn, trimmed } from './syntax.ts';
+import type { AnyNode, IfStatement, Pattern, Statement, SwitchStatement } from 'acorn';
+import type { MethodSyntax, Span } from './syntax.ts';
 
 /** A `case`, or a branch of an `if`, that the event's type selects. */
 export interface SelectedBranch extends Span {
@@ -24,41 +24,34 @@ export interface Dispatch {
 type Truth = 'yes' | 'no' | 'maybe' | 'unknown';
 
 /** @param parameters  the value of each parameter that carries the event, and undefined for the others */
-export function dispatchOf(file: SourceFile, method: MethodSyntax, parameters: readonly unknown[]): Dispatch {
-  const walker = new Walker(file);
-  for (const [index, span] of method.parameters.entries()) walker.bind(span, parameters[index]);
-  walker.walk(statementsIn(file.code, method.body));
+export function dispatchOf(method: MethodSyntax, parameters: readonly unknown[]): Dispatch {
+  const walker = new Walker();
+  for (const [index, pattern] of method.parameters.entries()) walker.bind(pattern, parameters[index]);
+  walker.walk([method.body]);
   return walker.dispatch;
 }
 
 /** Returns the statements of a block, or the statement itself. */
-export function flatten(statements: readonly Statement[]): readonly Statement[] {
-  return statements.flatMap((each) => (each.type === 'block' ? flatten(each.body) : [each]));
+function flatten(statements: readonly Statement[]): readonly Statement[] {
+  return statements.flatMap((each) => (each.type === 'BlockStatement' ? flatten(each.body) : [each]));
 }
 
 class Walker {
   readonly dispatch: Dispatch = { branches: [], common: [], isPruned: false, hasSwitch: false };
-  readonly #file: SourceFile;
   readonly #variables: Map<string, unknown>;
 
-  constructor(file: SourceFile, variables: ReadonlyMap<string, unknown> = new Map()) {
-    this.#file = file;
+  constructor(variables: ReadonlyMap<string, unknown> = new Map()) {
     this.#variables = new Map(variables);
   }
 
-  /** Binds the name, or the names of the object pattern, with which a parameter or declaration starts. */
-  bind({ start }: Span, value: unknown): void {
-    const { code } = this.#file;
+  /** Binds the names of a parameter or declaration. */
+  bind(pattern: Pattern, value: unknown): void {
     if (value === undefined) return;
-    if (code[start] !== '{') {
-      this.#variables.set(/^[\w$]*/.exec(code.slice(start))?.[0] ?? '', value);
-      return;
-    }
-    for (const field of split(code, inside(code, start), ',')) {
-      const [, key = '', name = key] = /^([\w$]+)(?:\s*:\s*([\w$]+))?/.exec(this.#code(field)) ?? [];
-      const part = fieldOf(value, key);
-      if (key === 'type' || typeof part === 'object') this.#variables.set(name, part);
-    }
+    if (pattern.type === 'Identifier') this.#variables.set(pattern.name, value);
+    if (pattern.type === 'AssignmentPattern') this.bind(pattern.left, value);
+    if (pattern.type !== 'ObjectPattern') return;
+    for (const field of pattern.properties)
+      if (field.type === 'Property' && !field.computed) this.bind(field.value, fieldOf(value, field.key));
   }
 
   /** Returns whether the statements certainly leave the method. */
@@ -70,122 +63,111 @@ class Walker {
   }
 
   #visit(statement: Statement): boolean {
-    if (statement.type === 'if') return this.#visitIf(statement, false);
-    const value = statement.type === 'switch' ? this.#typeAt(statement.test) : undefined;
-    if (statement.type === 'switch' && value !== undefined) {
-      const clause =
-        statement.clauses.find(({ labels }) => labels.some((label) => label && this.#stringAt(label) === value)) ??
-        statement.clauses.find(({ labels }) => labels.includes(null));
+    if (statement.type === 'IfStatement') return this.#visitIf(statement, false);
+    if (statement.type === 'SwitchStatement') {
+      const value = this.#valueOf(statement.discriminant);
       // A label that is not a string literal may be the one that matches.
-      const isReadable = statement.clauses.every(({ labels }) =>
-        labels.every((label) => label === null || this.#stringAt(label) !== undefined),
-      );
-      if (isReadable) {
-        this.dispatch.isPruned = true;
-        this.dispatch.hasSwitch = true;
-        return clause !== undefined && this.#select(clause, clause.body);
-      }
+      const isReadable = statement.cases.every(({ test }) => !test || stringOf(test) !== undefined);
+      if (value !== undefined && isReadable) return this.#visitSwitch(statement, value);
     }
-    this.#bindDeclaration(statement);
+    // Follows a declaration such as `const { type } = message`.
+    if (statement.type === 'VariableDeclaration' && statement.kind === 'const')
+      for (const { id, init } of statement.declarations) if (init) this.bind(id, this.#valueOf(init));
     this.dispatch.common.push(statement);
-    return this.#exits([statement]);
+    return exits([statement]);
+  }
+
+  /** Consecutive labels are one branch, with the statements of the last. */
+  #visitSwitch({ cases }: SwitchStatement, value: unknown): boolean {
+    this.dispatch.isPruned = true;
+    this.dispatch.hasSwitch = true;
+    const label = cases.find(({ test }) => test && stringOf(test) === value) ?? cases.find(({ test }) => !test);
+    if (label === undefined) return false;
+    const filled = cases.filter(({ consequent }) => consequent.length > 0);
+    const previousEnd = filled.findLast(({ end }) => end <= label.start)?.end ?? 0;
+    const first = cases.find(({ start }) => start >= previousEnd) ?? label;
+    const last = filled.find(({ start }) => start >= label.start) ?? label;
+    return this.#select({ start: first.start, end: last.end }, last.consequent);
   }
 
   /** @param isElse  whether the statement is reached only because a test of the type has failed */
-  #visitIf(statement: Extract<Statement, { type: 'if' }>, isElse: boolean): boolean {
+  #visitIf(statement: IfStatement, isElse: boolean): boolean {
     const { test, consequent, alternate } = statement;
     const truth = this.#truthOf(test);
     if (truth === 'unknown') {
       if (isElse) return this.#select(statement, [statement]);
-      const nested = new Walker(this.#file, this.#variables);
+      const nested = new Walker(this.#variables);
       nested.walk([consequent]);
-      if (alternate !== null) nested.walk([alternate]);
+      if (alternate) nested.walk([alternate]);
       if (nested.dispatch.branches.length === 0) this.dispatch.common.push(statement);
       this.dispatch.branches.push(...nested.dispatch.branches);
       return false;
     }
     this.dispatch.isPruned = true;
     if (truth !== 'no') {
-      const exits = this.#select({ start: statement.start, end: consequent.end }, [consequent]);
-      if (truth === 'yes') return exits;
+      const leaves = this.#select({ start: statement.start, end: consequent.end }, [consequent]);
+      if (truth === 'yes') return leaves;
     }
-    if (alternate === null) return false;
-    const exits = alternate.type === 'if' ? this.#visitIf(alternate, true) : this.#select(alternate, [alternate]);
-    return exits && truth === 'no';
+    if (!alternate) return false;
+    const leaves =
+      alternate.type === 'IfStatement' ? this.#visitIf(alternate, true) : this.#select(alternate, [alternate]);
+    return leaves && truth === 'no';
   }
 
   /** Records a branch, or the branches inside it if it tests the type again. */
   #select({ start, end }: Span, body: readonly Statement[]): boolean {
-    const nested = new Walker(this.#file, this.#variables);
+    const nested = new Walker(this.#variables);
     nested.walk(body);
     const { branches, common } = nested.dispatch;
-    const isOnlyDispatch = branches.length > 0 && common.every((each) => /^(?:break|return);?$/.test(this.#code(each)));
+    const isOnlyDispatch = branches.length > 0 && common.every(isBareExit);
     this.dispatch.branches.push(...(isOnlyDispatch ? branches : [{ start, end, body: flatten(body) }]));
-    return this.#exits(body);
+    return exits(body);
   }
 
-  #exits(statements: readonly Statement[]): boolean {
-    return flatten(statements).some((each) => /^(?:return|throw)\b/.test(this.#code(each)));
-  }
-
-  /** Follows a declaration such as `const { type } = message`. */
-  #bindDeclaration(statement: Statement): void {
-    const [, keyword, path] = /^(const\s+)(?:[\w$]+|\{[^=]*\})\s*=\s*([\w$.?]+);?$/.exec(this.#code(statement)) ?? [];
-    if (keyword !== undefined && path !== undefined)
-      this.bind({ ...statement, start: statement.start + keyword.length }, this.#valueOf(path));
-  }
-
-  #truthOf(span: Span): Truth {
-    const { code } = this.#file;
-    const test = trimmed(code, span);
-    for (const [operator, decisive, neutral] of [
-      ['||', 'yes', 'no'],
-      ['&&', 'no', 'yes'],
-    ] as const) {
-      const parts = split(code, test, operator);
-      if (parts.length < 2) continue;
-      const truths = parts.map((part) => this.#truthOf(part));
+  #truthOf(test: AnyNode): Truth {
+    if (test.type === 'LogicalExpression' && test.operator !== '??') {
+      const [decisive, neutral] = test.operator === '||' ? (['yes', 'no'] as const) : (['no', 'yes'] as const);
+      const truths = [this.#truthOf(test.left), this.#truthOf(test.right)];
       if (truths.includes(decisive)) return decisive;
       if (truths.every((truth) => truth === neutral)) return neutral;
       return truths.includes('yes') || truths.includes('maybe') ? 'maybe' : 'unknown';
     }
-    if (code[test.start] === '(' && inside(code, test.start).end === test.end - 1)
-      return this.#truthOf(inside(code, test.start));
-    for (const operator of ['===', '!==', '==', '!=']) {
-      const [left, right, more] = split(code, test, operator);
-      if (left === undefined || right === undefined || more !== undefined) continue;
-      const type = this.#typeAt(left) ?? this.#typeAt(right);
-      const literal = this.#stringAt(right) ?? this.#stringAt(left);
-      if (type === undefined || literal === undefined) return 'unknown';
-      return (type === literal) === operator.startsWith('=') ? 'yes' : 'no';
-    }
-    return 'unknown';
+    if (test.type !== 'BinaryExpression' || !['===', '!==', '==', '!='].includes(test.operator)) return 'unknown';
+    const type = this.#valueOf(test.left) ?? this.#valueOf(test.right);
+    const literal = stringOf(test.right) ?? stringOf(test.left);
+    if (type === undefined || literal === undefined) return 'unknown';
+    return (type === literal) === test.operator.startsWith('=') ? 'yes' : 'no';
   }
 
   /** Evaluates an expression such as `message.type`, `timer` or `typeof timer`. Returns undefined for any other. */
-  #typeAt(span: Span): unknown {
-    const [, operator, path = ''] = /^(typeof\s+)?([\w$.?]+)$/.exec(this.#code(span).trim()) ?? [];
-    const value = this.#valueOf(path);
-    return operator === undefined || value === undefined ? value : typeof value;
-  }
-
-  #valueOf(path: string): unknown {
-    const [name = '', ...keys] = path.split(/\??\./);
-    const value = keys.reduce(fieldOf, this.#variables.get(name));
-    return keys.length === 0 || keys.at(-1) === 'type' || typeof value === 'object' ? value : undefined;
-  }
-
-  #stringAt(span: Span): string | undefined {
-    const { start, end } = trimmed(this.#file.code, span);
-    if (!/^(['"`]) *\1$/.test(this.#code({ start, end }))) return undefined;
-    return this.#file.text.slice(start + 1, end - 1).replace(/\\(.)/g, '$1');
-  }
-
-  #code({ start, end }: Span): string {
-    return this.#file.code.slice(start, end);
+  #valueOf(node: AnyNode): unknown {
+    if (node.type === 'Identifier') return this.#variables.get(node.name);
+    if (node.type === 'ChainExpression') return this.#valueOf(node.expression);
+    if (node.type === 'MemberExpression' && !node.computed) return fieldOf(this.#valueOf(node.object), node.property);
+    if (node.type !== 'UnaryExpression' || node.operator !== 'typeof') return undefined;
+    const value = this.#valueOf(node.argument);
+    return value === undefined ? undefined : typeof value;
   }
 }
 
-function fieldOf(value: unknown, key: string): unknown {
-  return typeof value === 'object' && value !== null ? Reflect.get(value, key) : undefined;
+function exits(statements: readonly Statement[]): boolean {
+  return flatten(statements).some(({ type }) => type === 'ReturnStatement' || type === 'ThrowStatement');
+}
+
+/** Whether the statement is a `break`, or a `return` without a value. */
+export function isBareExit(statement: Statement): boolean {
+  return statement.type === 'BreakStatement' || (statement.type === 'ReturnStatement' && !statement.argument);
+}
+
+function stringOf(node: AnyNode): string | undefined {
+  if (node.type === 'TemplateLiteral' && node.expressions.length === 0)
+    return node.quasis[0]?.value.cooked ?? undefined;
+  return node.type === 'Literal' && typeof node.value === 'string' ? node.value : undefined;
+}
+
+/** Reads a field, if it is a `type` or an object that may have one. */
+function fieldOf(value: unknown, key: AnyNode): unknown {
+  if (typeof value !== 'object' || value === null || key.type !== 'Identifier') return undefined;
+  const field: unknown = Reflect.get(value, key.name);
+  return key.name === 'type' || typeof field === 'object' ? field : undefined;
 }

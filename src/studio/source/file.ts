@@ -6,6 +6,8 @@ export interface ServedSource {
   /** The file name to display, such as `paxos/paxos.ts`. */
   readonly name: string;
   readonly text: string;
+  /** `text` with its types blanked out. Offsets are the same in both. */
+  readonly script: string;
   /** The site's addresses of the modules that it imports, as far as the site has their source. */
   readonly imports: readonly string[];
 }
@@ -37,11 +39,11 @@ function blanked(text: string): string {
   return text.replace(/[^\n]/g, ' ');
 }
 
-export function parseSource(name: string, source: string): SourceFile {
+/** @param script  the file as JavaScript, with the same offsets. Default: none, so the file has no `methods`. */
+export function parseSource(name: string, source: string, script = ''): SourceFile {
   const text = source.replaceAll('\r\n', '\n');
   if (isPython(name)) return { name, text, code: text.replace(PYTHON_TEXT, blanked), methods: [] };
-  const code = withoutText(text);
-  return { name, text, code, methods: methodsIn(code) };
+  return { name, text, code: withoutText(text), methods: methodsIn(script.replaceAll('\r\n', '\n')) };
 }
 
 export interface Token {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { withoutTypes } from '../../cli/modules/import-module.ts';
 import { type AnyProcess, address, type Event, Replay } from '../../exports/kernel.ts';
 import { Scene } from '../runs/player.ts';
 import { dispatchOf } from './dispatch.ts';
@@ -8,7 +9,8 @@ import { parseSource, tokenize } from './file.ts';
 import { type StepSource, sourceOfStep } from './handler.ts';
 import { Delegating, Overriding, Switching, Table, Wrapping } from './styles.fixture.ts';
 
-const FILE = parseSource('styles.ts', readFileSync(new URL('styles.fixture.ts', import.meta.url), 'utf8'));
+const parsed = (name: string, text: string) => parseSource(name, text, withoutTypes(text));
+const FILE = parsed('styles.ts', readFileSync(new URL('styles.fixture.ts', import.meta.url), 'utf8'));
 
 function sourceOf(process: AnyProcess, event: Event, files = [FILE]): StepSource | null {
   const scene = new Scene(new Replay(new Map([['a', () => process]])));
@@ -85,7 +87,7 @@ test('a message is followed through a method that only gets a callback', () => {
 });
 
 test('a class is told from another of the same name by its code', () => {
-  const other = parseSource('other.ts', 'class Table {\n  onMessage() {}\n  ping() {}\n}\n');
+  const other = parsed('other.ts', 'class Table {\n  onMessage() {}\n  ping() {}\n}\n');
   assert.equal(sourceOf(new Table(), message('ping'), [other, FILE])?.handler.file, FILE);
 });
 
@@ -109,14 +111,29 @@ test('code without semicolons, with double quotes and with CRLF is understood', 
     '  }',
     '}',
   ];
-  const file = parseSource('a.js', lines.join('\r\n'));
+  const file = parsed('a.js', lines.join('\r\n'));
   const [method] = file.methods;
   assert.ok(method !== undefined);
-  const { branches } = dispatchOf(file, method, [undefined, { type: 'b' }]);
+  const { branches } = dispatchOf(method, [undefined, { type: 'b' }]);
   assert.deepEqual(
     branches.map(({ start, end }) => file.text.slice(start, end)),
     ['if ("b" === m.type) this.x = [2]\n      .length'],
   );
+});
+
+test('offsets survive types that span CRLF lines and have characters outside ASCII', () => {
+  const method = "onMessage(from: 'é😀', m: {\r\n type: '→' }): void { this.x = 1; }";
+  const file = parsed('a.ts', `interface I {\r\n  /** ≤ 😀 */\r\n}\r\nclass A {\r\n  ${method}\r\n}`);
+  assert.deepEqual(
+    file.methods.map(({ start, end }) => file.text.slice(start, end)),
+    [method.replace('\r', '')],
+  );
+});
+
+test('a file with a syntax error is shown, and has no methods', () => {
+  const text = 'class A { onMessage() { if ( } }';
+  const file = parseSource('a.js', text, text);
+  assert.deepEqual([file.text, file.methods], [text, []]);
 });
 
 test('colouring keeps the text, and does not take a comment marker in a string for a comment', () => {

@@ -3,14 +3,15 @@
  * the event's type selects (dispatch.ts). The handler is found by following the event from `onMessage` or `onTimer`
  * through the methods that only pass it on.
  */
+import type { Statement } from 'acorn';
 import type { Event } from '../../kernel/process.ts';
 import type { ProcessStep } from '../../kernel/traces/trace.ts';
 import { withoutText } from '../../lab/source-text.ts';
 import type { Scene } from '../runs/player.ts';
 import { type Call, callsOf } from './calls.ts';
-import { type Dispatch, dispatchOf, type SelectedBranch } from './dispatch.ts';
+import { type Dispatch, dispatchOf, isBareExit, type SelectedBranch } from './dispatch.ts';
 import type { SourceFile } from './file.ts';
-import type { MethodSyntax, Span, Statement } from './syntax.ts';
+import type { MethodSyntax, Span } from './syntax.ts';
 
 /** A method that ran in a step. */
 export interface ExecutedMethod {
@@ -70,7 +71,7 @@ function locate(files: readonly SourceFile[], call: Call, payload: unknown): Loc
   const type = typeof payload === 'object' && payload !== null && 'type' in payload ? payload.type : payload;
   const parameters = call.parameters.map((each) => (each === payload || each === type ? each : undefined));
   const hasEvent = parameters.some((each) => each !== undefined);
-  return [{ call, ...found, hasEvent, dispatch: dispatchOf(found.file, found.syntax, parameters), callees }];
+  return [{ call, ...found, hasEvent, dispatch: dispatchOf(found.syntax, parameters), callees }];
 }
 
 /**
@@ -153,9 +154,7 @@ const FORWARDED = /^(?:(?!this\.)[\w$.,\s])*$/;
 
 /** Returns the name of the method that the statements call, if they only pass the event on to it. */
 function onlyCallIn(file: SourceFile, statements: readonly Statement[]): string | null {
-  const [only, more] = statements
-    .map((each) => codeOf(file, each))
-    .filter((code) => !/^(?:break|return);?$/.test(code));
+  const [only, more] = statements.filter((each) => !isBareExit(each)).map((each) => codeOf(file, each));
   const [, name, parameters = ''] = CALL.exec(only ?? '') ?? [];
   if (name === undefined || more !== undefined) return null;
   return HANDLER_NAME.test(name) || FORWARDED.test(parameters) ? name : null;

@@ -16,13 +16,13 @@ export async function loadSources(
   if (isEmbedded(subject))
     return (await embeddedFiles(subject))
       .toReversed()
-      .map(([file, code]) => parseSource(file.slice('own/'.length), code));
+      .map(([file, code]) => parseSource(file.slice('own/'.length), code, code));
   const files: SourceFile[] = [];
   let addresses = [addressOf(subject)];
   const seen = new Set(addresses);
   while (addresses.length > 0) {
     const sources = (await Promise.all(addresses.map(read))).filter((source) => source !== null);
-    files.push(...sources.map(({ name, text }) => parseSource(name, text)));
+    files.push(...sources.map(({ name, text, script }) => parseSource(name, text, script)));
     addresses = [...new Set(sources.flatMap(({ imports }) => imports))].filter((address) => !seen.has(address));
     for (const address of addresses) seen.add(address);
   }
