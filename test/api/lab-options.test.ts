@@ -61,7 +61,11 @@ const CRASH = { type: 'crash', atMs: 1, nodes: ['a'], forMs: 1 };
 const LINK_NUMBERS = 'loss duplication corruption bytesPerSecond queueBytesMax';
 
 const CALLS: Record<string, Call> = {
-  simulate: { run: (options) => simulate(options, async () => {}), required: { members: 0 }, zero: 'seed members withinMs' },
+  simulate: {
+    run: (options) => simulate(options, async () => {}),
+    required: { members: 0 },
+    zero: 'seed members withinMs',
+  },
   'simulate: faultPoints': { run: (faultPoints) => simulated({ faultPoints }) },
   'simulate: a fault': {
     run: (fault) => simulated({ members: 1, faults: [fault] }),
@@ -168,12 +172,6 @@ const CALLS: Record<string, Call> = {
     zero: 'crashes drops duplicates partitions corruptions timers',
   },
   'processModel: quiescent': { run: (quiescent) => check.processModel({ nodes, quiescent }) },
-  traceOfRun: {
-    run: (labels) => check.traceOfRun(model, { start: [...model.initial()][0], steps: [] }, labels),
-    required: { subject: 'idle' },
-    empty: 'subject reason',
-    any: 'options',
-  },
   external: { run: (options) => check.external({}, options) },
   checkLinearizability: { run: (limits) => check.checkLinearizability([], check.register, limits), zero: 'placements' },
   checkSequentialConsistency: {

@@ -1,8 +1,6 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { NondeterminismError } from '../../../kernel/determinism/error.ts';
-import type { OptionTypes } from '../../../kernel/options.ts';
-import { requireOptions } from '../../../kernel/require-options.ts';
 import type { Trace, TraceStep } from '../../../kernel/traces/trace.ts';
 import { corruptionStep } from '../../../kernel/traces/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
@@ -24,8 +22,6 @@ export interface TraceLabels {
   readonly options?: unknown;
 }
 
-const LABELS: OptionTypes<TraceLabels> = { subject: 'string', reason: 'string', options: 'custom' };
-
 /**
  * Converts a run of a process model to a trace that can be saved, viewed, or replayed with `replayTrace`. The time of
  * each trace step is its step number in the run.
@@ -38,7 +34,6 @@ export function traceOfRun<H>(
   labels: TraceLabels,
   attempted: Action | null = null,
 ): Trace {
-  requireOptions('traceOfRun()', labels, LABELS);
   const { cache } = model;
   const steps = cache.nodes.flatMap((_, index) => bootOf(cache, index, run.start));
   let before = run.start;
