@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { withoutTypes } from '../../cli/modules/import-module.ts';
 import { Replay } from '../../exports/kernel.ts';
 import { Scene } from '../../studio/runs/player.ts';
 import { parseSource } from '../../studio/source/file.ts';
@@ -96,9 +97,10 @@ test('a server that ignores one client is caught', () => {
 });
 
 test("the studio shows the protocol's handler, and not the wrapper for the checker", () => {
-  const files = ['absolute-time.ts', 'client.ts', 'server.ts'].map((name) =>
-    parseSource(name, readFileSync(new URL(name, import.meta.url), 'utf8')),
-  );
+  const files = ['absolute-time.ts', 'client.ts', 'server.ts'].map((name) => {
+    const text = readFileSync(new URL(name, import.meta.url), 'utf8');
+    return parseSource(name, text, withoutTypes(text));
+  });
   const scene = new Scene(new Replay(new Map(Object.entries(onCheckedNodes(phoneCall(2))))));
   for (const node of ['a', 'bob']) scene.take({ at: 0, node, type: 'boot' });
   const handlerOf = (process, message) => {

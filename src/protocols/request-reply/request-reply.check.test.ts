@@ -22,9 +22,10 @@ interface Check extends SystemOptions, Partial<Omit<ProcessModelOptions<Ledger>,
 const isAnswered = ({ history }: { readonly history: Ledger }): boolean =>
   Object.values(history).some(({ outcome }) => outcome?.type === 'answered');
 
-function check(options: Check): Result<unknown, unknown> {
+function check(given: Check): Result<unknown, unknown> {
+  const { agreement, tries, server, client, serverOptions, clientOptions, ...options } = given;
   const model = processModel<Ledger>({
-    nodes: systemOf(options),
+    nodes: systemOf({ agreement, tries, server, client, serverOptions, clientOptions }),
     inputOrder: 'listed',
     /** Loses, doubles, delays and reorders at will. */
     network: 'set',
