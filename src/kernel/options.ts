@@ -6,7 +6,7 @@
 import { describe } from './text/describe-value.ts';
 
 /** An option's type, or the list of its values. The call itself validates a `custom` option, and the range of any other. */
-type OptionType = 'boolean' | 'number' | 'string' | 'function' | 'signal' | 'custom' | readonly string[];
+type OptionType = keyof typeof EXPECTED | 'custom' | readonly string[];
 
 export type OptionTable = Readonly<Record<string, OptionType>>;
 
@@ -20,14 +20,22 @@ type TypeOf<Value> = [Value] extends [boolean]
   : [Value] extends [number]
     ? 'number'
     : [Value] extends [string]
-      ? string extends Value
+      ? string extends (Value extends object ? string : Value)
         ? 'string'
         : readonly Value[]
       : [Value] extends [{ readonly aborted: boolean }]
         ? 'signal'
-        : [Value] extends [(...parameters: never[]) => unknown]
+        : [Value] extends [((...parameters: never[]) => unknown) | (new (...parameters: never[]) => unknown)]
           ? 'function'
-          : 'custom';
+          : ContainerOf<Value> | 'custom';
+
+type ContainerOf<Value> = [Value] extends [readonly unknown[]]
+  ? 'array'
+  : [Value] extends [ReadonlyMap<unknown, unknown>]
+    ? 'map'
+    : [Value] extends [object]
+      ? 'object'
+      : never;
 
 const EXPECTED = {
   boolean: 'true or false',
@@ -35,6 +43,9 @@ const EXPECTED = {
   string: 'a string',
   function: 'a function',
   signal: 'an AbortSignal',
+  array: 'an array',
+  map: 'a Map',
+  object: 'an object',
 };
 
 /**
@@ -69,7 +80,9 @@ function isOptionsObject(value: unknown): value is Readonly<Record<string, unkno
 function hasType(value: unknown, type: Exclude<OptionType, 'custom'>): boolean {
   if (typeof type !== 'string') return typeof value === 'string' && type.includes(value);
   if (type === 'signal') return typeof value === 'object' && value !== null && 'aborted' in value;
-  return typeof value === type;
+  if (type === 'array') return Array.isArray(value);
+  if (type === 'map') return Object.prototype.toString.call(value) === '[object Map]';
+  return type === 'object' ? isOptionsObject(value) : typeof value === type;
 }
 
 function listOptions(table: OptionTable): string {

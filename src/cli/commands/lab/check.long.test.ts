@@ -361,21 +361,18 @@ export const spec = { invariants: { fine: () => ${answer} } };`,
     await heeds("export const network = 'fifo';", /'network' is ignored as a top-level export: .* `export const check/);
     await heeds('export const specs = { invariants: {} };', /'specs': did you mean 'spec'\?/);
     await heeds(`${ASKING}export const chekc = {};`, /'chekc': did you mean 'check'\?/);
-    await checks(
-      '{ budget: { crashes: 1 } }',
-      /has an unknown field 'budget'; expected one of: nodes, inputs, .*budgets/,
-    );
-    await checks(
-      '{ budgets: { crash: 1 } }',
-      /'budgets' has an unknown field 'crash'; expected one of: crashes, drops/,
-    );
+    await checks('{ budget: { crashes: 1 } }', /has no option "budget"\. Valid options: nodes, inputs, .*budgets/);
+    await checks('{ budgets: { crash: 1 } }', /"budgets" has no option "crash"\. Valid options: crashes, drops/);
     await checks('{ budgets: { crashes: -1 } }', /'budgets\.crashes' must be a non-negative integer: found -1/);
-    await checks("{ symetric: [['a', 'b']] }", /has an unknown field 'symetric'/);
-    await checks("{ network: 'fifoo' }", /'network' must be multiset or fifo or set: found "fifoo"/);
-    await checks("{ disk: 'explicitly' }", /'disk' must be immediate or explicit: found "explicitly"/);
+    await checks("{ symetric: [['a', 'b']] }", /has no option "symetric"/);
+    await checks("{ network: 'fifoo' }", /"network" of 'check' must be one of 'multiset', 'fifo', 'set': got 'fifoo'/);
+    await checks(
+      "{ disk: 'explicitly' }",
+      /"disk" of 'check' must be one of 'immediate', 'explicit': got 'explicitly'/,
+    );
     await checks("{ crashing: ['zz'] }", /'crashing' names the unknown node 'zz'; expected one of: a, b/);
     await checks("{ cuts: [['qq']] }", /'cuts' names the unknown node 'qq'/);
-    await checks("{ unordered: 'votes' }", /'unordered' must be a list: found "votes"/);
+    await checks("{ unordered: 'votes' }", /"unordered" of 'check' must be an array: got 'votes'/);
     const model = (more: string): Promise<string> =>
       module(`export const model = { initial: () => [0], actions: () => [], next: () => null, ${more} };`);
     await refused([await model('')], /no properties to check: add `properties/);

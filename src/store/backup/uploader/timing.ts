@@ -1,4 +1,5 @@
 /** An uploader's clock, and how its loops wait. No wait keeps the process alive. */
+import { exponentialBackoff } from '../../../kernel/backoff.ts';
 import { realNow, repeat } from '../../../runtimes/host/time.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 
@@ -66,5 +67,5 @@ const BACKOFF_MS_MIN = 100;
 
 /** The exponential backoff after this many failures in a row. */
 export function backoffMs(failures: number, maxMs: number): number {
-  return Math.min(BACKOFF_MS_MIN * 2 ** failures, maxMs);
+  return exponentialBackoff(BACKOFF_MS_MIN, failures, maxMs);
 }

@@ -1,4 +1,5 @@
 import { type Address, address } from '../../../kernel/address.ts';
+import { exponentialBackoff } from '../../../kernel/backoff.ts';
 import {
   type Echo,
   type ToClient,
@@ -465,7 +466,7 @@ export class Links {
     if (link.state === 'refused') return this.#changed();
     const haveAllFailed = [...this.#links.values()].every(({ failures }) => failures > 0);
     if (this.protocol === 'unknown' ? isOther || haveAllFailed : isOther && haveAllFailed) this.protocol = 'grpc';
-    const waitMs = Math.min(isOther ? REDIAL_OTHER_MS : this.#redialMsMax, REDIAL_MS_MIN * 2 ** link.failures);
+    const waitMs = exponentialBackoff(REDIAL_MS_MIN, link.failures, isOther ? REDIAL_OTHER_MS : this.#redialMsMax);
     link.cancelTimer = this.#transport.afterInBackground(withJitter(waitMs, this.#clock.random()), () =>
       this.#dial(link),
     );

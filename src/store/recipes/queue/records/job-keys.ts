@@ -1,3 +1,4 @@
+import { exponentialBackoff } from '../../../../kernel/backoff.ts';
 import {
   chargedAttempts,
   type JobProgress,
@@ -180,5 +181,5 @@ export const BACKOFF_MS_MAX = 3_600_000;
 
 /** Returns the delay before the next attempt: exponential backoff from `firstMs`. */
 export function backoff(firstMs: number, progress: JobProgress, maxMs: number = BACKOFF_MS_MAX): number {
-  return firstMs === 0 ? 0 : Math.min(firstMs * 2 ** (chargedAttempts(progress) - 1), maxMs);
+  return exponentialBackoff(firstMs, chargedAttempts(progress) - 1, maxMs);
 }

@@ -1,5 +1,6 @@
 /** Decides whether the error that has ended an attempt is the job's fault. */
 
+import { exponentialBackoff } from '../../../../../kernel/backoff.ts';
 import type { OutageStreak } from '../../../../api/calls/job-record.ts';
 import { NonRetryableError } from '../../../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../../../client/kv/key-value-store.ts';
@@ -54,7 +55,11 @@ export function judgeError(
   // The previous worker's clock may have been ahead.
   const outage = { sinceMs: Math.min(sinceMs, nowMs), attempts: attempts + 1 };
   if (nowMs - sinceMs >= EXCUSED_FOR_MS) return { type: 'charged', isRetryable, isCertain: false, outage };
-  return { type: 'excused', outage, delayMs: Math.min(OUTAGE_BACKOFF_MS.first * 2 ** attempts, OUTAGE_BACKOFF_MS.max) };
+  return {
+    type: 'excused',
+    outage,
+    delayMs: exponentialBackoff(OUTAGE_BACKOFF_MS.first, attempts, OUTAGE_BACKOFF_MS.max),
+  };
 }
 
 /** Tests what a handler threw. That may be a revoked Proxy, for which even `instanceof` throws. */
