@@ -141,7 +141,7 @@ export function licensesOf(files) {
   const packages = new Set(files.flatMap((file) => PACKAGE.exec(file.replaceAll(sep, '/')) ?? []));
   const textOf = (name) => {
     const directory = join(ROOT, 'node_modules', name);
-    const file = readdirSync(directory).find((each) => each.startsWith('LICENSE'));
+    const file = readdirSync(directory).find((each) => each.toUpperCase().startsWith('LICENSE'));
     if (file !== undefined) return readFileSync(join(directory, file), 'utf8');
     const { author, license } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
     return `By ${author}, under the license ${license}: https://spdx.org/licenses/${license}.html\n`;
