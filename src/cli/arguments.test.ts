@@ -12,6 +12,8 @@ const copy: Command = {
   run: async () => EXIT.ok,
 };
 
+const VALID = 'Valid flags: --times, --quiet, --json, --help';
+
 describe('the argument parser', () => {
   it('reads arguments and flags in any order', () => {
     const given = parse(copy, ['--times', '3', 'a', '--quiet', 'b']);
@@ -47,10 +49,15 @@ describe('the argument parser', () => {
     [[], 'copy takes FROM and TO: FROM and TO are missing'],
     [['a'], 'copy takes FROM and TO: TO is missing'],
     [['a', 'b', 'c'], "copy takes FROM and TO: unexpected 'c'; quote arguments that contain spaces"],
-    [['a', 'b', '--time', '3'], "unknown flag '--time': did you mean --times?"],
-    [['a', 'b', '--zzzzzzzzz'], "unknown flag '--zzzzzzzzz'"],
-    [['a', 'b', '--constructor'], "unknown flag '--constructor'"],
+    [['a', 'b', '--time', '3'], `unknown flag '--time': did you mean --times? ${VALID}`],
+    [['a', 'b', '--zzzzzzzzz'], `unknown flag '--zzzzzzzzz'. ${VALID}`],
+    [['a', 'b', '--constructor'], `unknown flag '--constructor'. ${VALID}`],
     [['a', '-b'], "unknown flag '-b': put -- before arguments that start with '-'"],
+    [['a', '-Qx7hT2'], "unknown flag '-Q': put -- before arguments that start with '-'"],
+    [['a', '-hello'], "unknown flag '-h': put -- before arguments that start with '-'"],
+    [['a', 'b', '--help=me'], "--help must be true or false (also yes or no, on or off, 1 or 0): got 'me'"],
+    [['a', ''], 'TO must not be empty'],
+    [['a', 'b', '--times', ''], '--times must not be empty'],
     [['a', 'b', '--times'], '--times needs a value: --times N'],
     [['a', 'b', '--times', '--quiet'], '--times needs a value: --times N'],
     [
@@ -72,7 +79,7 @@ describe('the argument parser', () => {
   }
 
   it('refuses a number that is none, or out of bounds', () => {
-    for (const times of ['x', '0', '10', '1.5', '-1', '']) {
+    for (const times of ['x', '0', '10', '1.5', '-1']) {
       const given = parse(copy, ['a', 'b', `--times=${times}`]);
       assert.throws(() => given.number('times', { min: 1, max: 9 }), {
         message: `--times must be an integer from 1 to 9: got '${times}'`,

@@ -158,7 +158,10 @@ export function wholeNumber(given: string, what: string, { min, max }: { min: nu
   throw new UsageError(`${what} must be an integer ${bounds}: got '${given}'`);
 }
 
-/** Parses the words after a command's name. With `--help`, usage errors are ignored. */
+/**
+ * Parses the words after a command's name, and refuses those that the command would ignore or misread. With `--help`,
+ * usage errors are ignored.
+ */
 export function parse(command: Command, words: readonly string[]): Arguments {
   if (command.hasOwnSyntax) {
     const asksForHelp = words.some((word) => /^--?h(elp)?$/.test(word));
@@ -171,7 +174,7 @@ export function parse(command: Command, words: readonly string[]): Arguments {
   const { tokens } = parseArgs({
     args: [...typed],
     options: Object.fromEntries(
-      Object.entries(known).map(([name, { value, short = name === 'help' ? 'h' : undefined }]) => [
+      Object.entries(known).map(([name, { value, short }]) => [
         name,
         { type: value === undefined ? 'boolean' : 'string', ...(short === undefined ? {} : { short }) },
       ]),
@@ -183,16 +186,17 @@ export function parse(command: Command, words: readonly string[]): Arguments {
   const flags = new Map<string, string | false>();
   const positionals: string[] = [];
   let wrong: UsageError | null = null;
-  let negative = -1;
+  let previousIndex = -1;
   for (const token of tokens) {
+    // `parseArgs` reads a word such as -12 or -Qx7h as several short flags. No command has two, so only the first counts.
+    if (token.index === previousIndex) continue;
+    previousIndex = token.index;
     if (token.kind === 'positional') positionals.push(token.value);
     if (token.kind !== 'option') continue;
     const word = typed[token.index] ?? '';
+    if (word === '-h' || word === '--help') return new Arguments([], new Map([['help', '']]));
     if (/^-\d/.test(word)) {
-      // No flag starts with a digit, so this is a negative number such as -12. `parseArgs` reads it as the short flags
-      // -1 and -2, so add the argument only once.
-      if (token.index !== negative) positionals.push(word);
-      negative = token.index;
+      positionals.push(word); // no flag starts with a digit, so this is a negative number
       continue;
     }
     wrong ??= checkFlag(token, known, flags.has(token.name));
@@ -202,12 +206,12 @@ export function parse(command: Command, words: readonly string[]): Arguments {
     else flags.set(token.name, parseBoolean(token.value ?? 'true') === false ? false : '');
   }
   const parsed = new Arguments(positionals, flags, rest);
-  if (parsed.has('help')) return parsed;
+  if (wrong === null && parsed.has('help')) return parsed;
   if (positionals.length > command.arguments.length && command.more === undefined)
     wrong ??= detachedBoolean(typed, known);
-  if (command.readsLastArgumentFromStdin) wrong ??= checkCountWithStdin(command, parsed, flagAfterDashes(typed, known));
-  else wrong ??= checkCount(command, positionals, flagAfterDashes(typed, known));
-  if (command.rest !== undefined && rest.length === 0) {
+  wrong ??= checkCombination(command, parsed);
+  wrong ??= checkArguments(command, parsed, flagAfterDashes(typed, known));
+  if (command.rest !== undefined && !rest[0]) {
     const { name, arguments: taken } = command;
     wrong ??= new UsageError(`${name} needs a command to run: ${[name, ...taken, '--', command.rest].join(' ')}`);
   }
@@ -223,22 +227,38 @@ interface FlagToken {
 }
 
 function checkFlag(token: FlagToken, known: Readonly<Record<string, Flag>>, repeated: boolean): UsageError | null {
-  const { name, rawName, value } = token;
+  const { name, value } = token;
   const flag = Object.hasOwn(known, name) ? known[name] : undefined;
-  if (flag === undefined) {
-    if (!rawName.startsWith('--') || looksLikeKey(rawName)) {
-      return new UsageError(`unknown flag ${quoteUnlessKey(rawName)}: put -- before arguments that start with '-'`);
-    }
-    if (name === 'data' && 'endpoints' in known) return new UsageError(NEEDS_ENDPOINTS);
-    const close = nearest(name, Object.keys(known));
-    return new UsageError(`unknown flag '${rawName}'${close === null ? '' : `: did you mean --${close}?`}`);
-  }
+  if (flag === undefined)
+    return unknownFlag(
+      token,
+      Object.keys(known).filter((each) => !known[each]?.isHidden),
+    );
   if (repeated && flag.isRepeatable !== true) return new UsageError(`--${name} may be given only once`);
   if (flag.value === undefined) {
     return value === undefined || parseBoolean(value) !== null ? null : notBoolean(value, `--${name}`);
   }
   if (value === undefined || (token.inlineValue === false && /^-(?!\d)/.test(value))) {
     return new UsageError(`--${name} needs a value: --${name} ${flag.value}`);
+  }
+  return value === '' && !flag.mayBeEmpty ? new UsageError(`--${name} must not be empty`) : null;
+}
+
+function unknownFlag({ name, rawName }: FlagToken, names: readonly string[]): UsageError {
+  if (!rawName.startsWith('--') || looksLikeKey(rawName))
+    return new UsageError(`unknown flag ${quoteUnlessKey(rawName)}: put -- before arguments that start with '-'`);
+  if (name === 'data' && names.includes('endpoints')) return new UsageError(NEEDS_ENDPOINTS);
+  const close = nearest(name, names);
+  const hint = close === null ? '.' : `: did you mean --${close}?`;
+  return new UsageError(`unknown flag '${rawName}'${hint} Valid flags: ${names.map((each) => `--${each}`).join(', ')}`);
+}
+
+function checkCombination({ flags }: Command, given: Arguments): UsageError | null {
+  for (const [name, { excludes = [], requires }] of Object.entries(flags)) {
+    if (!given.has(name)) continue;
+    const excluded = excludes.find((other) => given.has(other));
+    if (excluded !== undefined) return new UsageError(`--${name} cannot be combined with --${excluded}`);
+    if (requires !== undefined && !given.has(requires)) return new UsageError(`--${name} requires --${requires}`);
   }
   return null;
 }
@@ -253,6 +273,29 @@ function detachedBoolean(typed: readonly string[], known: Readonly<Record<string
     const next = typed[index + 1] ?? '';
     if (!isNameOf(known, word) || known[word.slice(2)]?.value !== undefined || parseBoolean(next) === null) continue;
     return new UsageError(`too many arguments: if '${next}' is the value of ${word}, write ${word}=${next}`);
+  }
+  return null;
+}
+
+function checkArguments(command: Command, given: Arguments, afterDashes: string | undefined): UsageError | null {
+  const { flags, arguments: required, optional, more, mayBeEmpty = [] } = command;
+  const positionals = given.from(0);
+  const standIn = Object.keys(flags).find((name) => flags[name]?.replacesArgument !== undefined);
+  const advice = standIn === undefined ? '' : `; ${flags[standIn]?.replacesArgument}, pass --${standIn}`;
+  const isReplaced = standIn !== undefined && given.has(standIn);
+  const last = required.length - 1;
+  if (isReplaced && positionals.length > last)
+    return new UsageError(`--${standIn} cannot be combined with ${required[last]}: give only one`);
+  const wrong = checkCount(
+    isReplaced ? { ...command, arguments: required.slice(0, last) } : command,
+    positionals,
+    afterDashes,
+  );
+  if (wrong !== null) return positionals.length === last ? new UsageError(wrong.message + advice) : wrong;
+  for (const [index, word] of positionals.entries()) {
+    const name = required[index] ?? optional ?? more ?? '';
+    if (word === '' && !mayBeEmpty.includes(name))
+      return new UsageError(`${name} must not be empty${index === last ? advice : ''}`);
   }
   return null;
 }
@@ -275,20 +318,6 @@ function checkCount(
   const shown = extra.some(looksLikeKey) ? `text ${KEY_NOT_SHOWN}` : listed(extra.map((word) => `'${word}'`));
   const tooMany = `unexpected ${shown}`;
   return new UsageError(`${takes}: ${tooMany}${extraArgumentsHint(wanted, afterDashes)}`);
-}
-
-/** The last argument must be given either on the command line or through `--stdin`. */
-function checkCountWithStdin(command: Command, given: Arguments, afterDashes: string | undefined): UsageError | null {
-  const positionals = given.from(0);
-  const [others, last] = [command.arguments.slice(0, -1), command.arguments.at(-1)];
-  if (given.has('stdin')) {
-    if (positionals.length > others.length)
-      return new UsageError(`--stdin cannot be combined with ${last}: give only one`);
-    return checkCount({ ...command, arguments: others }, positionals, afterDashes);
-  }
-  const wrong = checkCount(command, positionals, afterDashes);
-  if (wrong === null || positionals.length !== others.length) return wrong;
-  return new UsageError(`${wrong.message}; to read it from a pipe or a file, pass --stdin`);
 }
 
 function extraArgumentsHint(wanted: readonly string[], afterDashes: string | undefined): string {

@@ -45,6 +45,16 @@ export interface Flag {
   readonly isSetting?: boolean;
   /** Whether the flag may be given several times. Its values are then joined with commas. */
   readonly isRepeatable?: boolean;
+  /** Whether the command takes the flag only to refuse it with a reason. */
+  readonly isHidden?: boolean;
+  /** Whether the empty string is a meaningful value. Otherwise it is refused, because it may be an unset variable. */
+  readonly mayBeEmpty?: boolean;
+  /** The flags that contradict this one, or that it would leave without effect. Only the command line is checked. */
+  readonly excludes?: readonly string[];
+  /** A flag without which this one has no effect. */
+  readonly requires?: string;
+  /** Set if the flag stands in for the command's last argument: what it is for, such as `to delete every key`. */
+  readonly replacesArgument?: string;
 }
 
 /**
@@ -67,8 +77,8 @@ export interface Command {
   readonly arguments: readonly string[];
   /** Placeholder for one further argument that may be left out. */
   readonly optional?: string;
-  /** If true, the command's flag `--stdin` stands in for its last argument. */
-  readonly readsLastArgumentFromStdin?: boolean;
+  /** The arguments for which the empty string is meaningful. Any other is refused, because it may be an unset variable. */
+  readonly mayBeEmpty?: readonly string[];
   /** Name that the help shows for optional trailing arguments. If set, the command accepts any number of them. */
   readonly more?: string;
   /**

@@ -2,8 +2,6 @@ import { COMMON_FLAGS } from './arguments.ts';
 import { type Command, EXIT, type ExitCode, type Flag } from './command.ts';
 import type { Section } from './commands/index.ts';
 import { columns } from './output/columns.ts';
-import { adaptExamples } from './output/examples.ts';
-import { programName, resolveDocPaths } from './program-name.ts';
 
 export const EXIT_CODES: readonly (readonly [ExitCode, string])[] = [
   [EXIT.ok, 'Success'],
@@ -25,11 +23,12 @@ export const VALUE_SYNTAX: readonly string[] = [
   "Addresses may start with 'http://' or 'https://'.",
   "Boolean flags also accept '=true' and '=false'.",
   "Put '--' before arguments that start with a dash.",
+  'An empty argument or flag is refused, except where it is data, such as the VALUE of a key.',
 ];
 
 export function commandHelp(command: Command): string {
   const flags = flagTable({ ...command.flags, ...(command.hasOwnSyntax ? {} : COMMON_FLAGS) });
-  const notes = resolveDocPaths(adaptExamples(command.notes).replaceAll('$0', () => programName()));
+  const notes = command.notes.replaceAll('$0', 'coterie');
   return `${command.summary}\n\nUsage: ${usageLine(command)}\n\nFlags:\n${flags}${notes}`;
 }
 
@@ -46,7 +45,7 @@ export function groupHelp(group: string, commands: readonly Command[]): string {
   return `Usage: coterie ${group} COMMAND [flags]
 
 ${commandTable(commands)}
-Run '${programName()} ${group} COMMAND --help' for a command's flags and an example.
+Run 'coterie ${group} COMMAND --help' for a command's flags and an example.
 `;
 }
 
@@ -78,7 +77,8 @@ ${VALUE_SYNTAX.map((line) => `  ${line}\n`).join('')}
 Exit codes:
 ${table(EXIT_CODES.map(([code, meaning]) => [String(code), meaning]))}
 With --json, an error is printed to stderr as a JSON line with a code and a message.
-Run '${programName()} COMMAND --help' for a command's flags and an example, or --version for the version.
+A page such as docs/README.md is in the directory of the package, such as node_modules/coterie.
+Run 'coterie COMMAND --help' for a command's flags and an example, or --version for the version.
 `;
 }
 
@@ -101,7 +101,7 @@ function argumentsOf({ arguments: taken, optional, more }: Command): readonly st
 }
 
 function flagTable(flags: Readonly<Record<string, Flag>>): string {
-  return table(Object.entries(flags).map(([name, flag]) => [flagSyntax(name, flag), resolveDocPaths(flag.help)]));
+  return table(Object.entries(flags).map(([name, flag]) => [flagSyntax(name, flag), flag.help]));
 }
 
 function table(rows: readonly (readonly [string, string])[]): string {

@@ -151,11 +151,11 @@ describe('the command line', () => {
       2,
       "flags must follow the command: got '--name'; for etcd's flags, run 'coterie etcd'",
     );
-    await refused(
-      ['snapshot', 'save', 'a.db'],
-      2,
-      "unknown command 'snapshot save': use 'etcdctl snapshot save FILE' or 'coterie backup FILE'",
-    );
+    await refused(['snapshot', 'save', 'a.db'], 2, "unknown command 'snapshot save': see 'coterie snapshot --help'");
+    await refused(['GET', 'a'], 2, "unknown command 'GET': did you mean 'get'?");
+    await refused(['lease', 'keepalive'], 2, "unknown command 'lease keepalive': did you mean 'lease keep-alive'?");
+    await refused(['constructor'], 2, "unknown command 'constructor': see 'coterie --help'");
+    await refused(['--version', 'put'], 2, '--version takes no arguments and no flags');
     await refused(['get', 'a', '--limit', '-1'], 2, "--limit must be an integer of at least 1: got '-1'");
     await refused(
       ['put', 'a', 'caf\ufffd'],
@@ -173,10 +173,14 @@ describe('the command line', () => {
       'put takes KEY and VALUE: VALUE is missing; to read it from a pipe or a file, pass --stdin',
     );
     await refused(['status', 'a'], 2, "status takes no arguments: unexpected 'a'");
-    await refused(['put', 'a', 'b', '--endpoint', 'x:1'], 2, "unknown flag '--endpoint': did you mean --endpoints?");
+    await refused(
+      ['status', '--endpoint', 'x:1'],
+      2,
+      "unknown flag '--endpoint': did you mean --endpoints? Valid flags: --endpoints, --ca, --cert, --key, --crl, --user, --config, --json, --help",
+    );
     await refused(['get', 'a', '--prefix', '--range', 'b'], 2, '--prefix cannot be combined with --range');
     await refused(['get', ''], 2, "KEY must not be empty: to select every key, use '' --prefix");
-    await refused(['put', '', 'v'], 2, 'a key must not be empty');
+    await refused(['put', '', 'v'], 2, 'KEY must not be empty');
     await refused(
       ['get', 'a', '--consistency', 'eventual'],
       2,

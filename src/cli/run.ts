@@ -4,22 +4,21 @@ import { errorMessage } from '../kernel/realms.ts';
 import { VERSION } from '../kernel/version.ts';
 import { quotedCommand } from '../runtimes/host/shell/words.ts';
 import type { ErrorCode } from '../store/client/kv/errors.ts';
-import { type Arguments, parse } from './arguments.ts';
+import { Arguments, parse } from './arguments.ts';
 import { type Command, CommandFailure, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
-import { allSections, commandsOf } from './commands/index.ts';
+import { allCommands, allSections, commandsOf } from './commands/index.ts';
 import { checkDirectoryFlag, takesDirectory } from './flags/directory.ts';
 import { refusingNamespace } from './flags/namespace.ts';
 import { commandHelp, groupHelp, overview } from './help.ts';
 import { withoutCarriageReturns } from './input/environment.ts';
+import { didYouMean } from './output/did-you-mean.ts';
 import { withEscapedOutput } from './output/escaped-output.ts';
 import { withGuardedOutput } from './output/guarded-output.ts';
 import { OutputError } from './output/stdout.ts';
 import { SuggestedCommands } from './output/suggestions.ts';
 import { describeFrames, userFrames } from './output/thrown.ts';
-import { resolveDocPaths, withProgramName } from './program-name.ts';
 import { runWithSettings } from './settings.ts';
 import { type Terminal, warnLines } from './terminal.ts';
-import { unknownCommand } from './unknown-command.ts';
 import { parseBoolean } from './values/boolean.ts';
 
 /** Matches the flags that show a command line to be etcd's. */
@@ -29,38 +28,28 @@ const ETCD_FLAG = /^--?(data-dir|config-file|listen-|initial-|advertise-client-u
 export async function run(typed: readonly string[], unescaped: Terminal): Promise<number> {
   const escaped = withEscapedOutput(unescaped);
   const terminal = { ...escaped, env: withoutCarriageReturns(escaped) };
-  /**
-   * Adds the user's connection flags to the commands that error messages suggest. Null unless the command connects to a
-   * store.
-   */
-  let suggest: SuggestedCommands | null = null;
-  let hints = HINTS;
+  /** The command line, if its command connects to a store. */
+  let client: Arguments | null = null;
   let isExecuting = false;
   const report = (error: unknown, message: string): void => {
     const frames = userFrames(error);
-    if (!asksForJson(typed))
-      warnLines(terminal, `coterie: ${message.replace(/^coterie: /, '')}\n${describeFrames(frames)}`);
+    const prefix = message.startsWith('coterie: ') ? '' : 'coterie: '; // a member's refusal has its own
+    if (!asksForJson(typed)) warnLines(terminal, `${prefix}${message}\n${describeFrames(frames)}`);
     else terminal.warn(JSON.stringify({ code: codeOf(error), message, ...(frames.length > 0 && { frames }) }));
   };
   try {
     return await dispatch(typed, terminal, (command, given) => {
       isExecuting = true;
-      if (connectsToStore(command)) suggest = new SuggestedCommands(given);
-      if (takesDirectory(command) && given.has('data')) {
-        checkDirectoryFlag(given);
-        hints = DIRECTORY_HINTS;
-      }
+      if ('endpoints' in command.flags) client = given;
+      if (takesDirectory(command)) checkDirectoryFlag(given);
       const reportOutput = (error: OutputError): void => report(error, describeLostOutput(command, error));
       return withGuardedOutput(command, terminal, reportOutput, (guarded) => runWithSettings(command, given, guarded));
     });
   } catch (thrown) {
-    const error = suggest === null ? thrown : blameNestedValue(thrown);
+    const error = client === null ? thrown : blameNestedValue(thrown);
     if (!isExecuting && error instanceof OutputError && error.isClosedByReader) return EXIT.ok; // the help, under `head`
     const isVerbatim = error instanceof Error && 'isVerbatim' in error;
-    const message = isVerbatim
-      ? error.message
-      : resolveDocPaths(await completeCommands(oneLine(error, hints), suggest));
-    report(error, message);
+    report(error, isVerbatim ? error.message : oneLine(error, client));
     return EXIT_OF.get(codeOf(error)) ?? EXIT.failed;
   }
 }
@@ -91,6 +80,7 @@ async function dispatch(
   checkText(typed);
   if (first === undefined) throw new UsageError("missing command: try 'coterie up' or 'coterie --help'");
   if (first === '--version') {
+    if (typed.length > 1) throw new UsageError('--version takes no arguments and no flags');
     await terminal.write(`coterie ${VERSION}\n`);
     return EXIT.ok;
   }
@@ -113,7 +103,7 @@ async function dispatch(
 /** Composing the overview loads every command, so the build saves it as a file. */
 async function overviewText(): Promise<string> {
   if (import.meta.url.endsWith('.ts')) return overview(await allSections());
-  return withProgramName(readFileSync(new URL('./overview.txt', import.meta.url), 'utf8'));
+  return readFileSync(new URL('./overview.txt', import.meta.url), 'utf8');
 }
 
 async function helpAbout(about: readonly string[]): Promise<string> {
@@ -164,69 +154,54 @@ async function find(typed: readonly string[]): Promise<Command> {
     const [flag] = first.split('='); // its value may be a key or a password
     throw new UsageError(`flags must follow the command: got '${flag}'; ${hint}`);
   }
-  throw await unknownCommand(first, second);
+  throw await unknownCommand(first, second, commands);
 }
 
-function oneLine(error: unknown, hints: ReadonlyMap<string, string>): string {
+/** @param group  the commands that start with `first` */
+async function unknownCommand(first: string, second: string, group: readonly Command[]): Promise<UsageError> {
+  if (group.length === 0) {
+    const names = (await allCommands()).map(({ name }) => name.split(' ')[0] ?? name);
+    const hint = didYouMean(first, names, (name) => `'${name}'`) ?? "see 'coterie --help'";
+    return new UsageError(`unknown command '${first}': ${hint}`);
+  }
+  const names = group.flatMap(({ name }) => name.split(' ').slice(1));
+  const hint = didYouMean(second, names, (name) => `'${first} ${name}'`) ?? `see 'coterie ${first} --help'`;
+  return new UsageError(`unknown command '${first} ${second}': ${hint}`);
+}
+
+function oneLine(error: unknown, client: Arguments | null): string {
   const message = errorMessage(error);
-  const hint = error instanceof CommandFailure ? undefined : hints.get(codeOf(error));
-  const whole = hint === undefined ? message : `${message}: ${hint}`;
+  const hint =
+    error instanceof CommandFailure ? null : adviceFor(codeOf(error), client ?? new Arguments([], new Map()));
+  const whole = hint === null ? message : `${message}: ${hint}`;
   return whole.replaceAll(/\s*\n\s*/g, ' ');
 }
 
-/**
- * Matches a quoted `coterie …` command in an error message, so that it can be rewritten. The library code that wrote
- * the message does not know how this program was started, or with which flags. A word of the command may have its own
- * quotes.
- */
-const SUGGESTED_COMMAND = /'(?:npx )?coterie ((?:\\'|(?<= |\\')'[^']*'|[^'])+)'/g;
-/** Matches a suggested command that needs no store, or names its own. */
-const NEEDS_NO_FLAGS = /--(?:help|endpoints)|^backup .*--from/;
-
-/** Makes the commands in a message work as printed, by adding the program's real name and the user's connection flags. */
-async function completeCommands(message: string, suggest: SuggestedCommands | null): Promise<string> {
-  const completed = new Map<string, string>();
-  for (const [, words = ''] of message.matchAll(SUGGESTED_COMMAND)) {
-    const commands = await commandsOf(words.replace(/ .*/, ''));
-    if (suggest === null || !commands.some(connectsToStore) || NEEDS_NO_FLAGS.test(words)) continue;
-    completed.set(words, quotedCommand(withAcceptedFlags(words, commands, suggest)));
-  }
-  return withProgramName(
-    message.replaceAll(SUGGESTED_COMMAND, (quoted, words: string) => completed.get(words) ?? quoted),
-  );
+/** These errors keep etcd's exact texts, which do not say what to do. */
+function adviceFor(code: string, given: Arguments): string | null {
+  const suggest = (words: string): string => quotedCommand(new SuggestedCommands(given).onStore(words));
+  const isDirectory = given.isTyped('data'); // 'status' and 'alarm' cannot take that flag
+  const advice: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
+    ['noUser', 'authentication is enabled; pass --user NAME'],
+    [
+      'permissionDenied',
+      `check the user's permissions with ${suggest('user get NAME')} and ${suggest('role get ROLE')}`,
+    ],
+    ['noRootUser', `first run ${suggest('user add root')}`],
+    ['noRootRole', `first run ${suggest('user grant root root')}`],
+    ['rootNeeded', 'the root user must keep the root role while authentication is enabled'],
+    ['compacted', 'use a later revision, or omit it to read the latest'],
+    ['futureRevision', isDirectory ? 'use an earlier revision' : `${suggest('status')} shows the current revision`],
+    ['duplicateKey', 'a transaction may write each key only once'],
+    ['tooManyOperations', 'split the transaction'],
+    ['requestTooLarge', 'split the request, or store smaller values'],
+    [
+      'noSpace',
+      isDirectory
+        ? `free some disk space, or delete keys and run ${suggest('compact REVISION')}`
+        : `the quota or the disk is full: delete keys, run ${suggest('compact REVISION')}, and then ${suggest('alarm disarm')}`,
+    ],
+    ['damagedRow', 'write the key again, or restore the data directory from a backup'],
+  ]);
+  return advice.get(code) ?? null;
 }
-
-function withAcceptedFlags(words: string, commands: readonly Command[], suggest: SuggestedCommands): string {
-  if (commands.some(({ flags }) => 'namespace' in flags)) return suggest.inNamespace(words);
-  return commands.some(takesDirectory) ? suggest.onStore(words) : suggest.client(words);
-}
-
-function connectsToStore({ flags }: Command): boolean {
-  return 'endpoints' in flags;
-}
-
-/** Advice by error code. These errors keep etcd's exact texts, which do not say what to do. */
-const HINTS: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
-  ['noUser', 'authentication is enabled; pass --user NAME'],
-  ['permissionDenied', "check the user's permissions with 'coterie user get NAME' and 'coterie role get ROLE'"],
-  ['noRootUser', "first run 'coterie user add root'"],
-  ['noRootRole', "first run 'coterie user grant root root'"],
-  ['rootNeeded', 'the root user must keep the root role while authentication is enabled'],
-  ['compacted', 'use a later revision, or omit it to read the latest'],
-  ['futureRevision', "'coterie status' shows the current revision"],
-  ['duplicateKey', 'a transaction may write each key only once'],
-  ['tooManyOperations', 'split the transaction'],
-  ['requestTooLarge', 'split the request, or store smaller values'],
-  [
-    'noSpace',
-    "the quota or the disk is full: delete keys, run 'coterie compact REVISION', and then 'coterie alarm disarm'",
-  ],
-  ['damagedRow', 'write the key again, or restore the data directory from a backup'],
-]);
-
-/** Replaces the advice that names a command which cannot take `--data`. */
-const DIRECTORY_HINTS: ReadonlyMap<string, string> = new Map([
-  ...HINTS,
-  ['futureRevision', 'use an earlier revision'],
-  ['noSpace', "free some disk space, or delete keys and run 'coterie compact REVISION'"],
-]);

@@ -7,6 +7,7 @@ import { savedForms } from '../runtimes/host/encodings.fixture.ts';
 import { shellLine } from '../runtimes/host/shell/words.ts';
 import { type Arguments, parse } from './arguments.ts';
 import type { Command } from './command.ts';
+import { copy } from './commands/backup/copy.ts';
 import { del } from './commands/keys/del.ts';
 import { serve } from './commands/run/serve.ts';
 import { up } from './commands/run/up.ts';
@@ -57,6 +58,15 @@ test("a client takes from a member's settings where the store is, and never what
   assert.deepEqual(await flagsOf(del, ['k'], { COTERIE_CONFIG: file, COTERIE_PREFIX: 'true' }), { endpoints: 'a:1' });
 });
 
+test("the file of --from-config holds the settings of a copy's source", async () => {
+  writeFileSync(file, '{ "endpoints": "a:1", "ca": "source.pem", "user": "ann" }');
+  assert.deepEqual(await flagsOf(copy, ['a:1', '--from-config', file], {}), {
+    'from-ca': 'source.pem',
+    'from-user': 'ann',
+    'from-config': file,
+  });
+});
+
 test('what Kubernetes says of services called coterie and coterie-client is not a setting', async () => {
   const link = 'tcp://10.0.0.1:2379';
   const env = {
@@ -74,6 +84,7 @@ test('a wrong setting is reported with its source', async () => {
     ['{\n"record-byts": 1 }', {}, /json:2: unknown setting 'record-byts': did you mean 'record-bytes'/],
     ['name: a', {}, /json:1: .*the config file must be a JSON object/],
     ['{ "data": false }', {}, /json:1: data must be DIR: got false/],
+    ['{ "data": "" }', {}, /json:1: data must not be empty/],
     ['{\n\n"client": "nowhere" }', {}, /--client is set by .*json:3/],
     ['{}', { COTERIE_RECORD: 'maybe' }, /COTERIE_RECORD: record must be true or false/],
     ['{}', { COTERIE_CLUSTR: 'a', COTERIE_NAME: '/' }, /mean \$COTERIE_CLUSTER.*--name is set by \$COTERIE_NAME/s],

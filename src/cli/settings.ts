@@ -28,8 +28,14 @@ const SERVICE_LINK = /^(?:tcp|udp|sctp):\/\//;
 export async function runWithSettings(command: Command, typed: Arguments, terminal: Terminal): Promise<number> {
   if (settingsOf([command]).length === 0) return command.run(typed, terminal);
   const variables = await readEnvironment(command, terminal);
-  const file = typed.text('config') ?? variables.get('config')?.value;
-  const all = new Map([...(file === undefined ? [] : await readConfig(command, file, terminal)), ...variables]);
+  const stored: [string, Setting][] = [];
+  // `copy` has a second file for its source, whose `ca` is the flag --from-ca.
+  for (const prefix of 'from-config' in command.flags ? ['', 'from-'] : ['']) {
+    const file = typed.text(`${prefix}config`) ?? variables.get(`${prefix}config`)?.value;
+    if (file === undefined) continue;
+    for (const [name, setting] of await readConfig(command, file, terminal)) stored.push([prefix + name, setting]);
+  }
+  const all = new Map([...stored, ...variables]);
   const used = [...all].filter(([name]) => command.flags[name]?.isSetting && !typed.isTyped(name));
   const values = used.flatMap(([name, setting]) => asFlag(name, command.flags[name], setting));
   try {
@@ -82,6 +88,7 @@ async function readConfig(command: Command, file: string, { warn }: Terminal): P
       throw new UsageError(
         `${source}: ${name} must be ${command.flags[name]?.value ?? 'a string, a number, a boolean or a list of those'}: got ${name === 'key' ? KEY_NOT_SHOWN : JSON.stringify(value)}`,
       );
+    if (value === '' && command.flags[name]?.isSetting) throw new UsageError(`${source}: ${name} must not be empty`);
     const joined = items.join(',');
     if (invalidLine !== null && joined.includes('\ufffd')) {
       warn(`coterie: warning: ${source}: ${name} is not UTF-8 and is read as '${joined}'; save the file as UTF-8`);

@@ -64,8 +64,7 @@ for (const names of sample([['one'], ['one', 'two', 'three']], (each) => each.le
     const files = hashFiles(root);
     const steps = [];
     for (const member of members) {
-      // With the INIT_CWD of an `npx` that runs this test, the commands would be printed for the checkout.
-      const { code, stderr } = await coterie(['etcd', ...flagsOf(member)], { cwd: root, env: { INIT_CWD: root } });
+      const { code, stderr } = await coterie(['etcd', ...flagsOf(member)], { cwd: root });
       assert.equal(code, 1);
       const [save, restore, dataDir] = [/^ +(etcdctl .*)/m, /^ {5}(.* restore .*)/m, /again, with --data-dir (.*)/].map(
         (pattern) => pattern.exec(stderr)?.[1] ?? assert.fail(stderr),

@@ -3,8 +3,7 @@ import type { Lab } from '../../lab/course/lab.ts';
 import { LABS } from '../../lab/course/labs/index.ts';
 import { UsageError } from '../command.ts';
 import { importModule } from '../modules/import-module.ts';
-import { LAB_SYNONYMS } from '../modules/synonyms.ts';
-import { didYouMean, similarNames } from '../output/similar-names.ts';
+import { didYouMean } from '../output/did-you-mean.ts';
 
 export function isLabModule(name: string): boolean {
   return /\.[cm]?[jt]s$/.test(name);
@@ -16,8 +15,6 @@ export async function loadLab(name: string): Promise<Lab> {
   const lab = LABS.find((each) => each.name === name);
   if (lab !== undefined) return lab;
   const names = LABS.map((each) => each.name);
-  const hint =
-    didYouMean(similarNames(name, names, LAB_SYNONYMS)) ??
-    `expected one of ${names.join(', ')}, or a module (.ts, .js)`;
+  const hint = didYouMean(name, names) ?? `expected one of ${names.join(', ')}, or a module (.ts, .js)`;
   throw new UsageError(`unknown lab '${name}': ${hint}`);
 }

@@ -42,8 +42,7 @@ export async function runSolution(given: Arguments, terminal: Terminal): Promise
     kills: given.number('kills', KILLS) ?? 0,
     replyTimeoutMs: given.duration('reply-timeout', REPLY_TIMEOUT) ?? REPLY_TIMEOUT_SECONDS_DEFAULT * SECOND_MS,
   };
-  const [directory = '.', extra] = given.from(0);
-  if (extra !== undefined) throw new UsageError(`lab run takes one directory: unexpected '${extra}'`);
+  const [directory = '.'] = given.from(0);
   const solution = await findSolution(given, directory);
   const { lab } = solution;
   const plan = planOf(lab, limits.kills);

@@ -4,7 +4,7 @@ import type { Lab, LabTest } from '../../lab/course/lab.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import type { Arguments } from '../arguments.ts';
 import { UsageError } from '../command.ts';
-import { didYouMean, similarNames } from '../output/similar-names.ts';
+import { didYouMean } from '../output/did-you-mean.ts';
 
 interface Selection {
   readonly tests: readonly LabTest[];
@@ -32,6 +32,6 @@ export function requireTest(lab: Lab, name: string): LabTest {
   const test = findTest(lab, name);
   if (test !== undefined) return test;
   const names = [...lab.tests, ...firstStepsOf(lab)].map((each) => each.name);
-  const hint = didYouMean(similarNames(name, names)) ?? `expected one of ${names.join(', ')}`;
+  const hint = didYouMean(name, names) ?? `expected one of ${names.join(', ')}`;
   throw new UsageError(`the lab ${lab.name} has no test '${name}': ${hint}`);
 }

@@ -4,10 +4,9 @@ import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import type { LabTest } from '../../lab/course/lab.ts';
 import { argumentWords, flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../arguments.ts';
-import { EXIT, type ExitCode, UsageError } from '../command.ts';
+import { EXIT, type ExitCode } from '../command.ts';
 import { parseStepTimeout } from '../flags/exec.ts';
 import { printWarning, toJsonLine } from '../output/json.ts';
-import { programName } from '../program-name.ts';
 import { type Terminal, warnLines } from '../terminal.ts';
 import { saveFailureFile } from './failure-files.ts';
 import { findSolution } from './find-solution.ts';
@@ -41,8 +40,7 @@ export async function testSolution(given: Arguments, terminal: Terminal): Promis
 async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   const gradingSeed = given.number('seed', NOT_NEGATIVE);
   const safetyCap = given.number('safety-cap', NOT_NEGATIVE);
-  const [directory = '.', extra] = given.from(0);
-  if (extra !== undefined) throw new UsageError(`lab test takes one directory: unexpected '${extra}'`);
+  const [directory = '.'] = given.from(0);
   const { lab: loaded, build } = await findSolution(given, directory);
   const lab = safetyCap === undefined ? loaded : { ...loaded, safetyCap };
   const { tests, areFirstSteps } = selectTests(lab, given);
@@ -91,19 +89,19 @@ function commandToRepeat(given: Arguments, { name }: LabTest): string {
   const words = given.has('gradescope')
     ? shellLine(['--only', name, ...given.words(['seed'])])
     : given.commandLine({ only: name, json: null, 'safety-cap': null, 'fail-fast': null });
-  return `${programName()} lab test ${words}`;
+  return `coterie lab test ${words}`;
 }
 
 function commandToDebug(given: Arguments, traceFile: string, directory: string): string {
   const flags = [...flagWords('solution', directory), ...given.typedWords(['exec', 'exec-timeout', 'lab', 'seed'])];
-  return `${programName()} studio ${shellLine(argumentWords([traceFile], flags))}`;
+  return `coterie studio ${shellLine(argumentWords([traceFile], flags))}`;
 }
 
 /** A solution that has answered nothing is not ready for the tests. */
 function suggestFirstSteps(given: Arguments, { lab, results }: Report): string {
   if (!lab.firstSteps?.length || results.some(({ failure, completed }) => failure === null || completed > 0)) return '';
   const words = given.commandLine({ only: null, 'safety-cap': null, 'fail-fast': null });
-  const command = `${programName()} lab test ${words}`.trimEnd();
+  const command = `coterie lab test ${words}`.trimEnd();
   return `to start with smaller steps: ${command} --first-steps --fail-fast\n`;
 }
 

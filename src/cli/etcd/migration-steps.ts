@@ -8,7 +8,6 @@ import { describeMixedData, holdsEtcdData, type Migration } from '../../store/et
 import type { Arguments } from '../arguments.ts';
 import { CommandFailure } from '../command.ts';
 import { REVISION_BUMP } from '../flags/start-revision.ts';
-import { programName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 
 const SNAPSHOT_FILE = 'etcd-snapshot.db';
@@ -64,7 +63,7 @@ function describeSteps({ dataFlag, directory, setting, etcdctlFlags, name, membe
     '2. On each member, restore that file into a new directory, as the user that runs the member.',
     `   --${clusterFlag} must be the same on all of them, and list every member that 'etcdctl member list' shows.`,
     '',
-    `     ${programName()} ${shellLine(restore)}`,
+    `     coterie ${shellLine(restore)}`,
     '',
     setting === undefined
       ? `3. Run this command again, with ${shellLine(flagWords(dataFlag, target))}`

@@ -11,6 +11,9 @@ import type { Terminal } from '../terminal.ts';
 /** Returns the PREFIX of an export or an import. */
 export function parseTransferredPrefix(given: Arguments): string {
   const prefix = given.at(0);
+  // A collection may have the empty prefix. If an unset variable gave it, --overwrite would replace unrelated keys.
+  if (prefix === '' && given.has('overwrite') && !given.has('namespace'))
+    throw new UsageError('with --overwrite, PREFIX must not be empty, except inside a --namespace');
   const owner = reservedFor(prefix);
   if (owner === null) return prefix;
   throw new UsageError(`PREFIX must be that of a collection, but '${prefix}' is reserved for ${owner}: use a backup`);
@@ -19,7 +22,6 @@ export function parseTransferredPrefix(given: Arguments): string {
 /** Returns the optional FILE, or null for standard input or output. */
 export function parseFile(given: Arguments): string | null {
   const [file = '-'] = given.from(1);
-  if (file === '') throw new UsageError('FILE must not be empty: leave it out to use a pipe');
   return ['-', '/dev/stdin', '/dev/stdout'].includes(file) ? null : file;
 }
 

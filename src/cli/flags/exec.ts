@@ -6,8 +6,12 @@ import { SECOND_MS } from '../values/duration.ts';
 /** These flags are not settings, so that neither the environment nor a config file can name a command. */
 export const EXEC_FLAGS: Readonly<Record<string, Flag>> = {
   exec: { value: 'COMMAND', help: 'Run this shell command as the external nodes; see docs/lab/external-nodes.md' },
-  'exec-nodes': { value: 'NAME,…', help: 'With --exec, also replace these nodes with the program' },
-  'exec-timeout': { value: 'TIME', help: 'With --exec, the time that the program has for one step (default: 10s)' },
+  'exec-nodes': { value: 'NAME,…', help: 'With --exec, also replace these nodes with the program', requires: 'exec' },
+  'exec-timeout': {
+    value: 'TIME',
+    help: 'With --exec, the time that the program has for one step (default: 10s)',
+    requires: 'exec',
+  },
 };
 
 export interface Exec {
@@ -20,11 +24,7 @@ export interface Exec {
 /** Returns null without `--exec`. */
 export function parseExec(given: Arguments): Exec | null {
   const command = given.text('exec');
-  if (command === undefined) {
-    const other = Object.keys(EXEC_FLAGS).find((flag) => given.has(flag));
-    if (other !== undefined) throw new UsageError(`--${other} requires --exec COMMAND`);
-    return null;
-  }
+  if (command === undefined) return null;
   if (command.trim() === '')
     throw new UsageError(`--exec must be a command, such as --exec ${shellWord('python3 node.py')}`);
   return {

@@ -1,4 +1,11 @@
-import { type Endpoint, parseEndpoint, schemesOf, splitList, splitScheme } from '../../runtimes/host/net/endpoint.ts';
+import {
+  type Endpoint,
+  parseEndpoint,
+  type Scheme,
+  schemesOf,
+  splitList,
+  splitScheme,
+} from '../../runtimes/host/net/endpoint.ts';
 import { checkNewName } from '../../store/machine/member-checks.ts';
 import { UsageError } from '../command.ts';
 
@@ -27,8 +34,20 @@ export function bareHost(given: string): string {
  * is encrypted. `addresses` may be one address or a list, such as the value of `--cluster`.
  */
 export function refuseHttps(addresses: string | undefined, what: string, remedy: string): void {
-  if (!schemesOf(addresses?.replaceAll('=', ',') ?? []).includes('https')) return;
-  throw new UsageError(`${what} has https://, but TLS is off: ${remedy}`);
+  if (hasScheme(addresses, 'https')) throw new UsageError(`${what} has https://, but TLS is off: ${remedy}`);
+}
+
+/**
+ * Like `refuseHttps`, for `http://` when TLS is on.
+ * @param cause  what turns TLS on, such as `--ca`
+ */
+export function refuseHttp(addresses: string | undefined, what: string, cause: string): void {
+  if (!hasScheme(addresses, 'http')) return;
+  throw new UsageError(`${what} has http://, but ${cause} turns TLS on: write https://, or leave out the scheme`);
+}
+
+function hasScheme(addresses: string | undefined, scheme: Scheme): boolean {
+  return schemesOf(addresses?.replaceAll('=', ',') ?? []).includes(scheme);
 }
 
 /** Validates a member name. The name may be used as a directory name, so the rules are stricter than the store's. */

@@ -53,7 +53,7 @@ test('the commands for keys stay inside a namespace', async () => {
   assert.equal((await cli(['get', 'a'], { env: { COTERIE_NAMESPACE: 't1/' } })).stdout, 'one\n');
   assert.equal(await firstOutput(['watch', 'a', '--initial', '--namespace', 't1/']), 'put\ta\tone\n');
   assert.match(await firstOutput(['elect', 'boss', '--value', 'me', '--namespace', 't1/']), /^boss\/\w+\tme\n$/);
-  await t1('del  --prefix');
+  await t1('del --all');
   assert.deepEqual([await store.count({ prefix: 't1/' }), await store.count({ prefix: 't10/' })], [0, 1]);
 });
 
@@ -99,7 +99,7 @@ test('locks, queues and crons are in the namespace, and so are the programs and 
 
 test('a prefix that is empty or does not end in a slash is an error that names its source', async () => {
   for (const words of [
-    ['del', '', '--prefix'],
+    ['del', '--all'],
     ['lease', 'grant', '60'],
     ['queue', 'list'],
   ]) {

@@ -9,6 +9,7 @@ export const NAMESPACE_FLAG: Readonly<Record<string, Flag>> = {
     value: 'PREFIX',
     help: 'Work inside this namespace: a key prefix that ends in /, such as tenants/acme/',
     isSetting: true,
+    mayBeEmpty: true, // `parseNamespace` refuses it, like any prefix without the final slash
   },
 };
 
@@ -28,7 +29,6 @@ const REPORTS = new Set([
   ...['auth status', 'user list', 'user get', 'role list', 'role get'],
 ]);
 
-/** An empty value is an error, so that `--namespace "$UNSET"` cannot select the whole store. */
 export function parseNamespace(given: Arguments): string | undefined {
   const prefix = given.text('namespace');
   const problem = prefix === undefined ? null : prefixProblem(prefix);
@@ -60,7 +60,7 @@ export function refusingNamespace(command: Command): Command {
   if (!reachesStore || 'namespace' in flags) return command;
   return {
     ...command,
-    flags: { ...flags, namespace: { value: 'PREFIX', help: '', isSetting: !REPORTS.has(name) } },
+    flags: { ...flags, namespace: { value: 'PREFIX', help: '', isHidden: true, isSetting: !REPORTS.has(name) } },
     async run(given, terminal) {
       if (!given.has('namespace')) return command.run(given, terminal);
       throw new UsageError(`${name} acts on the whole store, not inside a namespace: run it without --namespace`);

@@ -16,7 +16,7 @@ export const TIMEOUT: DurationRule = { bareMs: SECOND_MS, minMs: 1, maxMs: 24 * 
 export function parseDeadLetter(given: Arguments): QueueOptions {
   const deadLetter = given.text('dead-letter');
   if (deadLetter === undefined) return {};
-  if (deadLetter !== '' && deadLetter !== given.at(0)) return { deadLetter };
+  if (deadLetter !== given.at(0)) return { deadLetter };
   throw new UsageError(`--dead-letter must be the name of another queue: got '${deadLetter}'`);
 }
 

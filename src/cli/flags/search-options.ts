@@ -6,7 +6,6 @@ import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import { type Arguments, wholeNumber } from '../arguments.ts';
 import { UsageError } from '../command.ts';
 import { entryFile } from '../modules/catalogue.ts';
-import { programName } from '../program-name.ts';
 import { type DurationRule, SECOND_MS } from '../values/duration.ts';
 
 const WALKS_DEFAULT = 10_000;
@@ -107,7 +106,7 @@ export function describeFurtherSearches(
   const isCutBy = (...causes: readonly string[]): boolean => cuts.some(({ by }) => causes.includes(by));
   const found: string[] = [];
   const suggest = (what: string, changes: Readonly<Record<string, string | null>>): void => {
-    found.push(`  ${what}:\n    ${programName()} check ${given.commandLine(changes)}\n`);
+    found.push(`  ${what}:\n    coterie check ${given.commandLine(changes)}\n`);
   };
   const tenfold = (flag: string, before: number): Record<string, string> => {
     return { [flag]: String(10 * (given.number(flag, ANY) ?? before)) };
@@ -148,7 +147,7 @@ export function describeSearchWithFault(
 ): string {
   if (violations.length > 0 || hasFaults(scope) || scope.faultsLeftOut !== undefined) return '';
   const fault = scope.bounds.crashing.length > 0 ? { crashes: 1 } : { drops: 1 };
-  const command = `${programName()} check ${given.commandLine(withBudgets(given, fault))}`;
+  const command = `coterie check ${given.commandLine(withBudgets(given, fault))}`;
   return `\nTo add a fault (${scope.faultsNotTried.join(', ')}):\n  ${command}\n`;
 }
 

@@ -4,7 +4,6 @@ import type { Arguments } from '../arguments.ts';
 import { CommandFailure } from '../command.ts';
 import { diagnose } from '../output/diagnosis.ts';
 import { ProgressLine } from '../output/progress-line.ts';
-import { withProgramName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 import { parseConnectOptions, parseEndpoints } from './store-access.ts';
 
@@ -20,7 +19,7 @@ export async function withShards<T>(
     onProgress: (progress) => (progress === null ? terminal.progress(null) : line.update(() => progress)),
     onObstacle: (obstacle) => {
       terminal.progress(null);
-      terminal.warn(`waiting: ${withProgramName(obstacle)}`);
+      terminal.warn(`waiting: ${obstacle}`);
     },
   });
   try {

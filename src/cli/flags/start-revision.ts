@@ -1,7 +1,7 @@
 /** The flags that override the revision at which a new store starts, and the warnings about that revision. */
 import { LONG_REVISION, revisionClock } from '../../store/admin/start-revision.ts';
 import type { Arguments } from '../arguments.ts';
-import { type Flag, UsageError } from '../command.ts';
+import type { Flag } from '../command.ts';
 import { printWarning } from '../output/json.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -13,15 +13,17 @@ export const REVISION_BUMP = 1_000_000_000;
 
 /** The last two are those of `etcdutl snapshot restore`. */
 export const REVISION_FLAGS: Readonly<Record<string, Flag>> = {
-  revision: { value: 'N', help: 'Starting revision (default: 100,000 for each second since 2026-01-01)' },
+  revision: {
+    value: 'N',
+    help: 'Starting revision (default: 100,000 for each second since 2026-01-01)',
+    excludes: ['bump-revision'],
+  },
   'bump-revision': { value: 'N', help: "Start N revisions above the source's revision, instead of at --revision" },
   'mark-compacted': { help: 'Ignored, because the history is always compacted' },
 };
 
 /** Returns the starting revision that the flags ask for, if any. `source` is the revision of the data. */
 export function parseStartRevision(given: Arguments, source: number): number | undefined {
-  if (given.has('revision') && given.has('bump-revision'))
-    throw new UsageError('--revision cannot be combined with --bump-revision');
   const bump = given.number('bump-revision', { min: 1, max: REVISION_MAX - source });
   return bump === undefined ? given.number('revision', { min: source + 1, max: REVISION_MAX }) : source + bump;
 }

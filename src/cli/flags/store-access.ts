@@ -12,6 +12,7 @@ import { diagnose } from '../output/diagnosis.ts';
 import type { Terminal } from '../terminal.ts';
 import { DIRECTORY_FLAG, refusePathAsEndpoint } from './directory.ts';
 import type { DirectoryOptions } from './directory-access.ts';
+import { refuseHttp } from './host-port.ts';
 import { NAMESPACE_FLAG, parseNamespace } from './namespace.ts';
 import { parseTlsOptions, TLS_FLAGS } from './tls.ts';
 import { parseCredentials, USER_FLAG } from './user.ts';
@@ -35,12 +36,12 @@ export const STORE_FLAGS: Readonly<Record<string, Flag>> = { ...DIRECTORY_FLAG, 
 /** The flags of a command that works on keys, and so can work inside a namespace. */
 export const DATA_FLAGS: Readonly<Record<string, Flag>> = { ...NAMESPACE_FLAG, ...STORE_FLAGS };
 
-export const HEX_FLAG: Readonly<Record<string, Flag>> = {
+export const HEX_FLAG: Readonly<Record<'hex', Flag>> = {
   hex: { help: 'Read and print keys and values in hexadecimal' },
 };
 
-export const SELECTION_FLAGS: Readonly<Record<string, Flag>> = {
-  prefix: { help: "Select all keys that start with KEY ('' selects every key)" },
+export const SELECTION_FLAGS: Readonly<Record<'prefix' | 'range', Flag>> = {
+  prefix: { help: "Select all keys that start with KEY ('' selects every key)", excludes: ['range'] },
   range: { value: 'END', help: 'Select all keys from KEY (inclusive) to END (exclusive)' },
 };
 
@@ -49,11 +50,21 @@ export function parseEndpoints(given: Arguments, env: Terminal['env']): string[]
   return splitList(text);
 }
 
-/** Parses the TLS and authentication flags. Every command that connects to a member must use these options. */
-export function parseConnectOptions(given: Arguments, env: Terminal['env']): ConnectOptions {
+/**
+ * Parses the TLS and authentication flags. Every command that connects to a member must use these options.
+ * @param addresses  the members that the command connects to
+ */
+export function parseConnectOptions(
+  given: Arguments,
+  env: Terminal['env'],
+  addresses: readonly string[] = parseEndpoints(given, env),
+): ConnectOptions {
   // One https:// endpoint enables TLS for all connections, because the addresses that the client later discovers from
   // the cluster have no scheme of their own.
-  const tls = schemesOf(parseEndpoints(given, env)).includes('https');
+  const tls = schemesOf(addresses).includes('https');
+  const tlsFlag = Object.keys(TLS_FLAGS).find((flag) => given.has(flag));
+  if (tlsFlag !== undefined) refuseHttp(addresses.join(), 'an endpoint', `--${tlsFlag}`);
+  if (tls) refuseHttp(addresses.join(), 'an endpoint', "another endpoint's https://");
   return { ...parseTlsOptions(given), ...parseCredentials(given, env), tls };
 }
 
@@ -120,9 +131,9 @@ export function parseBytes(given: Arguments, typed: string, what: string): Bytes
   throw new UsageError(`with --hex, ${what} must have two hexadecimal digits per byte, such as 00ff: got '${typed}'`);
 }
 
-/** Parses a lease ID: a 64-bit integer in hexadecimal. */
+/** Parses a lease ID: a 64-bit integer in hexadecimal. The store would take 0 for no lease. */
 export function parseLeaseId(typed: string): bigint {
-  if (/^[0-9a-fA-F]{1,16}$/.test(typed)) return BigInt.asIntN(64, BigInt(`0x${typed}`));
+  if (/^(?!0+$)[0-9a-fA-F]{1,16}$/.test(typed)) return BigInt.asIntN(64, BigInt(`0x${typed}`));
   throw new UsageError(`a lease ID must be hexadecimal, as printed by 'lease grant': got '${typed}'`);
 }
 
@@ -131,9 +142,6 @@ export function parseSelection(given: Arguments, at = 0): Selection {
   const key = parseBytes(given, given.at(at), 'KEY');
   const end = given.text('range');
   const to = end === undefined ? undefined : parseBytes(given, end, '--range');
-  if (given.has('prefix') && to !== undefined) {
-    throw new UsageError('--prefix cannot be combined with --range');
-  }
   if (given.has('prefix')) return { prefix: key };
   if (to !== undefined) return { from: key, to };
   if (key.length === 0) throw new UsageError("KEY must not be empty: to select every key, use '' --prefix");

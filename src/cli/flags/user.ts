@@ -25,6 +25,7 @@ export function parseCredentials(given: Arguments, env: Terminal['env']): Pick<C
   const typed = given.text('user') ?? env.COTERIE_USER;
   if (!typed) return {};
   const [user = '', ...rest] = typed.split(':');
+  if (user === '') throw new UsageError('the name in --user must not be empty');
   const password = rest.length > 0 ? rest.join(':') : env.COTERIE_PASSWORD;
   if (password !== undefined) return { user, password };
   throw new UsageError(

@@ -28,6 +28,38 @@ describe('a transaction script', () => {
     });
   });
 
+  it('compares bytes only where a number cannot be meant', () => {
+    for (const number of ['100', '-1', '+1', '0100', '1.5', '.5', '1,000', '1e3']) {
+      for (const sign of ['>', '<'])
+        assert.throws(() => parseTxn(`if value credit ${sign} ${number}`), {
+          code: 'wrongUse',
+          message: /^line 1 of the transaction: . compares values as bytes and not as numbers/,
+        });
+    }
+    assert.deepEqual(
+      parseTxn('if value a > "0100"\nif value b < 2027-01-01\nif value c = 100\nif value d > m').compares,
+      [
+        compare.value('a').greaterThan('0100'),
+        compare.value('b').lessThan('2027-01-01'),
+        compare.value('c').equals('100'),
+        compare.value('d').greaterThan('m'),
+      ],
+    );
+  });
+
+  it('does not take an unset variable for a key', () => {
+    for (const [operation, message] of [
+      ['del "" --prefix', /KEY must not be empty: to delete every key, write del --all/],
+      ['del "" --range m', /KEY must not be empty/],
+      ['del  --prefix', /KEY is missing/],
+      ['get  --prefix', /KEY is missing/],
+      ['del a --range', /END is missing/],
+      ['del --all a', /unexpected 'a'/],
+    ])
+      assert.throws(() => parseTxn(`then ${operation}`), { code: 'wrongUse', message });
+    assert.deepEqual(parseTxn('then del "--all"').success, [op.delete('--all')]);
+  });
+
   for (const [script, message] of [
     ['', "the transaction is empty: write lines like 'then put KEY TEXT'; see 'coterie txn --help'"],
     ['than put a b', "line 1 of the transaction: expected if or then or else, found 'than'; see 'coterie txn --help'"],

@@ -9,13 +9,17 @@ type Operation = NonNullable<Txn['success']>[number];
 export const TXN_SCRIPT_HELP = `Write one condition or operation per line. If all conditions hold, the 'then' operations are executed, and
 otherwise the 'else' operations. The whole transaction is atomic.
 
-  if value KEY = TEXT              Compare with =, !=, > or <
+  if value KEY = TEXT              Compare bytes with =, !=, > or <
   if version KEY = NUMBER          Version 0 means a missing key; 'create' and 'mod' compare revisions
   then put KEY TEXT                Each operation starts with 'then' or 'else'
   then get KEY [--prefix|--range END]
   else del KEY [--prefix|--range END]
+  then del --all                   Delete every key; in any other del, KEY must not be empty
 
-Write text that contains spaces as a JSON string: "two words". Empty lines and lines that start with # are ignored.`;
+Write text that contains spaces as a JSON string: "two words". Empty lines and lines that start with # are ignored.
+
+Values are compared as bytes, so 9 is greater than 100. Therefore > and < refuse a number, unless it is quoted.
+Quote numbers only if they all have the same length, such as "0100".`;
 
 /** @param file  file name for error messages; absent for stdin */
 export function parseTxn(script: string, file?: string): Txn {
@@ -40,9 +44,14 @@ export function parseTxn(script: string, file?: string): Txn {
 function condition(line: Line): Condition {
   const target = line.keyword(['value', 'version', 'create', 'mod']);
   const key = line.word('KEY');
-  const relation = RELATIONS[line.keyword(['=', '!=', '>', '<'])];
+  const sign = line.keyword(['=', '!=', '>', '<']);
+  const relation = RELATIONS[sign];
   switch (target) {
     case 'value':
+      if ((sign === '>' || sign === '<') && NUMBER.test(line.peek())) {
+        const advice = `to compare bytes, write "${excerpt(line.peek())}" in quotes`;
+        throw line.error(`${sign} compares values as bytes and not as numbers, so 9 is greater than 100: ${advice}`);
+      }
       return compare.value(key)[relation](line.word('TEXT'));
     case 'version':
       return compare.version(key)[relation](line.number());
@@ -57,6 +66,9 @@ function condition(line: Line): Condition {
 
 const RELATIONS = { '=': 'equals', '!=': 'notEquals', '>': 'greaterThan', '<': 'lessThan' } as const;
 
+/** Matches what a user would expect to be ordered by its value, such as 100, -1.5, 1,000 or 1e3. */
+const NUMBER = /^[-+]?\.?\d[\d.,_]*(?:e[-+]?\d+)?$/i;
+
 function operation(line: Line): Operation {
   const verb = line.keyword(['put', 'get', 'del']);
   switch (verb) {
@@ -65,13 +77,22 @@ function operation(line: Line): Operation {
     case 'get':
       return op.get(selection(line));
     case 'del':
-      return op.delete(selection(line));
+      return deletion(line);
     default:
       return verb satisfies never;
   }
 }
 
+function deletion(line: Line): Operation {
+  if (line.peek() === '""') throw line.error('KEY must not be empty: to delete every key, write del --all');
+  if (line.peek() !== '--all') return op.delete(selection(line));
+  line.keyword(['--all']);
+  return op.delete({ prefix: '' });
+}
+
 function selection(line: Line): Selection {
+  // An unset variable in a shell script leaves no word at all.
+  if (line.peek() === '--prefix' || line.peek() === '--range') throw line.error('KEY is missing');
   const key = line.word('KEY');
   if (line.isBlank()) return { key };
   return line.keyword(['--prefix', '--range']) === '--prefix' ? { prefix: key } : { from: key, to: line.word('END') };
@@ -113,10 +134,15 @@ class Line {
     return this.#rest === '' || this.#rest.startsWith('#');
   }
 
+  /** Returns the next word as it is written, with any quotes, or the empty string at the end of the line. */
+  peek(): string {
+    return leadingString(this.#rest) ?? BARE_WORD.exec(this.#rest)?.[0] ?? '';
+  }
+
   /** Reads a word, bare or written as a JSON string. */
   word(name: string): string {
-    const word = leadingString(this.#rest) ?? BARE_WORD.exec(this.#rest)?.[0];
-    if (word === undefined) throw this.#syntaxError(`${name} is missing`);
+    const word = this.peek();
+    if (word === '') throw this.error(`${name} is missing`);
     this.#rest = this.#rest.slice(word.length).replace(SPACE, '');
     return word.startsWith('"') ? this.#unquote(word) : word;
   }
@@ -124,30 +150,29 @@ class Line {
   keyword<const Word extends string>(choices: readonly Word[]): Word {
     const given = this.word(choices.join(' or '));
     const choice = choices.find((candidate) => candidate === given);
-    if (choice === undefined) throw this.#syntaxError(`expected ${choices.join(' or ')}, found '${excerpt(given)}'`);
+    if (choice === undefined) throw this.error(`expected ${choices.join(' or ')}, found '${excerpt(given)}'`);
     return choice;
   }
 
   number(): number {
     const given = this.word('NUMBER');
-    if (!/^\d+$/.test(given)) throw this.#syntaxError(`expected a whole number, found '${excerpt(given)}'`);
+    if (!/^\d+$/.test(given)) throw this.error(`expected a whole number, found '${excerpt(given)}'`);
     return Number(given);
   }
 
   end(): void {
-    if (!this.isBlank())
-      throw this.#syntaxError(`unexpected '${excerpt(this.#rest.trimEnd())}' at the end of the line`);
+    if (!this.isBlank()) throw this.error(`unexpected '${excerpt(this.#rest.trimEnd())}' at the end of the line`);
   }
 
   #unquote(word: string): string {
     try {
       return String(JSON.parse(word));
     } catch {
-      throw this.#syntaxError(`${excerpt(word)} is not a valid JSON string`);
+      throw this.error(`${excerpt(word)} is not a valid JSON string`);
     }
   }
 
-  #syntaxError(what: string): UsageError {
+  error(what: string): UsageError {
     return new UsageError(`${this.#location}: ${what}; see 'coterie txn --help'`);
   }
 }

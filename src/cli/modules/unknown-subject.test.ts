@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LABS } from '../../lab/course/labs/index.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
-import { folders, scenarioNames } from './catalogue.ts';
-import { LAB_SYNONYMS, PROTOCOL_SYNONYMS, SCENARIO_SYNONYMS } from './synonyms.ts';
 
 async function errorOf(typed) {
   const { code, stdout, stderr } = await runRecorded(typed.split(' '));
@@ -13,24 +10,17 @@ async function errorOf(typed) {
 
 test('every command that takes a protocol suggests it, also with a variant or a size', async () => {
   for (const command of ['check', 'sim', 'run', 'studio', 'studio --seed 1'])
-    for (const name of ['2pc', '2pc --mistake', '2pc/mistake', '2pc --nodes 3', '2pc@3'])
-      assert.match(await errorOf(`${command} ${name}`), /2pc'?: did you mean two-phase-commit\?/);
+    for (const name of ['paxso', 'paxso --mistake', 'paxso/mistake', 'paxso --nodes 3', 'paxso@3'])
+      assert.match(await errorOf(`${command} ${name}`), /paxso'?: did you mean paxos\?/);
 });
 
 for (const [typed, expected] of [
-  ['check 2PC', 'did you mean two-phase-commit?'],
   ['check Raft', 'did you mean raft?'],
   ['check rfat', 'did you mean raft?'],
   ['check mapreduce', 'did you mean map-reduce?'],
   ['check two_phase_comit', 'did you mean two-phase-commit?'],
   ['check vector-clocks', 'did you mean vector-clock?'],
-  ['check byzantine', 'did you mean byzantine-generals?'],
-  ['check bizantine', 'did you mean byzantine-generals?'],
-  ['check multi-paxos', 'did you mean paxos?'],
-  ['check MultiPaxos', 'did you mean paxos?'],
-  ['check vmware-ft', 'did you mean lockstep?'],
-  ['check clock', 'did you mean hybrid-clock, lamport-clock or vector-clock?'],
-  ['check zab', "unknown protocol 'zab': give a name that 'coterie protocols' lists"],
+  ['check zookeeper', "unknown protocol 'zookeeper': give a name that 'coterie protocols' lists"],
   ['check paxos/mistak', 'did you mean paxos/mistake?'],
   ['check paxos.ts', 'no such file; for the protocol of the catalogue, write paxos'],
   ['check src/protocols/raft', 'it is a directory'],
@@ -38,22 +28,19 @@ for (const [typed, expected] of [
   ['check examples/lock/naive.ts --mistake', '--mistake applies only to the protocols'],
   ['check leader-crash', "is a scenario of the simulator, and not a protocol: run 'coterie sim leader-crash'"],
   ['studio shards', "'coterie studio shards --seed 1'"],
-  ['studio leadercrash', 'did you mean the scenario leader-crash?'],
   ['sim shards --mistake', '--mistake applies only to the protocols'],
   ['sim data-centers', 'did you mean data-centres?'],
-  ['sim shard', 'did you mean dead-shard or shards?'],
-  ['check request-reply', 'did you mean rpc-semantics?'],
+  ['sim shard', 'did you mean shards?'],
   ['check scenarios/shards.jsonc', 'is a scenario of the simulator'],
   ['studio scenarios/shards.jsonc', 'is a scenario of the simulator'],
-  ['sim year', 'did you mean year-of-a-cluster?'],
-  ['sim zab', "year-of-a-cluster, or a name that 'coterie protocols' lists."],
+  ['sim zookeeper', "year-of-a-cluster, or a name that 'coterie protocols' lists."],
   ['replay paxos', "'coterie sim paxos --seed 1 --trace run.trace'"],
-  ['ask 8', 'did you mean questions/8-two-generals.json?'],
+  ['ask 8', 'try questions/1-both-succeed.json'],
   ['ask two-generals', 'did you mean questions/8-two-generals.json?'],
   ['verify raft --model register', 'cannot read the history: ENOENT'],
-  ['verify raft --model reg', "did you mean 'register'"],
-  ['lab list raft', 'did you mean consensus?'],
-  ['lab list 1', 'did you mean rpc?'],
+  ['verify raft --model regster', "did you mean 'register'"],
+  ['lab list concensus', 'did you mean consensus?'],
+  ['lab list 1', 'expected one of rpc, '],
 ]) {
   test(`'${typed}' is answered with: ${expected}`, async () => {
     const error = await errorOf(typed);
@@ -65,12 +52,4 @@ test('the studio is not recommended for the scenario that it cannot show', async
   for (const command of ['check', 'run', 'studio'])
     for (const name of ['year-of-a-cluster', 'scenarios/year-of-a-cluster.jsonc'])
       assert.ok((await errorOf(`${command} ${name}`)).endsWith(`: run 'coterie sim ${name}'\n`), `${command} ${name}`);
-});
-
-test('every synonym belongs to a name that exists', () => {
-  const unknown = (synonyms, names) => Object.keys(synonyms).filter((name) => !names.includes(name));
-  assert.deepEqual(unknown(PROTOCOL_SYNONYMS, folders()), []);
-  assert.deepEqual(unknown(SCENARIO_SYNONYMS, scenarioNames()), []);
-  const labs = LABS.map(({ name }) => name);
-  assert.deepEqual(unknown(LAB_SYNONYMS, labs), []);
 });

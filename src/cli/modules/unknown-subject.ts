@@ -4,10 +4,9 @@ import { basename, dirname, extname } from 'node:path';
 import { shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { CommandFailure, UsageError } from '../command.ts';
-import { didYouMean, similarNames } from '../output/similar-names.ts';
+import { didYouMean } from '../output/did-you-mean.ts';
 import { entryFile, folders, scenarioNames } from './catalogue.ts';
 import { locate, modulesNamed } from './import-module.ts';
-import { PROTOCOL_SYNONYMS, SCENARIO_SYNONYMS } from './synonyms.ts';
 
 /** Throws unless the first argument is a protocol of the catalogue, or looks like the path of a file. */
 export function requireProtocol(given: Arguments): void {
@@ -15,9 +14,7 @@ export function requireProtocol(given: Arguments): void {
   const name = unknownName(given);
   if (name === null) return;
   if (scenarioNames().includes(name)) throw notAProtocol(name);
-  const scenarios = similarNames(name, scenarioNames()).map((scenario) => `the scenario ${scenario}`);
-  const hint =
-    didYouMean([...modulesNamed(name), ...similarNames(name, folders(), PROTOCOL_SYNONYMS)]) ?? didYouMean(scenarios);
+  const hint = suggestSubject(name, folders());
   throw new UsageError(
     `unknown protocol '${name}': ${hint ?? "give a name that 'coterie protocols' lists, or a module (.ts, .js)"}`,
   );
@@ -43,11 +40,16 @@ export function requireProtocolOrScenario(given: Arguments): void {
 }
 
 export function unknownScenario(name: string): UsageError {
-  const synonyms = { ...SCENARIO_SYNONYMS, ...PROTOCOL_SYNONYMS };
-  const similar = [...modulesNamed(name), ...similarNames(name, [...scenarioNames(), ...folders()], synonyms)];
   const hint =
-    didYouMean(similar) ?? `expected one of ${scenarioNames().join(', ')}, or a name that 'coterie protocols' lists.`;
+    suggestSubject(name, [...scenarioNames(), ...folders()]) ??
+    `expected one of ${scenarioNames().join(', ')}, or a name that 'coterie protocols' lists.`;
   return new UsageError(`unknown scenario ${name}: ${hint} For your own file, write ./${name}`);
+}
+
+/** A module that `name` denotes without its extension goes before a similar name. */
+function suggestSubject(name: string, names: readonly string[]): string | null {
+  const [module] = modulesNamed(name);
+  return module === undefined ? didYouMean(name, names) : `did you mean ${module}?`;
 }
 
 /** Throws if a protocol or scenario is named in place of a trace. */
@@ -80,7 +82,7 @@ function requireVariant(name: string): void {
   if (variant === undefined || index === null || existsSync(name)) return;
   const files = readdirSync(dirname(index)).map((file) => basename(file, extname(file)));
   const known = files.filter((file) => entryFile(`${entry}/${file}`) !== null);
-  const hint = didYouMean(similarNames(variant, known).map((file) => `${entry}/${file}`));
+  const hint = didYouMean(variant, known, (file) => `${entry}/${file}`);
   throw new UsageError(`${entry} has no variant '${variant}': ${hint ?? 'see docs/lab/catalogue.md'}`);
 }
 

@@ -4,7 +4,10 @@ import { RejectedError } from '../../store/client/backends/remote.ts';
 import type { ConnectOptions } from '../../store/client/connection.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../store/client/kv/errors.ts';
 import { LOST_QUORUM_ADVICE } from '../../store/health/availability.ts';
-import { programName } from '../program-name.ts';
+
+/** The library's errors name its options, and not the flags. */
+const TLS_ADVICE =
+  'On the command line, set --cert and --key for a client certificate, and --ca and --crl for the authority';
 
 interface DiagnosisOptions {
   readonly suggestsDirectory?: boolean;
@@ -52,7 +55,7 @@ function describeConnectFailure(failure: ConnectFailure, endpoints: readonly str
     case 'proxyFailed':
       return failure.reason;
     case 'tlsFailed':
-      return `cannot connect to ${failure.endpoint}: ${withFlagNames(failure.reason)}`;
+      return `cannot connect to ${failure.endpoint}: ${failure.reason}. ${TLS_ADVICE}`;
     case 'tlsRequired':
       return `${failure.endpoint} requires TLS: pass its CA certificate with --ca, and use https:// or no scheme`;
     case 'notAStore':
@@ -62,14 +65,9 @@ function describeConnectFailure(failure: ConnectFailure, endpoints: readonly str
       );
     case 'nothingListens': {
       const where = `${endpoints.length === 1 ? '' : 'any of '}${endpoints.join(', ')}`;
-      return `cannot connect to ${where}: start a store with '${programName()} up', or set --endpoints`;
+      return `cannot connect to ${where}: start a store with 'coterie up', or set --endpoints`;
     }
     default:
       return failure satisfies never;
   }
-}
-
-/** Rewrites the TLS option names in a client library error to the matching command-line flags. */
-function withFlagNames(reason: string): string {
-  return reason.replaceAll(/(?<=see |set |give |cert and )(ca|cert|key|crl)\b/g, '--$1');
 }

@@ -23,7 +23,7 @@ test('each raw write to an indexed collection warns once, and one that changes n
     ['put users/u1 {} --if-absent', ''],
     ['del users/none', ''],
     ['put users0 1', ''],
-    ['del  --prefix', ''],
+    ['del --all', ''],
   ] as const) {
     await usersOf(store).put('u1', { email: 'a' });
     assert.equal((await cli(line, changes)).stderr, stderr, line);

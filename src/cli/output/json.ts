@@ -1,7 +1,6 @@
 import type { OperationResult, TxnResult } from '../../store/client/kv/results.ts';
 import type { Arguments } from '../arguments.ts';
 import { EXIT } from '../command.ts';
-import { withProgramName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Formats a value as one line of JSON. Bigints become strings, sets become arrays, and maps become arrays of pairs. */
@@ -21,9 +20,8 @@ export async function printResult(
 }
 
 /** Prints a warning on stderr. With `--json` it is the line `{"warning": "…"}`. */
-export function printWarning(given: Arguments, terminal: Terminal, message: string): void {
+export function printWarning(given: Arguments, terminal: Terminal, warning: string): void {
   terminal.progress(null);
-  const warning = withProgramName(message);
   terminal.warn(given.has('json') ? JSON.stringify({ warning }) : `coterie: warning: ${warning}`);
 }
 

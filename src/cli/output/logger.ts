@@ -1,6 +1,5 @@
 import { printable } from '../../kernel/text/printable.ts';
 import type { Log, LogFields } from '../../runtimes/host/log.ts';
-import { withProgramName } from '../program-name.ts';
 import { toJsonLine } from './json.ts';
 
 /** Rate limit for similar lines. Lines over the limit are only counted. */
@@ -46,8 +45,7 @@ export function createLogger(member: string, form: 'text' | 'json', write: Write
   const format = (entry: LogEntry): string =>
     form === 'json' ? toJsonLine({ ...entry, member }).trimEnd() : `${printable(member)}: ${asText(entry)}`;
   const limited = new RateLimitedLogger((entry) => {
-    if (form === 'json' || !SHOWN_ELSEWHERE.has(entry.event))
-      write(format({ ...entry, message: withProgramName(entry.message) }));
+    if (form === 'json' || !SHOWN_ELSEWHERE.has(entry.event)) write(format(entry));
   });
   return (message, fields) => {
     if (fields === undefined || !REQUEST_EVENTS.has(fields.event)) limited.note(message, fields);

@@ -1,6 +1,5 @@
 import { shellWord } from '../../runtimes/host/shell/words.ts';
 import { DEFAULT_ENDPOINT } from '../flags/store-access.ts';
-import { programName } from '../program-name.ts';
 
 /**
  * Suggests commands to try after `serve` or `up`. They list every member's endpoint, so they survive a member failure.
@@ -17,12 +16,12 @@ export function nextSteps(
   const secured = ['', ...tls].join(' ');
   const where = endpoints[0] === DEFAULT_ENDPOINT ? '' : ` --endpoints ${shellWord(endpoints.join(','))}`;
   const calls = callFlags === null ? [] : ['call put greeting hello', 'call get greeting'];
-  const called = calls.map((typed) => `\n  ${[programName(), typed, ...(callFlags ?? [])].join(' ')}`).join('');
+  const called = calls.map((typed) => `\n  ${['coterie', typed, ...(callFlags ?? [])].join(' ')}`).join('');
   return `
 Next, in another terminal:
 
-  ${programName()} put greeting hello${where}${secured}
-  ${programName()} get greeting${where}${secured}
+  coterie put greeting hello${where}${secured}
+  coterie get greeting${where}${secured}
   etcdctl --endpoints ${shellWord(endpoints.join(','))}${secured.replace('--ca', '--cacert')} get greeting${called}
 ${isTty ? '\nPress Ctrl-C to stop. The data is kept for the next start.\n' : ''}`;
 }

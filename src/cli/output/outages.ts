@@ -4,7 +4,6 @@ import type { Selection } from '../../store/client/kv/selection.ts';
 import type { Namespace } from '../../store/facade/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
-import { withProgramName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 import { diagnose } from './diagnosis.ts';
 
@@ -44,7 +43,7 @@ export function reportOutages(store: Namespace, keys: Selection, given: Argument
       if (mayBeElection || isReported === (problem !== null)) continue;
       isReported = problem !== null;
       if (problem === null) report('available', 'the store is available again');
-      else report('unavailable', `waiting for the store: ${withProgramName(await explain(problem))}`);
+      else report('unavailable', `waiting for the store: ${await explain(problem)}`);
     }
   };
   monitor().catch((error: unknown) => {

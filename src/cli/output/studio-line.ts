@@ -10,7 +10,6 @@ import { formatEdits } from '../../studio/run-link.ts';
 import type { Arguments } from '../arguments.ts';
 import { execWords } from '../flags/exec.ts';
 import { subjectOf } from '../modules/catalogue.ts';
-import { programName } from '../program-name.ts';
 
 /** Returns the command that opens the first counterexample in the studio, or the empty string if there is none. */
 export function suggestStudio(
@@ -36,5 +35,5 @@ export function suggestStudio(
 }
 
 export function describeStudio(typed: string): string {
-  return `\nto view: ${programName()} studio ${typed}\n`;
+  return `\nto view: coterie studio ${typed}\n`;
 }

@@ -2,7 +2,6 @@ import { schemesOf } from '../../runtimes/host/net/endpoint.ts';
 import { argumentWords, flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Suggestions } from '../../store/health/finding.ts';
 import type { Arguments } from '../arguments.ts';
-import { programName } from '../program-name.ts';
 
 const CONNECTION_FLAGS = ['endpoints', 'ca', 'cert', 'key', 'crl', 'user', 'config'];
 
@@ -36,11 +35,11 @@ export class SuggestedCommands implements Suggestions {
     const flags = this.#given.typedWords(names);
     const suffix = flags.length === 0 ? '' : ` ${shellLine(flags)}`;
     // Flags must come before `--`.
-    return `${programName()} ${command.replace(/(?= (?:--|"--") )|$/, () => suffix)}`;
+    return `coterie ${command.replace(/(?= (?:--|"--") )|$/, () => suffix)}`;
   }
 
   help(command: string): string {
-    return `${programName()} ${command} --help`;
+    return `coterie ${command} --help`;
   }
 
   join(address: string, replaces?: string): string {
@@ -62,7 +61,7 @@ export class SuggestedCommands implements Suggestions {
     const tls = usesTls
       ? [...flagWords('ca', this.#given.text('ca') ?? 'FILE'), '--cert', 'FILE', '--key', 'FILE']
       : [];
-    return `${programName()} serve ${shellLine([...flags, ...tls, ...this.#given.words(['crl', 'user'])])}`;
+    return `coterie serve ${shellLine([...flags, ...tls, ...this.#given.words(['crl', 'user'])])}`;
   }
 
   /**

@@ -53,12 +53,12 @@ function libraryOf(language: keyof typeof TOOLCHAINS): Record<string, TextSource
 }
 
 /** Creates the directory, which must not contain anything yet. Returns the names of the files. */
-export function createWorkspace(directory: string, lab: Lab, manifest: Manifest, program: string): string[] {
+export function createWorkspace(directory: string, lab: Lab, manifest: Manifest): string[] {
   if (existsSync(directory) && (!statSync(directory).isDirectory() || readdirSync(directory).length > 0))
     throw new LabError(`${directory} already exists and is not an empty directory: name another directory`);
   const { language } = manifest;
   const files = new Map([
-    ['README.md', handout(lab, language, program)],
+    ['README.md', handout(lab, language)],
     ['PROTOCOL.md', protocolPage()],
     [MANIFEST_FILE, `${JSON.stringify(manifest, null, 2)}\n`],
     ['.gitignore', `${FAILURES_DIRECTORY}/\n${language === 'other' ? '' : `${TOOLCHAINS[language].ignored}\n`}`],
@@ -115,8 +115,8 @@ export function commonText(name: string): string {
   return read(courseFile(`common/${name}.md`));
 }
 
-function handout(lab: Lab, language: Language, program: string): string {
-  const test = `${program} lab test${language === 'other' ? ' --exec "COMMAND"' : ''}`;
+function handout(lab: Lab, language: Language): string {
+  const test = `coterie lab test${language === 'other' ? ' --exec "COMMAND"' : ''}`;
   const testing = commonText('testing').replaceAll('$TEST', () => test);
   return [assignmentOf(lab), commonText(language).trimEnd(), testing].join('\n\n');
 }

@@ -116,7 +116,11 @@ describe('a member refuses to start', () => {
   });
 
   it('when the command line can not be right', async () => {
-    await refused(['serve', '--dta', 'x'], 2, /^coterie: unknown flag '--dta': did you mean --data\?$/m);
+    await refused(
+      ['serve', '--dta', 'x'],
+      2,
+      /^coterie: unknown flag '--dta': did you mean --data\? Valid flags: --name, /m,
+    );
     await refused(
       ['serve', '--data', 'x', '--client', '2379'],
       2,

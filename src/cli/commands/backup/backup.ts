@@ -17,9 +17,9 @@ import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, type Flag, UsageError } from '../../command.ts';
 import { DESTINATION_FLAGS } from '../../flags/destination.ts';
 import { STORE_FLAGS, withTarget } from '../../flags/store-access.ts';
+import { TLS_FLAGS } from '../../flags/tls.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
-import { withProgramName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 import { DAY_MS } from '../../values/duration.ts';
 
@@ -42,7 +42,11 @@ export const backup: Command = {
   flags: {
     every: { value: 'TIME', help: 'Repeat at this interval until interrupted, such as 15m or 1h' },
     keep: { value: 'N', help: 'After each backup, delete all but the newest N backups in PATH (default: keep all)' },
-    from: { value: 'DIR', help: 'Like --data, but opens a stopped store without sharing it if it must, as for root' },
+    from: {
+      value: 'DIR',
+      help: 'Like --data, but opens a stopped store without sharing it if it must, as for root',
+      excludes: ['endpoints', 'user', ...Object.keys(TLS_FLAGS)],
+    },
     follow: { help: 'Back up every change to PATH until interrupted, for a restore to any moment' },
     ...FOLLOW_FLAGS,
     'take-over': { help: "Let this store back up continuously to PATH, although it holds another store's backup" },
@@ -115,7 +119,7 @@ async function repeat(
 ): Promise<void> {
   const stopped = AbortSignal.any([interrupted, terminal.closedByReader ?? interrupted]);
   await repeatBackups(once, everyMs, stopped, (why) => {
-    const message = `backup failed, and older backups were kept: ${withProgramName(why)}`;
+    const message = `backup failed, and older backups were kept: ${why}`;
     terminal.warn(given.has('json') ? JSON.stringify({ code: 'failed', message }) : `coterie: ${message}`);
   });
   if (interrupted.aborted) return;

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { splitList } from '../../../runtimes/host/net/endpoint.ts';
+import { schemesOf, splitList } from '../../../runtimes/host/net/endpoint.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
 import { LONG_REVISION } from '../../../store/admin/start-revision.ts';
 import {
@@ -10,7 +10,7 @@ import {
   isSameStore,
 } from '../../../store/backup/copy/copy.ts';
 import type { Backend, StoreStatus } from '../../../store/client/backends/backend.ts';
-import { type ConnectOptions, connectNatively } from '../../../store/client/connection.ts';
+import { type ConnectOptions, connectNatively, toEndpoints } from '../../../store/client/connection.ts';
 import { EmbeddedBackend } from '../../../store/embedded/member/embedded.ts';
 import { holdsEtcdData } from '../../../store/etcd/etcd-data.ts';
 import { ownerAfterMigration } from '../../../store/migrations/index.ts';
@@ -18,10 +18,12 @@ import { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, UsageError } from '../../command.ts';
 import { parseStartRevision, REVISION_FLAGS, warnOfStartRevision } from '../../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
+import { parseCredentials } from '../../flags/user.ts';
 import { pluralize } from '../../output/columns.ts';
 import { diagnose } from '../../output/diagnosis.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const OWN_TO_SOURCE = Object.entries(ENDPOINT_FLAGS).filter(([flag]) => flag !== 'endpoints');
 const SOURCE_FLAGS = OWN_TO_SOURCE.map(([flag, about]) => [
@@ -44,7 +46,7 @@ export const copy: Command = {
   name: 'copy',
   summary: 'Copy all keys and leases between data directories, clusters and etcd',
   arguments: ['FROM'],
-  more: 'TO',
+  optional: 'TO',
   flags: { ...REVISION_FLAGS, ...ENDPOINT_FLAGS, ...Object.fromEntries(SOURCE_FLAGS) },
   notes: `
 FROM and TO are each the client endpoints of a Coterie or etcd cluster (HOST:PORT,…), or the data directory of
@@ -59,7 +61,7 @@ or an etcd, keys get new revisions, keys that exist only there are kept, and not
 watchers, so that they list again.
 
 Both sides use the same TLS and user flags. If any --from-… flag is given, FROM uses only the --from-… flags.
-An address that starts with http:// is reached without TLS.
+If only one side uses TLS, start the address of the other with http://.
 
 Example:
 
@@ -67,14 +69,15 @@ Example:
 `,
   async run(given, terminal) {
     const from = given.at(0);
-    const [named, ...others] = given.from(1);
-    if (others.length > 0)
-      throw new UsageError('copy takes only FROM and TO: separate the endpoints of a cluster with commas');
+    const [named] = given.from(1);
+    if (named !== undefined && given.isTyped('endpoints'))
+      throw new UsageError('--endpoints cannot be combined with TO: give only one');
     const to = named ?? parseEndpoints(given, terminal.env).join();
+    if (named === undefined) toEndpoints(to); // or else a malformed address would be taken for a directory
     const remedy = named === undefined ? 'name the destination with --endpoints' : 'choose another TO';
     const same = new UsageError(`the source, ${from}, and the destination are the same store: ${remedy}`);
     if (resolve(from) === resolve(to)) throw same;
-    const access = parseConnectOptions(given, terminal.env);
+    const [sourceAccess, access] = parseAccess(given, terminal, from, to);
     for (const side of [from, to]) {
       if (!(await isNewDirectory(side)) || !(await holdsEtcdData(side))) continue;
       throw new CommandFailure(
@@ -109,7 +112,7 @@ Example:
         return copyStore(source, target, show);
       });
     };
-    const done = await withSide(from, sourceAccessOf(given) ?? access, async (source) => {
+    const done = await withSide(from, sourceAccess, async (source) => {
       const result = await copyFrom(source);
       if (await source.hasUsers()) printWarning(given, terminal, USERS_NOT_COPIED);
       return result;
@@ -119,12 +122,21 @@ Example:
   },
 };
 
-function sourceAccessOf(given: Arguments): ConnectOptions | null {
-  const flags = OWN_TO_SOURCE.flatMap(([flag]) => {
+/** Returns the options for the source and for the destination. */
+function parseAccess(given: Arguments, { env }: Terminal, from: string, to: string): [ConnectOptions, ConnectOptions] {
+  const own = OWN_TO_SOURCE.flatMap(([flag]) => {
     const value = given.text(`from-${flag}`);
     return value === undefined ? [] : [[flag, value] as const];
   });
-  return flags.length === 0 ? null : parseConnectOptions(new Arguments([], new Map(flags)), {});
+  if (own.length > 0)
+    return [parseConnectOptions(new Arguments([], new Map(own)), {}, [from]), parseConnectOptions(given, env, [to])];
+  const isPlain = (side: string): boolean => schemesOf(side).every((scheme) => scheme === 'http');
+  // The shared TLS flags do not contradict one side's http://, if the other side uses them.
+  const optionsOf = (side: string, other: string): ConnectOptions =>
+    isPlain(side) && isServer(other) && !isPlain(other)
+      ? parseCredentials(given, env)
+      : parseConnectOptions(given, env, [side]);
+  return [optionsOf(from, to), optionsOf(to, from)];
 }
 
 function isServer(typed: string): boolean {

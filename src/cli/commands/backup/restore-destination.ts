@@ -23,7 +23,6 @@ import { DESTINATION_FLAGS, openGivenDestination } from '../../flags/destination
 import type { Plan } from '../../flags/restore-plan.ts';
 import { parseStartRevision } from '../../flags/start-revision.ts';
 import { ageOf, describeAge, momentToJson } from '../../output/backup-report.ts';
-import { programName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 import { parseTarget } from '../../values/moment.ts';
 import { RestoreRun } from './restore-run.ts';
@@ -127,7 +126,7 @@ async function settleOwnership(
   const isOwner = newest?.chain.start.storeId === storeId && unreadable.every(({ number }) => number < newest.number);
   const owns = `${name} now belongs to the restored store, and the old store can no longer back up there\n`;
   if (isOwner) return owns;
-  const command = `${programName()} ${takeOverCommand(run)}`;
+  const command = `coterie ${takeOverCommand(run)}`;
   if (!run.given.has('take-over')) {
     const ageMs = Date.now() - Math.max(...[...chains, ...chainsWithoutStart(catalog)].map(endMs));
     // A takeover would end the backup of a running store, so its command is not offered for pasting.
@@ -135,7 +134,7 @@ async function settleOwnership(
       return (
         `${name} stays with the old store, which may still be running: its last upload is ${describeAge(ageMs)}.\n` +
         'The restored store is a copy that cannot back up there. If it is to replace the old store, ' +
-        `see '${programName()} backup --help' on how to take the backup over\n`
+        `see 'coterie backup --help' on how to take the backup over\n`
       );
     }
     const warning = "Take it over only to replace that store, because this ends that store's backup";

@@ -1,7 +1,7 @@
 /** What every restore does, whether its data comes from a file or from a continuous backup. */
 import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { printable } from '../../../kernel/text/printable.ts';
-import { schemesOf, splitList } from '../../../runtimes/host/net/endpoint.ts';
+import { splitList } from '../../../runtimes/host/net/endpoint.ts';
 import { shellLine } from '../../../runtimes/host/shell/words.ts';
 import { connectDestination, restoreInto } from '../../../store/backup/restore/restore-into.ts';
 import {
@@ -19,7 +19,6 @@ import { parseConnectOptions } from '../../flags/store-access.ts';
 import { diagnose } from '../../output/diagnosis.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
-import { programName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 
 export interface WriteOptions {
@@ -129,7 +128,7 @@ export class RestoreRun implements Disposable {
     const id = await server.restore(state, { members, directories, revision, onProgress: this.onProgress });
     warnOfStartRevision(this.given, this.terminal, revision, { isLongExpected });
     const clusterId = BigInt(`0x${id}`);
-    const lines = starts.map((words) => `  ${programName()} ${shellLine(words)}\n`).join('');
+    const lines = starts.map((words) => `  coterie ${shellLine(words)}\n`).join('');
     const how = 'with this command, plus any other flags that you used before';
     const embedded = `An embedded store is ready for open() in ${printable([...directories.values()].join(', '))}`;
     const start = suitsOpen ? `${embedded}.\nTo run a server instead, start it ${how}` : `Start it ${how}`;
@@ -166,8 +165,7 @@ export class RestoreRun implements Disposable {
   }
 
   #connectOptions(into: string): ConnectOptions {
-    const access = parseConnectOptions(this.given, this.terminal.env);
-    return { ...access, tls: access.tls === true || schemesOf(splitList(into)).includes('https') };
+    return parseConnectOptions(this.given, this.terminal.env, splitList(into));
   }
 }
 

@@ -33,7 +33,11 @@ const snapshotRestore: Command = {
     },
     ...REVISION_FLAGS,
     'skip-hash-check': SKIP_HASH_CHECK_FLAG,
-    'wal-dir': { value: 'DIR', help: 'Ignored, because the write-ahead log is always in the data directory' },
+    'wal-dir': {
+      value: 'DIR',
+      help: 'Ignored, because the write-ahead log is always in the data directory',
+      mayBeEmpty: true,
+    },
     'initial-memory-map-size': { value: 'N', help: 'Ignored' },
   },
   notes: `
@@ -68,6 +72,8 @@ Example:
 `,
   async run(given, terminal) {
     const format = given.oneOf('write-out', ['simple', 'table', 'json', 'fields']) ?? 'simple';
+    if (given.has('json') && given.has('write-out') && format !== 'json')
+      throw new UsageError(`--json cannot be combined with --write-out ${format}`);
     return await withBackupInput(given.at(0), terminal, (path) => printStatus(path, format, given, terminal));
   },
 };

@@ -4,7 +4,6 @@ import { type Command, CommandFailure } from '../../command.ts';
 import { parseConnectOptions } from '../../flags/store-access.ts';
 import { TLS_FLAGS } from '../../flags/tls.ts';
 import { printResult } from '../../output/json.ts';
-import { programName } from '../../program-name.ts';
 
 export const forceNewCluster: Command = {
   name: 'member force-new-cluster',
@@ -39,10 +38,10 @@ Example:
     const text =
       `${printable(name)} is the only member of a new cluster, at revision ${revision}; ${printable(lost.join(' and '))} cannot rejoin.\n` +
       `If the store has a continuous backup with a revision above ${revision}, restore that instead, or those writes are lost. To see:\n` +
-      `  ${programName()} restore DESTINATION --list\n` +
+      `  coterie restore DESTINATION --list\n` +
       "Otherwise start the member as before, and add members with 'serve --join' on empty directories.\n" +
       'A continuous backup refuses the new cluster until you then hand it over:\n' +
-      `  ${programName()} backup DESTINATION --take-over --endpoints HOST:PORT\n`;
+      `  coterie backup DESTINATION --take-over --endpoints HOST:PORT\n`;
     return printResult(given, terminal, cluster, text);
   },
 };

@@ -6,7 +6,7 @@ import { credentialsFor } from '../../../store/client/connection.ts';
 import { Members } from '../../../store/client/members.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, type ExitCode } from '../../command.ts';
-import { parseHostPort, refuseHttps } from '../../flags/host-port.ts';
+import { parseHostPort, refuseHttp, refuseHttps } from '../../flags/host-port.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
 import { columns } from '../../output/columns.ts';
 import { diagnose } from '../../output/diagnosis.ts';
@@ -139,6 +139,8 @@ async function addMember(
   const at = formatEndpoint(parseHostPort(typed, 'HOST:PORT', '127.0.0.1:32380'));
   if (credentialsFor(parseEndpoints(given, terminal.env), parseConnectOptions(given, terminal.env)) === null) {
     refuseHttps(typed, 'HOST:PORT', 'pass --ca if the cluster uses TLS, or use http://');
+  } else {
+    refuseHttp(typed, 'HOST:PORT', 'the connection to the cluster');
   }
   const { member: added, members } = await withMembers(given, terminal, (cluster) =>
     cluster.add(at, given.text('name') ?? '', replaces),

@@ -1,5 +1,7 @@
 /** `collection verify` and `collection repair`, which differ only in whether they write. */
+
 import { printable } from '../../../kernel/text/printable.ts';
+import { quotedCommand } from '../../../runtimes/host/shell/words.ts';
 import { type IndexedCollection, readCollection } from '../../../store/recipes/collection/indexes/catalog.ts';
 import { type CheckResult, checkIndex, type IndexFault } from '../../../store/recipes/collection/indexes/check.ts';
 import type { IndexLayout } from '../../../store/recipes/collection/indexes/layout.ts';
@@ -10,6 +12,7 @@ import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { pluralize } from '../../output/columns.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
+import { SuggestedCommands } from '../../output/suggestions.ts';
 import type { Terminal } from '../../terminal.ts';
 
 const FLAGS = { index: { value: 'NAME', help: 'Only this index (default: all of the collection)' }, ...DATA_FLAGS };
@@ -18,6 +21,7 @@ export const verify: Command = {
   name: 'collection verify',
   summary: "Compare a collection's indexes with its entries",
   arguments: ['PREFIX'],
+  mayBeEmpty: ['PREFIX'],
   flags: FLAGS,
   notes: `
 Prints one line for each fault, and one for each index. Exits with 1 if it finds a fault. It writes nothing, and
@@ -36,6 +40,7 @@ export const repair: Command = {
   name: 'collection repair',
   summary: "Bring a collection's indexes up to date after raw writes",
   arguments: ['PREFIX'],
+  mayBeEmpty: ['PREFIX'],
   flags: FLAGS,
   notes: `
 Deletes stale index rows and writes missing ones, while other writes go on. It changes no entry, so it only
@@ -81,10 +86,12 @@ function check(given: Arguments, terminal: Terminal, isRepair: boolean): Promise
 function selectedIndexes(given: Arguments, { prefix, indexes, error }: IndexedCollection): IndexLayout[] {
   if (error !== null) throw error;
   const live = indexes.filter(({ definition }) => definition.state !== 'dropped');
-  if (live.length === 0)
+  if (live.length === 0) {
+    const listing = quotedCommand(new SuggestedCommands(given).inNamespace('collection list'));
     throw new UsageError(
-      `the collection '${prefix}' has no indexes: see 'coterie collection list'. For one in a namespace, pass --namespace`,
+      `the collection '${prefix}' has no indexes: see ${listing}. For one in a namespace, pass --namespace`,
     );
+  }
   const name = given.text('index');
   const selected = live.filter(({ definition }) => name === undefined || definition.name === name);
   if (selected.length > 0) return selected;

@@ -27,6 +27,7 @@ export const exportCommand: Command = {
   summary: "Write a collection's entries as JSON Lines",
   arguments: ['PREFIX'],
   optional: 'FILE',
+  mayBeEmpty: ['PREFIX'],
   flags: DATA_FLAGS,
   notes: `
 Writes one line for each entry, in key order, such as {"key":"u1","value":{"name":"Ada"}}. The key is given

@@ -1,3 +1,4 @@
+import { quotedCommand } from '../../../runtimes/host/shell/words.ts';
 import { CronError } from '../../../store/client/kv/errors.ts';
 import type { CronStatus } from '../../../store/recipes/cron/cron-admin.ts';
 import { describeSkipped } from '../../../store/recipes/cron/skipped-runs.ts';
@@ -6,6 +7,7 @@ import { EXIT } from '../../command.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { printResult } from '../../output/json.ts';
 import { printListing } from '../../output/listing.ts';
+import { SuggestedCommands } from '../../output/suggestions.ts';
 
 const ERROR_LENGTH_SHOWN = 60;
 
@@ -74,7 +76,8 @@ Example:
   async run(given, terminal) {
     const name = given.at(0);
     if (!(await withNamespace(given, terminal, (store) => store.removeCron(name)))) {
-      throw new CronError('cronNotFound', `there is no cron "${name}": see 'coterie cron list'`);
+      const listing = quotedCommand(new SuggestedCommands(given).inNamespace('cron list'));
+      throw new CronError('cronNotFound', `there is no cron "${name}": see ${listing}`);
     }
     return printResult(given, terminal, { removed: true }, 'removed\n');
   },

@@ -12,9 +12,9 @@ export const elect: Command = {
   summary: 'Campaign for leadership and hold it until Ctrl-C, or observe an election',
   arguments: ['NAME'],
   flags: {
-    value: { value: 'TEXT', help: 'Value to publish while leading' },
+    value: { value: 'TEXT', help: 'Value to publish while leading', mayBeEmpty: true },
     ttl: { value: 'TIME', help: 'Lease TTL: how long leadership outlasts a crash of this process (default: 10s)' },
-    listen: { help: 'Print the current leader and every change instead of campaigning' },
+    listen: { help: 'Print the current leader and every change instead of campaigning', excludes: ['value', 'ttl'] },
     ...DATA_FLAGS,
   },
   output: 'stream',

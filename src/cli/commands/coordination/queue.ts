@@ -20,7 +20,7 @@ const list: Command = {
   name: 'queue list',
   summary: 'List the queues, or the jobs in one queue',
   arguments: [],
-  more: 'QUEUE',
+  optional: 'QUEUE',
   flags: {
     state: { value: 'STATE', help: `List only jobs in this state: ${JobState.join(', ')}` },
     long: { help: "Also print each job's group, times, host and pid" },
@@ -43,8 +43,7 @@ Example:
 `,
   async run(given, terminal) {
     const state = given.oneOf('state', JobState);
-    const [name, extra] = given.from(0);
-    if (extra !== undefined) throw new UsageError(`queue list takes at most one QUEUE: unexpected '${extra}'`);
+    const [name] = given.from(0);
     if (name === undefined) return listQueues(given, terminal);
     if (given.has('prefix')) throw new UsageError('--prefix selects queues, so it cannot be combined with QUEUE');
     await withQueue(given, terminal, async (queue) => {
@@ -208,7 +207,11 @@ Example:
 
   $0 queue retry mail
 `,
-  run: (given, terminal) => changeJobs(given, terminal, 'retried', (queue) => queue.retry(given.text('id'))),
+  run: (given, terminal) =>
+    changeJobs(given, terminal, 'retried', (queue) => {
+      const id = given.text('id');
+      return id === undefined ? queue.retry() : queue.retry(id);
+    }),
 };
 
 const discard: Command = {

@@ -9,7 +9,6 @@ import { REPLY_TIMEOUT_SECONDS_DEFAULT, runSolution, SECONDS_DEFAULT } from '../
 import { testSolution } from '../../course/test-solution.ts';
 import { widthOf, wrappedColumns } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
-import { programName } from '../../program-name.ts';
 
 const list: Command = {
   name: 'lab list',
@@ -35,7 +34,7 @@ Example:
       names.length === 0
         ? [['LAB', 'TESTS', 'SUMMARY'], ...json.map(({ name, tests, summary }) => [name, tests.length, summary])]
         : [['TEST', 'POINTS', 'DESCRIPTION'], ...json.flatMap(({ tests }) => tests.map(Object.values))];
-    const next = `\nto start: ${programName()} lab new ${shellLine([names[0] ?? 'rpc'])}\n`;
+    const next = `\nto start: coterie lab new ${shellLine([names[0] ?? 'rpc'])}\n`;
     return printResult(given, terminal, { labs: json }, wrappedColumns(rows, widthOf(terminal)) + next);
   },
 };
@@ -46,7 +45,7 @@ const create: Command = {
   name: 'lab new',
   summary: 'Create a directory with the handout and skeleton of a lab',
   arguments: ['LAB'],
-  more: 'DIRECTORY',
+  optional: 'DIRECTORY',
   flags: { lang: { value: 'LANGUAGE', help: 'typescript (the default), python, go, java, or other for no skeleton' } },
   notes: `
 LAB is a name from 'lab list', or the module of your own lab (see docs/lab/new-labs.md). DIRECTORY defaults to
@@ -57,8 +56,7 @@ Example:
   $0 lab new rpc --lang python
 `,
   async run(given, terminal) {
-    const [, place, extra] = given.from(0);
-    if (extra !== undefined) throw new UsageError(`lab new takes one directory: unexpected '${extra}'`);
+    const [place] = given.from(1);
     const wanted = given.text('lang')?.toLowerCase() ?? 'typescript';
     const language = LANGUAGES.find((known) => known === wanted || known === ALIASES[wanted]);
     if (language === undefined)
@@ -69,8 +67,8 @@ Example:
     const lab = await loadLab(name);
     const directory = place ?? lab.name;
     const manifest = { lab: isLabModule(name) ? relative(resolve(directory), resolve(name)) : name, language };
-    const files = createWorkspace(directory, lab, manifest, programName(resolve(directory)));
-    const test = `${programName()} lab test ${shellLine([directory])}${language === 'other' ? ' --exec "COMMAND"' : ''}`;
+    const files = createWorkspace(directory, lab, manifest);
+    const test = `coterie lab test ${shellLine([directory])}${language === 'other' ? ' --exec "COMMAND"' : ''}`;
     const firstSteps = lab.firstSteps?.length ? 'To start with small steps, add --first-steps --fail-fast.\n' : '';
     const text = `created ${directory}: ${files.join(', ')}\n\nREADME.md is the handout. To test your solution: ${test}\n${firstSteps}`;
     return printResult(given, terminal, { ...manifest, directory, files }, text);
@@ -88,7 +86,7 @@ const test: Command = {
   name: 'lab test',
   summary: 'Grade a solution to a lab',
   arguments: [],
-  more: 'DIRECTORY',
+  optional: 'DIRECTORY',
   flags: {
     only: {
       value: 'TESTS',
@@ -120,7 +118,7 @@ const run: Command = {
   name: 'lab run',
   summary: 'Run a solution as real processes, under load and through kills',
   arguments: [],
-  more: 'DIRECTORY',
+  optional: 'DIRECTORY',
   flags: {
     seconds: { value: 'TIME', help: `Duration of the load, without the kills (default: ${SECONDS_DEFAULT})` },
     kills: { value: 'N', help: 'Kill and restart nodes this many times, as the handout allows (default: 0)' },

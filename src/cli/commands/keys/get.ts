@@ -4,8 +4,7 @@ import type { KeyValue } from '../../../store/client/kv/key-value.ts';
 import { op, type RangeOptions } from '../../../store/client/kv/operations.ts';
 import type { Selection } from '../../../store/client/kv/selection.ts';
 import type { Namespace } from '../../../store/facade/store.ts';
-import type { Arguments } from '../../arguments.ts';
-import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
+import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { dataLine, toHex, valueLine } from '../../output/escaped-output.ts';
 import { toJsonLine } from '../../output/json.ts';
@@ -25,6 +24,7 @@ export const get: Command = {
   name: 'get',
   summary: 'Get a key or a range of keys',
   arguments: ['KEY'],
+  mayBeEmpty: ['KEY'],
   flags: {
     ...SELECTION_FLAGS,
     rev: { value: 'N', help: 'Read at revision N' },
@@ -34,7 +34,10 @@ export const get: Command = {
     },
     limit: { value: 'N', help: 'Return at most N keys' },
     'keys-only': { help: 'Print only the keys' },
-    raw: { help: 'Print one value without a newline, and exit with 1 if the key is missing' },
+    raw: {
+      help: 'Print one value without a newline, and exit with 1 if the key is missing',
+      excludes: ['prefix', 'range', 'keys-only', 'json'],
+    },
     ...HEX_FLAG,
     ...DATA_FLAGS,
   },
@@ -54,7 +57,6 @@ Example:
   $0 put greeting hello && $0 get greeting
 `,
   async run(given, terminal) {
-    checkRaw(given);
     const keys = parseSelection(given);
     const keysOnly = given.has('keys-only');
     const hex = given.has('hex');
@@ -76,12 +78,6 @@ Example:
     return EXIT.ok;
   },
 };
-
-function checkRaw(given: Arguments): void {
-  const other = ['prefix', 'range', 'keys-only', 'json'].find((flag) => given.has(flag));
-  if (given.has('raw') && other !== undefined)
-    throw new UsageError(`--raw cannot be combined with --${other}: it prints only the value of one key`);
-}
 
 /** A missing key is an error, because its output would equal that of an empty value. */
 function printRaw(terminal: Terminal, typedKey: string, { kvs: [kv] }: Found): Promise<void> {

@@ -12,9 +12,12 @@ export const put: Command = {
   name: 'put',
   summary: 'Set the value of a key',
   arguments: ['KEY', 'VALUE'],
-  readsLastArgumentFromStdin: true,
+  mayBeEmpty: ['VALUE'],
   flags: {
-    stdin: { help: 'Store the exact bytes of standard input, in place of VALUE' },
+    stdin: {
+      help: 'Store the exact bytes of standard input, in place of VALUE',
+      replacesArgument: 'to read it from a pipe or a file',
+    },
     ttl: { value: 'DURATION', help: 'Delete the key after this time, such as 90s or 1h' },
     'if-absent': { help: 'Write only if the key does not exist, and exit with 1 if it does' },
     lease: { value: 'ID', help: 'Attach the key to this lease, so that it is deleted when the lease expires' },

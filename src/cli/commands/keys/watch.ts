@@ -1,7 +1,8 @@
+import { refuse } from '../../../store/api/refusal.ts';
 import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Change, WatchOptions } from '../../../store/client/kv/change.ts';
-import { RefusedError, UnavailableError } from '../../../store/client/kv/errors.ts';
-import { CLOSED_STORE_ADVICE } from '../../../store/client/kv/watch-position.ts';
+import { UnavailableError } from '../../../store/client/kv/errors.ts';
+import { WatchCompactedError } from '../../../store/client/kv/watch-position.ts';
 import type { Namespace } from '../../../store/facade/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
@@ -13,10 +14,11 @@ export const watch: Command = {
   name: 'watch',
   summary: 'Watch a key or a range of keys for changes',
   arguments: ['KEY'],
+  mayBeEmpty: ['KEY'],
   flags: {
     ...SELECTION_FLAGS,
     rev: { value: 'N', help: 'Start at revision N, which may be in the past (default: now)' },
-    initial: { help: 'Print the current values first' },
+    initial: { help: 'Print the current values first', excludes: ['rev'] },
     ...HEX_FLAG,
     ...DATA_FLAGS,
   },
@@ -62,11 +64,12 @@ Example:
   },
 };
 
-/** Rewrites the client library's advice after a compaction: one option becomes a flag, and the other has none. */
+/** The library's advice after a compaction names its options, and not this command's flags. */
 function withFlagName(error: unknown): unknown {
-  if (!(error instanceof RefusedError) || error.code !== 'compacted') return error;
-  const message = error.message.replace('`initial: true`', '--initial').replace(`. ${CLOSED_STORE_ADVICE}`, '');
-  const failure = new CommandFailure(message, { cause: error });
+  if (!(error instanceof WatchCompactedError)) return error;
+  const problem = `the watch needs revision ${error.nextRevision}, but history before revision ${error.oldestRevision} is compacted`;
+  const advice = 'read the current keys and watch from their revision, or pass --initial';
+  const failure = new CommandFailure(`${refuse('compacted').message}: ${problem}; ${advice}`, { cause: error });
   return Object.assign(failure, { code: error.code });
 }
 

@@ -15,7 +15,6 @@ import { readTrace } from '../../input/trace-file.ts';
 import { subjectOf } from '../../modules/catalogue.ts';
 import { blamingModule } from '../../modules/checkable.ts';
 import { traceArguments } from '../../modules/project.ts';
-import { programName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 
 /**
@@ -83,7 +82,7 @@ export async function saveTrace<H>(
   await saveText(out, 'the trace', formatTrace(complete(trace)));
   if (!given.has('json'))
     await terminal.write(
-      `\ntrace saved; to view it: ${programName()} studio ${traceArguments(out, subjectOf(given), given.has('exec'))}\n`,
+      `\ntrace saved; to view it: coterie studio ${traceArguments(out, subjectOf(given), given.has('exec'))}\n`,
     );
 }
 

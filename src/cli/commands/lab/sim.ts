@@ -25,7 +25,6 @@ import { ProgressTicker } from '../../output/progress.ts';
 import { describeChosenSize } from '../../output/size-line.ts';
 import { describeStudio } from '../../output/studio-line.ts';
 import { describeFrames } from '../../output/thrown.ts';
-import { programName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 import { simulateYear } from './sim-year.ts';
 
@@ -164,7 +163,7 @@ class Report {
     const hint =
       saved === undefined
         ? 'add --trace FILE to save it'
-        : `${programName()} replay ${exec}${traceArguments(saved, trace.header.subject)} runs it again`;
+        : `coterie replay ${exec}${traceArguments(saved, trace.header.subject)} runs it again`;
     await this.#write(
       `violated, by the ${grouped(seeds)}${nth(seeds)} seed\n`,
       `seed ${plan.seed} violates ${printable(property)} after ${atMs} ms: ${printable(headline)}\n${describeFrames(frames)}`,
@@ -186,7 +185,7 @@ class Report {
   #faultAdvice(): string {
     if (this.#tally.scope.hasFaults) return '';
     const advice = this.#given.has('without')
-      ? `leave out --without: ${programName()} sim ${this.#given.commandLine({ without: null })}`
+      ? `leave out --without: coterie sim ${this.#given.commandLine({ without: null })}`
       : "list their kinds in the module, as in `export const faults = ['crashes']`, and give a scenario `swarm: {}`";
     return `\nto add faults, ${advice}\n`;
   }
@@ -196,7 +195,7 @@ class Report {
   }
 
   #repeat(seed: number): string {
-    return `${programName()} sim ${this.#retyped(seed)}`;
+    return `coterie sim ${this.#retyped(seed)}`;
   }
 
   /** Returns the command that opens a seed's run in the studio, without the flags that only `sim` has. */

@@ -28,6 +28,7 @@ import { isMissingModule, MODULE_FLAG, refuseModuleFlag } from '../../modules/pr
 import { isModule } from '../../modules/protocol-named.ts';
 import { isBuiltInScenario, loadTrial, tracedSubject } from '../../modules/trials.ts';
 import { refuseScenarioFile, requireProtocol, requireProtocolOrScenario } from '../../modules/unknown-subject.ts';
+import { printResult } from '../../output/json.ts';
 import { ProgressTicker } from '../../output/progress.ts';
 import { requirePagePackages, studioBundle } from '../../studio/bundle.ts';
 import { namesSolution, openSolution, SOLUTION_FLAGS } from '../../studio/open-solution.ts';
@@ -43,19 +44,27 @@ export const studio: Command = {
   name: 'studio',
   summary: 'Explore a protocol or a trace interactively in the browser',
   arguments: [],
-  more: 'WHAT',
+  optional: 'WHAT',
   flags: {
     seed: { value: 'N', help: "Show the run that 'sim' generates from this seed" },
-    without: { value: 'KIND,…', help: `With --seed, fault kinds to disable: ${ALL_FAULT_KINDS.join(', ')}` },
-    'as-is': { help: 'With --seed, show a failing run without shrinking it' },
-    edits: { value: 'CHOICES', help: "Choices that lead to a counterexample, as printed by 'check'" },
+    without: {
+      value: 'KIND,…',
+      help: `With --seed, fault kinds to disable: ${ALL_FAULT_KINDS.join(', ')}`,
+      requires: 'seed',
+    },
+    'as-is': { help: 'With --seed, show a failing run without shrinking it', requires: 'seed' },
+    edits: { value: 'CHOICES', help: "Choices that lead to a counterexample, as printed by 'check'", mayBeEmpty: true },
     step: {
       value: 'N',
       help: "Open the run at step N, as 'check', 'sim' and 'replay' number it (default: the violation, or else the first fault)",
     },
     at: { value: 'N', help: 'Open the run after N lines of its trace; prefer --step' },
     port: { value: 'PORT', help: 'Port to listen on, on loopback only (default: any free port)' },
-    out: { value: 'DIR', help: 'Write the studio as a static site to DIR instead of serving it' },
+    out: {
+      value: 'DIR',
+      help: 'Write the studio as a static site to DIR instead of serving it',
+      excludes: ['port', 'allowed-hosts'],
+    },
     ...CATALOGUE_FLAGS,
     ...MODULE_FLAG,
     ...SOLUTION_FLAGS,
@@ -83,8 +92,7 @@ Examples:
   $0 studio failures/one-client.trace --solution .
 `,
   async run(given, terminal) {
-    const [what, second] = given.from(0);
-    if (second !== undefined) throw new UsageError(`studio takes at most one argument: unexpected '${second}'`);
+    const [what] = given.from(0);
     if (!(await namesSolution(given, what))) return openWithoutSolution(given, terminal);
     requirePagePackages();
     const listener = parseListener(given);
@@ -92,7 +100,7 @@ Examples:
     using solution = await openSolution(given, terminal, what);
     const { trace } = solution;
     const content = traceContent(trace, trace.header.subject, what === undefined ? 'initial-state' : stemOf(what));
-    return await serve({ ...content, solution: new SolutionRoute(solution) }, position, listener, terminal);
+    return await serve({ ...content, solution: new SolutionRoute(solution) }, position, listener, given, terminal);
   },
 };
 
@@ -100,6 +108,9 @@ const openWithoutSolution = withExternalNodes(async (given, terminal, external) 
   const [what] = given.from(0);
   if (what === undefined) refuseModuleFlag(given.text('module'), 'the catalogue');
   if (what === undefined && given.has('nodes')) throw new UsageError('--nodes needs a protocol from the catalogue');
+  const forRun = ['seed', 'edits', 'step', 'at', 'mistake'].find((flag) => given.has(flag));
+  if (what === undefined && forRun !== undefined)
+    throw new UsageError(`--${forRun} needs a protocol, a scenario or a trace`);
   if (what === undefined) external.refuse('no module is named');
   requirePagePackages();
   const out = given.text('out');
@@ -109,14 +120,13 @@ const openWithoutSolution = withExternalNodes(async (given, terminal, external) 
         `--out exports the studio with all built-in protocols as a static site, and takes no argument: remove '${what}'`,
       );
     await writeSite(out);
-    await terminal.write(`wrote the site to ${out}; serve it with any static file server\n`);
-    return EXIT.ok;
+    return printResult(given, terminal, { out }, `wrote the site to ${out}; serve it with any static file server\n`);
   }
   const listener = parseListener(given);
   const position = parsePosition(given);
   const shown = what === undefined ? NOTHING : await loadContent(given, terminal, external);
   external.stop();
-  return serve(shown, position, listener, terminal);
+  return serve(shown, position, listener, given, terminal);
 });
 
 interface Listener {
@@ -134,6 +144,7 @@ async function serve(
   shown: StudioContent,
   position: Pick<RunLink, 'edits' | 'at' | 'step'>,
   { port, checkHost }: Listener,
+  given: Arguments,
   terminal: Terminal,
 ): Promise<number> {
   await studioBundle(); // takes seconds in a checkout, so the address is printed only when the page is ready
@@ -147,7 +158,7 @@ async function serve(
   const page = `http://127.0.0.1:${(server.address() as AddressInfo).port}/${query}`;
   const link =
     shown.run === null ? '' : await formatLink({ ...NO_LINK, run: shown.run, seed: shown.seed ?? null, ...position });
-  await terminal.write(`open ${page}${link} in a browser; press Ctrl-C to stop\n`);
+  await printResult(given, terminal, { url: page + link }, `open ${page}${link} in a browser; press Ctrl-C to stop\n`);
   await interrupted;
   server.close();
   server.closeAllConnections();
@@ -172,8 +183,6 @@ async function loadContent(given: Arguments, terminal: Terminal, external: Exter
   }
   if (!existsSync(given.at(0))) requireProtocol(given);
   const subject = subjectOf(given);
-  const other = ['without', 'as-is'].find((flag) => given.has(flag));
-  if (other !== undefined) throw new UsageError(`--${other} requires --seed`);
   const module = given.text('module');
   if (isModule(subject)) {
     refuseModuleFlag(module, subject);

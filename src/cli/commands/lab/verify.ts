@@ -33,8 +33,8 @@ import { readBytes } from '../../input/files.ts';
 import { textOrLatin1 } from '../../input/text-input.ts';
 import { locateFile } from '../../modules/import-module.ts';
 import { isFile, loadModel } from '../../modules/user-model.ts';
+import { didYouMean } from '../../output/did-you-mean.ts';
 import { toJsonLine } from '../../output/json.ts';
-import { didYouMean, similarNames } from '../../output/similar-names.ts';
 import type { Terminal } from '../../terminal.ts';
 import { type DurationRule, SECOND_MS } from '../../values/duration.ts';
 
@@ -174,8 +174,7 @@ function parseIsolation(given: Arguments): IsolationModel {
 }
 
 function unknownModel(name: string): UsageError {
-  const similar = similarNames(name, MODELS).map((model) => `'${model}'`);
-  const hint = didYouMean(similar) ?? `expected ${MODELS.join(', ')}, or a file`;
+  const hint = didYouMean(name, MODELS, (model) => `'${model}'`) ?? `expected ${MODELS.join(', ')}, or a file`;
   return new UsageError(`unknown model '${name}': ${hint}`);
 }
 

@@ -33,7 +33,6 @@ import { clientWords, readSecurity, SECURITY_FLAGS, securityWords, TLS_FLAGS } f
 import { consoleUrl } from '../../output/console-url.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { nextSteps } from '../../output/next-steps.ts';
-import { programName, withProgramName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 
 const MAIN = fileURLToPath(new URL(`../../main${extname(import.meta.url)}`, import.meta.url));
@@ -82,7 +81,7 @@ Example:
     const reporting = {
       json: given.has('json'),
       tlsFlags: clientWords(given),
-      again: `${programName()} up ${given.commandLine({ json: null })}`.trimEnd(),
+      again: `coterie up ${given.commandLine({ json: null })}`.trimEnd(),
       callFlags: called === null ? null : callFlags(given, called),
       consoleUrl: consoleUrl(parseConsoleMode(given), {
         listen: { host: LOCAL_HOST, port: clientPort },
@@ -90,7 +89,7 @@ Example:
       }),
     };
     return runCluster(nodes, terminal, reporting, {
-      ...parseConnectOptions(given, terminal.env),
+      ...parseConnectOptions(given, terminal.env, []),
       tls: given.has('cert'),
     });
   },
@@ -191,13 +190,13 @@ async function runCluster(
     onExit: ({ name, serveFlags, secrets }, { pid, code, signal, isRemoved }) => {
       const how = signal === null ? `with code ${code}` : `on ${signal}`;
       const flags = [...serveFlags, ...secrets.keys().map((flag) => `--${flag}=FILE`)];
-      const advice = isRemoved ? '' : `; to restart it:\n  ${programName()} serve ${shellLine(flags)}`;
+      const advice = isRemoved ? '' : `; to restart it:\n  coterie serve ${shellLine(flags)}`;
       return report({ event: 'exited', name, pid, code, signal }, `${name}: pid ${pid} exited ${how}${advice}\n`);
     },
   });
   const supervise = async (): Promise<never> => {
     const leader = await cluster.start();
-    if (reporting.tlsFlags.length === 0) terminal.warn(withProgramName(`the cluster ${WITHOUT_TLS}`));
+    if (reporting.tlsFlags.length === 0) terminal.warn(`the cluster ${WITHOUT_TLS}`);
     const clients = nodes.map(({ client }) => client);
     const failuresSurvived = Math.floor((clients.length - 1) / 2);
     const text = `ready: leader ${printable(leader)}\n${describeSurvival(clients.length, failuresSurvived)}\n`;

@@ -5,7 +5,6 @@ import { type Command, UsageError } from '../../command.ts';
 import { bareHost } from '../../flags/host-port.ts';
 import { columns } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
-import { programName } from '../../program-name.ts';
 import { DAY_MS, wholeUnits } from '../../values/duration.ts';
 
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
@@ -55,7 +54,7 @@ Example:
     const member = issued.find(({ hosts }) => hosts.length > 0);
     const words =
       member && shellLine([...flagWords('ca', ca), ...flagWords('cert', member.cert), ...flagWords('key', member.key)]);
-    const next = words === undefined ? '' : `\nTo try them on this machine:\n\n  ${programName()} up ${words}\n`;
+    const next = words === undefined ? '' : `\nTo try them on this machine:\n\n  coterie up ${words}\n`;
     return printResult(given, terminal, { ca, crl, issued, revoked }, table + next);
   },
 };

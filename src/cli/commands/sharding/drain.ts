@@ -7,6 +7,7 @@ import { withShards } from '../../flags/shards-access.ts';
 import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
 import { pluralize } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
+import { SuggestedCommands } from '../../output/suggestions.ts';
 
 export const drain: Command = {
   name: 'drain',
@@ -25,16 +26,17 @@ Example:
   run: (given, terminal) =>
     withShards(given, terminal, async (store) => {
       const node = given.at(0);
+      const suggest = new SuggestedCommands(given);
       if ((await store.show()).version === 0)
         throw new CommandFailure(
           'the store is not sharded, so there is nothing to drain; to remove the member, run ' +
-            quotedCommand(shellLine(['coterie', 'member', 'remove', ...argumentWords([node])])),
+            quotedCommand(suggest.client(shellLine(['member', 'remove', ...argumentWords([node])]))),
         );
       await store.change({ type: given.has('cancel') ? 'undrain' : 'drain', node });
       if (given.has('cancel'))
         return printResult(given, terminal, { node, drained: false }, `${printable(node)} stays\n`);
       await store.avoid(node);
-      await store.waitFor((overview) => progressOf(node, overview));
+      await store.waitFor((overview) => progressOf(node, overview, suggest));
       return printResult(
         given,
         terminal,
@@ -44,13 +46,13 @@ Example:
     }),
 };
 
-function progressOf(node: string, { nodes, groups, settings }: Overview): string | null {
+function progressOf(node: string, { nodes, groups, settings }: Overview, suggest: SuggestedCommands): string | null {
   const view = nodes.find((one) => one.node === node);
   if (view === undefined) return null;
   if (!view.isDraining) throw new CommandFailure(`the drain of ${node} was cancelled by another client`);
   if (settings.movesMax === 0)
     throw new CommandFailure(
-      `${node} cannot drain while replica moves are disabled: to allow 8 at a time, run 'coterie shards set --moves 8'`,
+      `${node} cannot drain while replica moves are disabled: to allow 8 at a time, run ${quotedCommand(suggest.client('shards set --moves 8'))}`,
     );
   const held = groups.filter(({ replicas }) => replicas.includes(node));
   if (held.length === 0) return `${node} holds no more replicas and is leaving the core group`;

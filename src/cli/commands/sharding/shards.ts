@@ -1,6 +1,7 @@
 import { ANY_DURATION } from '../../../kernel/duration.ts';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { printable } from '../../../kernel/text/printable.ts';
+import { quotedCommand } from '../../../runtimes/host/shell/words.ts';
 import { describeKey } from '../../../store/api/calls/describe-key.ts';
 import { LEASES } from '../../../store/api/shard.ts';
 import { describeChanges } from '../../../store/server/describe-shards.ts';
@@ -77,10 +78,14 @@ const grow: Command = {
   summary: 'Convert a running store to a sharded store',
   arguments: [],
   flags: {
-    at: { value: 'KEY,…', help: 'Initial split keys (default: chosen from the size of the store)' },
+    at: {
+      value: 'KEY,…',
+      help: 'Initial split keys (default: chosen from the size of the store)',
+      excludes: ['partitions'],
+    },
     partitions: { value: 'N', help: 'Use N hash partitions instead of ranges; N cannot be changed later' },
     ...SETTING_FLAGS,
-    ...HEX_FLAG,
+    hex: { ...HEX_FLAG.hex, requires: 'at' },
     ...ENDPOINT_FLAGS,
   },
   notes: `
@@ -277,7 +282,7 @@ Example:
       if (to.length < least) {
         throw new CommandFailure(
           `group ${group} needs ${least} replicas, but the list has ${to.length}: list every node that should hold a replica, or first ` +
-            `run 'coterie shards set --replicas ${to.length}'`,
+            `run ${quotedCommand(new SuggestedCommands(given).client(`shards set --replicas ${to.length}`))}`,
         );
       }
       await store.change({ type: 'move', group, to });
@@ -371,8 +376,6 @@ function describeGrowth(overview: Overview): string | null {
 
 function parseShardSettings(given: Arguments): Partial<Settings> {
   const [at, dead] = [given.text('at'), given.text('dead-after')];
-  if (at !== undefined && given.has('partitions'))
-    throw new UsageError('--at (ranges) cannot be combined with --partitions (hashing)');
   const all = {
     partitions: given.number('partitions', ANY),
     bounds:

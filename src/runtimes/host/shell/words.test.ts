@@ -4,7 +4,7 @@ import { it } from 'node:test';
 import { skipWithoutPosix } from '../../../../test/support/tools.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { pretendWindows } from '../windows.fixture.ts';
-import { argumentWords, flagWords, programWord, quotedCommand, shellLine, shellWord } from './words.ts';
+import { argumentWords, flagWords, quotedCommand, shellLine, shellWord } from './words.ts';
 
 function readBack(shell: string, words: readonly string[]): string[] {
   const line = shellLine(words);
@@ -35,7 +35,6 @@ it('on Windows, a word is quoted for both PowerShell and cmd.exe', (t) => {
   pretendWindows(t);
   const words = ['--to=a/b.c', 'C:\\a', 'C:\\my data\\', "it's", 'a,b', '@a', '--', '', '{"a":1}'];
   assert.equal(shellLine(words), String.raw`--to=a/b.c "C:\a" "C:\my data\\" "it's" "a,b" "@a" "--" "" "{""a"":1}"`);
-  assert.equal(programWord('C:\\Program Files\\node.exe'), 'C:\\"Program Files"\\node.exe');
 });
 
 it('on Windows, PowerShell expands nothing in a word, and control characters are not printed', (t) => {

@@ -21,11 +21,6 @@ export function shellWord(word: string): string {
   return hasWindowsShell() ? windowsWord(word) : posixWord(word);
 }
 
-/** Quotes the path that starts a command. PowerShell takes a line that starts with a quote for a string. */
-export function programWord(path: string): string {
-  return hasWindowsShell() ? path.replace(/[^\\/]+/g, windowsWord) : posixWord(path);
-}
-
 export function shellLine(words: readonly string[]): string {
   return words.map(shellWord).join(' ');
 }
