@@ -10,6 +10,7 @@ import { ROOT } from '../../test/support/paths.ts';
 import { freePorts } from '../../test/support/ports.ts';
 import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 import { connect } from '../exports/coterie.ts';
+import { loadSecurity } from '../store/server/security.ts';
 import { serveMember } from '../store/server/served.fixture.ts';
 import { EXIT } from './command.ts';
 import { allCommands } from './commands/index.ts';
@@ -32,6 +33,8 @@ function cli(words, changes = {}) {
 await cli(['backup', 'store.backup'], { interrupted: () => new Promise(() => {}) });
 writeFileSync('history.jsonl', '{"process":0,"type":"invoke","f":"read"}\n');
 mkdirSync('continuous');
+await cli(['certs', 'a', '--out', 'tls']);
+const TLS = { ca: 'tls/ca.pem', cert: 'tls/a.pem', key: 'tls/a.key' };
 
 const WRONG = 'wrong!';
 /** Placeholders of text, for which no value but the empty one can be wrong in itself. Any other must refuse `WRONG`. */
@@ -197,9 +200,6 @@ test('an empty value is accepted only as data, as a prefix that deletes nothing,
     'put VALUE',
     'get KEY',
     'watch KEY',
-    'collection list PREFIX',
-    'collection verify PREFIX',
-    'collection repair PREFIX',
     'collection export PREFIX',
     'collection import PREFIX',
     'elect --value',
@@ -257,6 +257,7 @@ test('a value of the wrong type is refused, except by a flag of etcdutl that is 
 
 test('flags that contradict each other, or that the command would ignore, are refused', async () => {
   const http = `http://${served.address}`;
+  const tls = `--ca ${TLS.ca} --cert ${TLS.cert} --key ${TLS.key}`;
   for (const [line, message] of [
     ['del k --all', /--all cannot be combined with KEY/],
     ['del --all --prefix', /--all cannot be combined with --prefix/],
@@ -277,6 +278,8 @@ test('flags that contradict each other, or that the command would ignore, are re
     [`get k --endpoints ${http} --ca c --user ann:secret`, /has http:\/\/, but --ca turns TLS on/],
     [`user list --endpoints ${http} --cert c --key k`, /has http:\/\/, but --cert turns TLS on/],
     [`status --endpoints ${http},https://${served.address}`, /has http:\/\/, but another endpoint's https/],
+    [`serve --client ${http} ${tls}`, /--client has http:\/\/, but --cert/],
+    [`serve --client ${served.address} --join ${http} ${tls}`, /--join has http:\/\/, but --cert/],
     [`restore store.backup --into ${http} --ca c`, /has http:\/\/, but --ca/],
     [`copy ${http} d --ca c`, /has http:\/\/, but --ca/],
     [`copy ${http} ${served.address} --from-ca c`, /has http:\/\/, but --ca/],
@@ -286,6 +289,14 @@ test('flags that contradict each other, or that the command would ignore, are re
     assert.match(stderr, message, line);
     assert.deepEqual([code, stdout], [EXIT.wrongUse, ''], line);
   }
+});
+
+test('a copy uses the TLS flags for the one side that does not start with http://', async () => {
+  await using plain = await serveMember();
+  await using secured = await serveMember(loadSecurity(TLS));
+  await cli(['put', 'k', 'v', '--endpoints', plain.address]);
+  const { stdout, stderr } = await cli(['copy', `http://${plain.address}`, secured.address, '--ca', TLS.ca]);
+  assert.equal(stdout, 'copied 1 key\n', stderr);
 });
 
 test('only --all deletes every key', async () => {

@@ -65,7 +65,7 @@ export function parseConnectOptions(
   const tlsFlag = Object.keys(TLS_FLAGS).find((flag) => given.has(flag));
   if (tlsFlag !== undefined) refuseHttp(addresses.join(), 'an endpoint', `--${tlsFlag}`);
   if (tls) refuseHttp(addresses.join(), 'an endpoint', "another endpoint's https://");
-  return { ...parseTlsOptions(given), ...parseCredentials(given, env), tls };
+  return { ...parseTlsOptions(given), ...parseCredentials(given, env), ...(tls && { tls }) };
 }
 
 /** Connects to the store that the flags select, or opens its directory, runs `use`, and closes the store. */

@@ -21,7 +21,6 @@ export const verify: Command = {
   name: 'collection verify',
   summary: "Compare a collection's indexes with its entries",
   arguments: ['PREFIX'],
-  mayBeEmpty: ['PREFIX'],
   flags: FLAGS,
   notes: `
 Prints one line for each fault, and one for each index. Exits with 1 if it finds a fault. It writes nothing, and
@@ -40,7 +39,6 @@ export const repair: Command = {
   name: 'collection repair',
   summary: "Bring a collection's indexes up to date after raw writes",
   arguments: ['PREFIX'],
-  mayBeEmpty: ['PREFIX'],
   flags: FLAGS,
   notes: `
 Deletes stale index rows and writes missing ones, while other writes go on. It changes no entry, so it only

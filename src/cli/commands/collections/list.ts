@@ -15,7 +15,6 @@ export const list: Command = {
   summary: 'List the collections that have indexes, and the state of each index',
   arguments: [],
   optional: 'PREFIX',
-  mayBeEmpty: ['PREFIX'],
   flags: DATA_FLAGS,
   notes: `
 Prints one line for each index. Its state is ready, building or dropped. An index is building until a build in

@@ -159,7 +159,7 @@ describe('coterie verify', () => {
     const noModel = await file('no-model.js', 'export const x = 1;\n');
     await refused(
       [STALE, '--model', noModel],
-      `${noModel} must export a model, such as \`export const model = { name, init, run }\`; see ${join('docs/lab/histories.md')}`,
+      `${noModel} must export a model, such as \`export const model = { name, init, run }\`; see docs/lab/histories.md`,
     );
     const throwing = await file(
       'throwing.js',

@@ -88,10 +88,7 @@ Example:
         credentials: readSecurity(given).tls?.credentials,
       }),
     };
-    return runCluster(nodes, terminal, reporting, {
-      ...parseConnectOptions(given, terminal.env, []),
-      tls: given.has('cert'),
-    });
+    return runCluster(nodes, terminal, reporting, parseConnectOptions(given, terminal.env, []));
   },
 };
 
