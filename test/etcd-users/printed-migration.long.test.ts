@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { coterie, execute } from '../support/command.ts';
+import { coterie, execute, pasted } from '../support/command.ts';
 import { MAIN } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';
 import { Program } from '../support/program.ts';
@@ -50,7 +50,7 @@ for (const names of sample([['one'], ['one', 'two', 'three']], (each) => each.le
     ];
     const startEtcd = () => members.map((member) => new Program(tool('etcd'), flagsOf(member)));
     const shell = async (line) => {
-      const { code, stderr } = await execute('sh', ['-c', line], { cwd: root });
+      const { code, stderr } = await execute('sh', ['-c', pasted(line)], { cwd: root });
       assert.equal(code, 0, stderr);
     };
     const read = async (member) => JSON.parse(await etcdctl(member, 'get', 'key', '-w', 'json'));

@@ -91,7 +91,6 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     const user = { ...debian, user: '65534:65534', directory: '/tmp' };
     assert.match(await shell(user, `'${home}/bin/coterie' --version`), new RegExp(VERSION));
     // The examples in the help must work as printed.
-    assert.ok((await shell(user, `'${home}/bin/coterie' put --help`)).includes(`  '${home}/bin/coterie' put `));
     await shell(debian, `ln -s '${home}/bin/coterie' /usr/local/bin/`);
     assert.match(await shell(user, 'coterie put --help'), /^ {2}coterie put /m);
 

@@ -39,3 +39,8 @@ export async function execute(
 export function coterie(typed: readonly string[], options: Parameters<typeof execute>[2] = {}): Promise<CommandResult> {
   return execute(process.execPath, [MAIN, ...typed], options);
 }
+
+/** Makes a command that the CLI has printed run these sources, when it is pasted into `sh`. */
+export function pasted(line: string): string {
+  return line.trim().replace(/^coterie /, () => `'${process.execPath}' '${MAIN}' `);
+}

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { coterie, execute } from '../../support/command.ts';
+import { coterie, execute, pasted } from '../../support/command.ts';
 import { MAIN, ROOT } from '../../support/paths.ts';
 import { close, freePorts, listen, portForUp } from '../../support/ports.ts';
 import { isAlive } from '../../support/process-usage.ts';
@@ -33,7 +33,7 @@ describe('the tour', () => {
     const pid = await started.pidOf('a');
     const typed = [
       await started.line(/put greeting/),
-      await started.line(/-- get greeting/),
+      await started.line(/coterie get greeting/),
       await started.line(/etcdctl/),
     ];
     const [put, get, etcdctl] = typed.map((line) => line.trim());
@@ -155,7 +155,7 @@ describe('the tour', () => {
     );
     const called = await coterie(['call', 'get', 'k', '--server', calledAt, '--key', keyFile]);
     assert.deepEqual(called, { code: 0, stdout: 'v\n', stderr: '' });
-    const [typedPut, typedGet] = [await up.line(/put greeting/), await up.line(/(?:--|main\.ts'?) get greeting/)];
+    const [typedPut, typedGet] = [await up.line(/put greeting/), await up.line(/coterie get greeting/)];
     assert.match((await shell(typedPut)).stdout, /^revision \d+\n$/);
     // This is the first member, whether it leads or not: what was printed names the others too.
     process.kill(await up.pidOf('a'), 'SIGKILL');
@@ -205,7 +205,7 @@ describe('the tour', () => {
 
 function shell(line: string | undefined): ReturnType<typeof execute> {
   assert(line !== undefined && line !== '');
-  return execute('sh', ['-c', `cd '${ROOT}' && ${line}`]);
+  return execute('sh', ['-c', `cd '${ROOT}' && ${pasted(line)}`]);
 }
 
 /** Resolves when a process that is not our child is gone. */

@@ -11,7 +11,7 @@ import { Random } from '../../../src/exports/kernel.ts';
 import { frameOf } from '../../../src/runtimes/host/net/frame.ts';
 import { encodeGreeting, PROTOCOL } from '../../../src/runtimes/host/net/handshake.ts';
 import { encodeMessageFrame } from '../../../src/runtimes/host/net/message-frame.ts';
-import { coterie } from '../../support/command.ts';
+import { coterie, pasted } from '../../support/command.ts';
 import { freePorts } from '../../support/ports.ts';
 import { Program } from '../../support/program.ts';
 import { TestNode } from '../../support/servers/cluster.ts';
@@ -51,15 +51,15 @@ test('a member that lost its disk prints the command that replaces it', async (t
   await rm(b.directory, { recursive: true });
   await assert.rejects(b.start(), /before it served/);
   const [, command] = / On this machine, run: (.*)/.exec(await b.complaint(/ On this machine, run: /)) ?? [];
-  const pasted = new Program('sh', ['-c', `exec ${command}`]);
-  t.after(() => pasted.kill());
-  await pasted.during(untilVoters(c.client, 'ab.2c'));
+  const replacement = new Program('sh', ['-c', `exec ${pasted(command)}`]);
+  t.after(() => replacement.kill());
+  await replacement.during(untilVoters(c.client, 'ab.2c'));
   await using replaced = connect(b.client, { discover: false });
   assert.equal((await replaced.get('key'))?.valueText, 'value');
   assert.ok(existsSync(`${join(directory, 'b')}-2`));
 
   await coterie(['member', 'remove', 'b.2', '--endpoints', a.client]);
-  await pasted.kill(); // it has b's ports until it has ended
+  await replacement.kill(); // it has b's ports until it has ended
   await assert.rejects(b.start(), / member "b" has stopped: it was removed from its cluster/);
 });
 
