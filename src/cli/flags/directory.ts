@@ -23,7 +23,6 @@ export function takesDirectory({ flags: { data } }: Command): boolean {
 export function checkDirectoryFlag(given: Arguments): void {
   const directory = given.text('data');
   if (directory === undefined) return;
-  if (directory === '') throw new UsageError('--data must not be empty: give the directory that your program opens');
   if (given.isTyped('endpoints')) throw new UsageError('--data cannot be combined with --endpoints: give only one');
   const flag = CREDENTIAL_FLAGS.find((name) => given.isTyped(name));
   if (flag !== undefined) {

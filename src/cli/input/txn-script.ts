@@ -87,7 +87,7 @@ function deletion(line: Line): Operation {
   if (line.peek() === '""') throw line.error('KEY must not be empty: to delete every key, write del --all');
   if (line.peek() !== '--all') return op.delete(selection(line));
   line.keyword(['--all']);
-  return op.delete({ prefix: '' });
+  return op.delete({ all: true });
 }
 
 function selection(line: Line): Selection {

@@ -51,6 +51,7 @@ export const importCommand: Command = {
   summary: 'Write entries or plain documents to a collection, and maintain its indexes',
   arguments: ['PREFIX'],
   optional: 'FILE',
+  mayBeEmpty: ['PREFIX'],
   flags: {
     'key-field': { value: 'FIELD', help: 'Read plain documents, whose key is in this field, such as _id' },
     overwrite: { help: 'Replace entries that exist with another value, and their TTLs' },

@@ -26,7 +26,7 @@ export function cliAt(address: string): Cli {
 export async function servedCollections(): Promise<{ store: Store; cli: Cli }> {
   const served = await serveMember();
   const store = connect(served.address, LONG_TIMEOUT);
-  beforeEach(() => store.delete({ prefix: '' }));
+  beforeEach(() => store.delete({ all: true }));
   after(async () => {
     await store.close();
     await served[Symbol.asyncDispose]();

@@ -160,13 +160,11 @@ function parseAddOptions(given: Arguments): AddOptions & DebounceOption {
   if (priority !== undefined && !(/^-?\d+$/.test(priority) && Math.abs(Number(priority)) <= PRIORITY_MAX)) {
     throw new UsageError(`--priority must be an integer from -${PRIORITY_MAX} to ${PRIORITY_MAX}: got '${priority}'`);
   }
-  if (group === '') throw new UsageError('--group must not be empty');
   if (group !== undefined && Number(priority ?? 0) !== 0) {
     throw new UsageError(
       '--priority cannot be combined with --group, whose jobs run in the order in which they were added',
     );
   }
-  if (debounceKey === '') throw new UsageError('--debounce-key must not be empty');
   if (debounceKey !== undefined && (id ?? group) !== undefined)
     throw new UsageError(`--debounce-key cannot be combined with ${id === undefined ? '--group' : '--id'}`);
   return {

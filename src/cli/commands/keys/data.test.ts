@@ -52,7 +52,7 @@ test('a backup holds one moment, though all is deleted, compacted and flushed wh
   const before = await everything(store);
   async function* disturbed(): AsyncGenerator<Uint8Array> {
     for await (const chunk of streamBackup(served.member)) {
-      await store.delete({ prefix: '' });
+      await store.delete({ all: true });
       await store.compact((await store.put('later', '')).revision);
       using _flushed = await served.member.pin();
       yield chunk;
@@ -163,7 +163,7 @@ test('keys and leases go from an etcd through directories and a server back to i
   await copy(other, served.address);
   await copy(etcd.address, served.address); // the lease is there already
   await etcdctl(etcd.address, 'lease', 'revoke', lease);
-  await store.delete({ prefix: '' });
+  await store.delete({ all: true });
   // Between two servers nothing but the copy keeps a process going.
   assert.equal((await coterie(['copy', served.address, etcd.address])).stdout, 'copied 2 keys and 1 lease\n');
   assert.deepEqual(await held(), before);

@@ -32,7 +32,7 @@ Example:
   async run(given, terminal) {
     const keys = given.has('all') ? null : parseSelection(given);
     const { deleted, revision } = await withNamespace(given, terminal, async (store) => {
-      const result = await store.delete(keys ?? { prefix: '' });
+      const result = await store.delete(keys ?? { all: true });
       if (result.deleted > 0) await warnOfBypassedIndexes(given, terminal, store, [keys ?? { prefix: '' }]);
       return result;
     });

@@ -150,6 +150,7 @@ function command<Request, Response>(
     name: words.slice(0, 2).join(' '),
     summary,
     arguments: words.slice(2),
+    mayBeEmpty: ['KEY'],
     flags: { ...flags, ...ENDPOINT_FLAGS },
     notes: `\nExample:\n\n  ${example}\n`,
     async run(given, terminal) {
