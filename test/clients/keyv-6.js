@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import Keyv5 from 'keyv';
 import Keyv from 'keyv-6';
 import { open } from '../../src/exports/coterie.ts';
 import { KeyvCoterie } from '../../src/exports/keyv.ts';
@@ -40,4 +41,17 @@ test('clear() leaves the entries of other namespaces', async () => {
   for (const [index, cache] of caches.entries()) await cache.set('key', index);
   await caches[0].clear();
   assert.deepEqual(await Promise.all(caches.map((cache) => cache.get('key'))), [undefined, 1, 2, 3]);
+});
+
+test('instances may share an adapter, which Keyv 5 cannot', async () => {
+  await using store = await open(':memory:');
+  const adapter = new KeyvCoterie(store);
+  const caches = ['a', 'b'].map((namespace) => new Keyv({ store: adapter, namespace }));
+  for (const [index, cache] of caches.entries()) await cache.set('key', index);
+  await caches[0].clear();
+  assert.deepEqual(await Promise.all(caches.map((cache) => cache.get('key'))), [undefined, 1]);
+
+  const shared = new KeyvCoterie(store);
+  new Keyv5({ store: shared, namespace: 'a' });
+  assert.throws(() => new Keyv5({ store: shared, namespace: 'b' }), { code: 'invalidArgument' });
 });

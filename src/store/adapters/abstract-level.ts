@@ -1,14 +1,16 @@
 import { type AbstractDatabaseOptions, AbstractIterator, AbstractLevel } from 'abstract-level';
+import { isRecord } from '../../kernel/is-object.ts';
+import type { OptionTypes } from '../../kernel/options.ts';
 import { NO_BOUND, prefixEnd } from '../client/kv/bytes.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
 import { op } from '../client/kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../client/kv/options/check-options.ts';
 import { scan } from '../client/kv/scan.ts';
 import type { Namespace } from '../facade/store.ts';
 
 export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {
   /** Prefix for all keys. Default: `level/`. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
 }
 
 type Write = ReturnType<typeof op.put> | ReturnType<typeof op.delete>;
@@ -32,18 +34,8 @@ interface Span {
   readonly to?: Uint8Array;
 }
 
-/**
- * The known option names, for warnings about misspelled ones. This adapter reads only `prefix`; abstract-level handles
- * the rest.
- */
-const OPTIONS: OptionNames<CoterieLevelOptions<unknown, unknown> & { passive: never }> = {
-  prefix: true,
-  keyEncoding: true,
-  valueEncoding: true,
-  createIfMissing: true,
-  errorIfExists: true,
-  passive: true,
-};
+/** The adapter's own options. abstract-level passes any other to its hooks, for which plugins define their own. */
+const OPTIONS: OptionTypes<Pick<CoterieLevelOptions<unknown, unknown>, 'prefix'>> = { prefix: 'string' };
 
 /**
  * Writes per nested transaction. A transaction is limited to 128 operations, so a larger batch is split into nested
@@ -70,7 +62,7 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
   #snapshotsTaken: Promise<unknown> = Promise.resolve();
 
   constructor(store: Namespace, options: CoterieLevelOptions<K, V> = {}) {
-    warnOfUnknownOptions('CoterieLevel', options, OPTIONS);
+    checkOptions('CoterieLevel', isRecord(options) ? { prefix: options['prefix'] } : options, OPTIONS);
     const { prefix = 'level/', ...levelOptions } = options;
     super({ encodings: { view: true }, implicitSnapshots: false, permanence: true, has: true }, levelOptions);
     this.#store = store;

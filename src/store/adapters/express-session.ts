@@ -1,19 +1,22 @@
-import { type SessionData, Store as SessionStore } from 'express-session';
+import { types } from 'node:util';
+import { type Session, type SessionData, Store as SessionStore } from 'express-session';
 import { blameNestedValue } from '../../kernel/data/nesting.ts';
+import type { OptionTypes } from '../../kernel/options.ts';
 import { describe } from '../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
 import { compare, op } from '../client/kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../client/kv/options/check-options.ts';
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
 import type { Namespace } from '../facade/store.ts';
+import { everyKeyUnder } from './prefix.ts';
 
 export interface CoterieSessionsOptions {
   /** Prefix for all keys. Default: `sessions/`. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
   /** TTL since the last request, for sessions whose cookie has no `maxAge`. Default: 86400 (one day). */
-  readonly ttlSeconds?: number;
+  readonly ttlSeconds?: number | undefined;
 }
 
 /** The stored JSON form of a session. */
@@ -22,6 +25,8 @@ interface Row {
   readonly endMs?: number | undefined;
   readonly session: SessionData;
 }
+
+type Condition = ReturnType<ReturnType<typeof compare.version>['equals']>;
 
 /**
  * express-session calls `touch` on each request to extend the session. A touch that writes adds this extra fraction of
@@ -33,11 +38,12 @@ const TOUCH_SHARE = 1 / 32;
  * may overshoot the requested one, to allow for concurrent requests and clock skew.
  */
 const TOUCH_TOLERANCE_MS = 1_000;
-const OPTIONS: OptionNames<CoterieSessionsOptions> = { prefix: true, ttlSeconds: true };
+const OPTIONS: OptionTypes<CoterieSessionsOptions> = { prefix: 'string', ttlSeconds: 'number' };
 
 /**
  * An express-session store backed by a `Store`. A session expires at its deadline by this machine's clock. A `touch`
- * can set that deadline up to 1/32 of the TTL late, to save writes.
+ * can set that deadline up to 1/32 of the TTL late, to save writes. A session that was destroyed or has expired
+ * stays so, even if a request that loaded it earlier saves it.
  *
  * @example
  * ```ts
@@ -48,10 +54,15 @@ export class CoterieSessions extends SessionStore {
   readonly #store: Namespace;
   readonly #prefix: string;
   readonly #ttlMs: number;
+  /**
+   * The id of each session object that was loaded or saved. It is saved again only if its key still exists, so that a
+   * slow request cannot undo a logout.
+   */
+  readonly #storedIds = new WeakMap<SessionData, string>();
 
   constructor(store: Namespace, options: CoterieSessionsOptions = {}) {
     super();
-    warnOfUnknownOptions('CoterieSessions', options, OPTIONS);
+    checkOptions('CoterieSessions', options, OPTIONS);
     const { prefix = 'sessions/', ttlSeconds = 24 * 60 * 60 } = options;
     if (!(ttlSeconds > 0)) {
       const got = describe(ttlSeconds);
@@ -63,13 +74,27 @@ export class CoterieSessions extends SessionStore {
   }
 
   get(id: string, done: (error: unknown, session?: SessionData | null) => void): void {
-    const read = async (): Promise<SessionData | null> =>
-      parseLiveRow(await this.#store.get(this.#prefix + id))?.session ?? null;
+    const read = async (): Promise<SessionData | null> => {
+      const row = parseLiveRow(await this.#store.get(this.#prefix + id));
+      return row === null ? null : this.#remember(row.session, id);
+    };
     callBack(read(), done);
   }
 
+  /** express-session copies the result of `get` into the object that it later saves. */
+  override createSession(...[request, loaded]: Parameters<SessionStore['createSession']>): Session & SessionData {
+    const session = super.createSession(request, loaded);
+    const id = this.#storedIds.get(loaded);
+    return id === undefined ? session : this.#remember(session, id);
+  }
+
   set(id: string, session: SessionData, done?: (error?: unknown) => void): void {
-    callBack(this.#write(id, session, this.#deadlineFor(session), null), done);
+    const save = async (): Promise<void> => {
+      const exists = this.#storedIds.get(session) === id ? [compare.version(this.#prefix + id).greaterThan(0)] : [];
+      await this.#write(id, session, this.#deadlineFor(session), exists);
+      this.#remember(session, id);
+    };
+    callBack(save(), done);
   }
 
   override touch(id: string, session: SessionData, done?: (error?: unknown) => void): void {
@@ -84,7 +109,8 @@ export class CoterieSessions extends SessionStore {
       const storedEndMs = row.endMs ?? Number.POSITIVE_INFINITY;
       const isCovered = endMs <= storedEndMs && storedEndMs <= endMs + marginMs + TOUCH_TOLERANCE_MS;
       if (isCovered && cookieAttributes(row.session) === cookieAttributes(session)) return;
-      await this.#write(id, { ...row.session, cookie: session.cookie }, endMs + marginMs, kv.modRevision);
+      const isUnchanged = compare.modRevision(this.#prefix + id).equals(kv.modRevision);
+      await this.#write(id, { ...row.session, cookie: session.cookie }, endMs + marginMs, [isUnchanged]);
     };
     callBack(extend(), done);
   }
@@ -94,7 +120,7 @@ export class CoterieSessions extends SessionStore {
   }
 
   override clear(done?: (error?: unknown) => void): void {
-    callBack(this.#store.delete({ prefix: this.#prefix }), done);
+    callBack(this.#store.delete(everyKeyUnder(this.#prefix)), done);
   }
 
   override length(done: (error: unknown, length?: number) => void): void {
@@ -111,25 +137,32 @@ export class CoterieSessions extends SessionStore {
       const sessions = new Map<string, SessionData>();
       for await (const kv of scan(this.#store, { prefix: this.#prefix })) {
         const row = parseLiveRow(kv);
-        if (row !== null) sessions.set(kv.keyText.slice(this.#prefix.length), row.session);
+        const id = kv.keyText.slice(this.#prefix.length);
+        if (row !== null) sessions.set(id, this.#remember(row.session, id));
       }
       return Object.fromEntries(sessions);
     };
     callBack(read(), done);
   }
 
-  /** @param expectedRevision  writes only if the key still has this mod revision; null writes unconditionally */
-  async #write(id: string, session: SessionData, endMs: number, expectedRevision: number | null): Promise<void> {
+  #remember<Data extends SessionData>(session: Data, id: string): Data {
+    this.#storedIds.set(session, id);
+    return session;
+  }
+
+  async #write(id: string, session: SessionData, endMs: number, compares: readonly Condition[]): Promise<void> {
     const key = this.#prefix + id;
     const text = rowText({ endMs: Number.isFinite(endMs) ? endMs : undefined, session });
     const ttlMs = endMs - Date.now();
-    const isSame = expectedRevision === null ? [] : [compare.modRevision(key).equals(expectedRevision)];
     const write = ttlMs <= 0 ? op.delete(key) : op.put(key, text, { ttlMs: ttlOrForever(ttlMs) });
-    await this.#store.commit({ compares: isSame, success: [write] });
+    await this.#store.commit({ compares, success: [write] });
   }
 
   #deadlineFor({ cookie }: SessionData): number {
-    return cookie?.expires ? new Date(cookie.expires).getTime() : Date.now() + this.#ttlMs;
+    if (!cookie?.expires) return Date.now() + this.#ttlMs;
+    const endMs = new Date(cookie.expires).getTime();
+    if (Number.isNaN(endMs)) throw new InvalidArgumentError("the session's cookie.expires must be a valid date");
+    return endMs;
   }
 }
 
@@ -157,8 +190,15 @@ function callBack<T>(work: Promise<T>, done?: (error: unknown, result?: T) => vo
 
 function rowText(row: Row): string {
   try {
-    return JSON.stringify(row);
+    return JSON.stringify(row, refuseInvalidDate);
   } catch (error) {
     throw blameNestedValue(error);
   }
+}
+
+/** A replacer for `JSON.stringify`, which would write an invalid `Date` as null. */
+function refuseInvalidDate(this: Readonly<Record<string, unknown>>, field: string, value: unknown): unknown {
+  if (value === null && types.isDate(this[field]))
+    throw new InvalidArgumentError(`a session cannot hold an invalid Date: got one in "${field}"`);
+  return value;
 }

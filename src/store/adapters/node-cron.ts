@@ -1,5 +1,6 @@
+import type { OptionTypes } from '../../kernel/options.ts';
 import { compare, op } from '../client/kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../client/kv/options/check-options.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
 import type { Namespace } from '../facade/store.ts';
 
@@ -17,10 +18,10 @@ export interface RunCoordinator {
 
 export interface RunCoordinatorOptions {
   /** Prefix for all keys. Default: `cron/`. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
 }
 
-const OPTIONS: OptionNames<RunCoordinatorOptions> = { prefix: true };
+const OPTIONS: OptionTypes<RunCoordinatorOptions> = { prefix: 'string' };
 
 /**
  * Returns a node-cron run coordinator. Each scheduled run executes on one instance: the first to claim it.
@@ -32,7 +33,7 @@ const OPTIONS: OptionNames<RunCoordinatorOptions> = { prefix: true };
  * ```
  */
 export function runCoordinator(store: Namespace, options: RunCoordinatorOptions = {}): RunCoordinator {
-  warnOfUnknownOptions('runCoordinator', options, OPTIONS);
+  checkOptions('runCoordinator()', options, OPTIONS);
   const { prefix = 'cron/' } = options;
   return {
     async shouldRun(key, ttlMs) {

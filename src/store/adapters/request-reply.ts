@@ -5,7 +5,7 @@ import { CallError, CancelledError, RejectedError, UnknownOutcomeError, Unreacha
 import { createClient, methodName } from '../../rpc/stub.ts';
 import { KeyValue } from '../../rpc/stubs/key_value_pb.ts';
 import type { NativeBackend } from '../client/backends/native.ts';
-import { type ConnectOptions, connectNatively } from '../client/connection.ts';
+import { type ConnectOptions, checkConnectOptions, connectNatively } from '../client/connection.ts';
 import { UnavailableError } from '../client/kv/errors.ts';
 import { keyHandlers } from '../server/services/request-reply/key-value-service.ts';
 
@@ -22,6 +22,7 @@ export function exactlyOnce(
   endpoints?: readonly string[],
   options: ConnectOptions = {},
 ): ClientInterceptor & AsyncDisposable {
+  checkConnectOptions('exactlyOnce()', endpoints ?? [], options);
   let backend: NativeBackend | null = null;
   const intercept: ClientInterceptor = async (call, next) => {
     const method = METHODS.get(call.method);
