@@ -1,6 +1,8 @@
 /** Turns endpoints and connection options into a backend that reaches a cluster. */
 import { randomBytes } from 'node:crypto';
-import { isIP, type Socket } from 'node:net';
+import { isIP, Socket } from 'node:net';
+import type { OptionTypes } from '../../kernel/options.ts';
+import { isBytes } from '../../kernel/realms.ts';
 import { describe } from '../../kernel/text/describe-value.ts';
 import { Channel, OtherProtocolError } from '../../runtimes/host/net/channel.ts';
 import {
@@ -19,27 +21,29 @@ import type { ToClient, ToMember } from '../api/calls/native-messages.ts';
 import { GrpcEndpoint } from './backends/grpc-endpoint.ts';
 import type { ChannelListener, NativeChannel, NativeTransport } from './backends/links.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from './backends/native.ts';
+import { checkProxy, proxyFor } from './backends/proxy.ts';
 import { RemoteBackend } from './backends/remote.ts';
 import { localClock } from './kv/clock.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
 import { positive } from './kv/operations.ts';
+import { checkOptions } from './kv/options/check-options.ts';
 
 export interface ConnectOptions extends TlsOptions {
   /**
-   * Connects with TLS. TLS is also enabled by `ca`, `cert`, `key`, `crl` or an `https://` endpoint, and is disabled if
-   * every endpoint starts with `http://`. Default: false.
+   * Connects with TLS. TLS is also enabled by `ca`, `cert`, `key`, `crl` or an `https://` endpoint. None of these can be
+   * combined with `tls: false` or with an `http://` endpoint. Default: TLS is off unless one of them enables it.
    */
-  readonly tls?: boolean;
+  readonly tls?: boolean | undefined;
   /**
    * Timeout for each call in milliseconds, including retries and failover. Default: 7000. A write that times out
    * rejects with `unknownOutcome`, or with `unavailable` if it was certainly not executed.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * Also connects to the other members that the given endpoints report. Pass false to use only the given endpoints.
    * Default: true.
    */
-  readonly discover?: boolean;
+  readonly discover?: boolean | undefined;
   /**
    * User name, given together with `password`. It is used once authentication is enabled, and tokens are fetched and
    * renewed automatically. Default: none.
@@ -49,11 +53,53 @@ export interface ConnectOptions extends TlsOptions {
   readonly password?: string | undefined;
 }
 
+/** The options that `connect()` and `open()` share. `checkAccess` validates them, because its errors show no secret. */
+export const ACCESS_OPTIONS = {
+  ca: 'custom',
+  cert: 'custom',
+  key: 'custom',
+  crl: 'custom',
+  user: 'custom',
+  password: 'custom',
+} as const;
+
+const CONNECTION_OPTIONS: OptionTypes<Omit<ConnectOptions, keyof typeof ACCESS_OPTIONS>> = {
+  tls: 'boolean',
+  timeoutMs: 'number',
+  discover: 'boolean',
+};
+const PEM_OPTIONS = ['ca', 'cert', 'key', 'crl'] as const;
+
 /**
  * Maximum size of a frame received from a member. It is very large because a reply that lists all keys of a lease is
  * not paginated.
  */
 const FRAME_BYTES_MAX = 2 ** 30;
+
+/** Validates the options of a public call that connects to `endpoints`. */
+export function checkConnectOptions(
+  call: string,
+  endpoints: string | readonly string[],
+  options: ConnectOptions,
+): void {
+  checkOptions(call, options, { ...CONNECTION_OPTIONS, ...ACCESS_OPTIONS });
+  checkAccess(options);
+  if (options.timeoutMs !== undefined) positive(options.timeoutMs, 'timeoutMs');
+  const cause = findTlsCause(endpoints, options);
+  if (cause !== null && options.tls === false)
+    throw new InvalidArgumentError(`"tls" is false, but ${cause} asks for TLS: remove one of them`);
+}
+
+export function checkAccess(options: ConnectOptions): void {
+  parseUser(options);
+  for (const name of PEM_OPTIONS) {
+    const value: unknown = options[name];
+    if (value === undefined || (typeof value === 'string' && value !== '') || isBytes(value)) continue;
+    throw new InvalidArgumentError(
+      `the option "${name}" must be a path, or PEM as text or bytes: got ${describe(value)}`,
+    );
+  }
+}
 
 /** Creates a backend that uses the native protocol, and falls back to gRPC if the endpoints do not support it. */
 export function connectNatively(endpoints: string | readonly string[], options: ConnectOptions): NativeBackend {
@@ -75,6 +121,8 @@ export function socketTransport(credentials: Credentials | null): NativeTranspor
     dial(at, listener) {
       const endpoint = parseEndpoint(at);
       if (endpoint === null) return null;
+      // Only gRPC passes through a proxy. It then carries every call, so that writes and watches take the same route.
+      if (proxyFor(endpoint) !== null) return nativeChannel(new Socket().destroy(new OtherProtocolError()), listener);
       const found = isIP(endpoint.host) === 0 ? lookUp(endpoint.host) : null;
       const resolved = found && Promise.allSettled([found]);
       const socket = dial(endpoint, credentials, found ? { lookup: toLookupOption(() => found) } : {}).unref();
@@ -100,10 +148,11 @@ export function connectBackend(
   options: ConnectOptions,
   credentials: Credentials | null = credentialsFor(endpoints, options),
 ): RemoteBackend {
-  const addresses = toEndpoints(endpoints).map(formatEndpoint);
+  const targets = toEndpoints(endpoints);
+  for (const target of targets) checkProxy(target);
   const timeoutMs = positive(options.timeoutMs ?? CALL_TIMEOUT_MS, 'timeoutMs');
   return new RemoteBackend(
-    addresses,
+    targets.map(formatEndpoint),
     (address, client) => new GrpcEndpoint(address, credentials, { client }),
     timeoutMs,
     localClock,
@@ -119,10 +168,21 @@ export function parseUser({ user, password }: ConnectOptions): { name: string; p
 
 /** Returns the TLS credentials for these endpoints, or null for plaintext connections. */
 export function credentialsFor(endpoints: string | readonly string[], options: ConnectOptions): Credentials | null {
-  const schemes = schemesOf(endpoints);
-  if (schemes.every((scheme) => scheme === 'http')) return null;
-  const { tls, ca, cert, key, crl } = options;
-  return tls || schemes.includes('https') || (ca ?? cert ?? key ?? crl) !== undefined ? new Credentials(options) : null;
+  return findTlsCause(endpoints, options) === null ? null : new Credentials(options);
+}
+
+/**
+ * Returns what asks for TLS, in the words of an error message, or null if nothing does.
+ * @throws InvalidArgumentError  if something does, and an address starts with `http://`
+ */
+export function findTlsCause(addresses: string | readonly string[], options: ConnectOptions): string | null {
+  const schemes = schemesOf(addresses);
+  const option = PEM_OPTIONS.find((name) => options[name] !== undefined) ?? (options.tls ? 'tls' : null);
+  const cause = schemes.includes('https') ? 'an https:// address' : option && `the option "${option}"`;
+  if (cause === null || !schemes.includes('http')) return cause;
+  throw new InvalidArgumentError(
+    `an address starts with http://, which means no TLS, but ${cause} asks for TLS: write https://, or use no TLS at all`,
+  );
 }
 
 /** Parses endpoints, given as an array or separated by commas or spaces. Each may start with `http://` or `https://`. */

@@ -1,12 +1,13 @@
 /** The web console as a request handler for an application's own HTTP server. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { OptionTypes } from '../../kernel/options.ts';
 import { describe } from '../../kernel/text/describe-value.ts';
 import type { Permission } from '../api/auth_pb.ts';
 import { splitConsolePath } from '../api/console.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import { checkCrossSite, hostCheck } from '../api/security/host-check.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../client/kv/options/check-options.ts';
 import type { Namespace } from '../facade/store.ts';
 import type { ConsoleStore } from './context.ts';
 import { readForm } from './form.ts';
@@ -32,7 +33,7 @@ export interface ConsoleOptions {
 /** Answers a request, and never rejects. A request outside `path` goes to `next` if it is given, and otherwise gets a 404. */
 export type ConsoleHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => Promise<void>;
 
-const CONSOLE_OPTIONS: OptionNames<ConsoleOptions> = { path: true, allowWrites: true, allowedHosts: true };
+const CONSOLE_OPTIONS: OptionTypes<ConsoleOptions> = { path: 'string', allowWrites: 'boolean', allowedHosts: 'custom' };
 const PERMISSIONS_MS_MAX = 2_000;
 const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
 
@@ -53,16 +54,14 @@ const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 
  * ```
  */
 export function createConsole(store: Namespace, options: ConsoleOptions = {}): ConsoleHandler {
-  warnOfUnknownOptions('createConsole', options, CONSOLE_OPTIONS);
+  checkOptions('createConsole()', options, CONSOLE_OPTIONS);
   const { path = '/', allowWrites = false, allowedHosts = [] } = options;
   if (!isConsoleStore(store))
     throw new InvalidArgumentError(
       `store must be the awaited result of open() or connect(), or a namespace of it: got ${describe(store)}`,
     );
-  if (typeof path !== 'string' || !/^\/(?!\/)[^?#]*$/.test(path))
+  if (!/^\/(?!\/)[^?#]*$/.test(path))
     throw new InvalidArgumentError(`path must be a path such as "/admin": got ${describe(path)}`);
-  if (typeof allowWrites !== 'boolean')
-    throw new InvalidArgumentError(`allowWrites must be true or false: got ${describe(allowWrites)}`);
   const hostsProblem = allowedHostsProblem(allowedHosts);
   if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);
   const checkHost = hostCheck(allowedHosts, 'the option allowedHosts of createConsole()');

@@ -6,9 +6,8 @@ import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { CertificateAuthority } from '../../../src/store/admin/certificate-authority.ts';
 import { WatchCreate } from '../../../src/store/api/watch_pb.ts';
-import { proxyFor } from '../../../src/store/client/backends/proxy.ts';
-import { connectBackend } from '../../../src/store/client/connection.ts';
-import { collectWarnings } from '../../../src/store/client/kv/warnings.fixture.ts';
+import { checkProxy, proxyFor } from '../../../src/store/client/backends/proxy.ts';
+import { connectBackend, socketTransport } from '../../../src/store/client/connection.ts';
 import { connect } from '../../../src/store/facade/connect.ts';
 import { loadSecurity } from '../../../src/store/server/security.ts';
 import { serveMember } from '../../../src/store/server/served.fixture.ts';
@@ -19,7 +18,7 @@ import { PATIENCE_MS, until } from '../../support/until.ts';
 const REMOTE = 'store.test:2379';
 
 /** Starts a proxy and names it in the environment. `answer` is the loopback port behind every tunnel, or a raw response. */
-async function startProxy(t: TestContext, answer: number | string, variable = 'https_proxy') {
+async function startProxy(t: TestContext, answer: number | string) {
   const requests = [];
   const server = createServer().on('connect', ({ url, headers }, client) => {
     requests.push([url, headers['proxy-authorization']]);
@@ -34,7 +33,7 @@ async function startProxy(t: TestContext, answer: number | string, variable = 'h
   const address = `127.0.0.1:${server.address().port}`;
   const before = process.env;
   const others = Object.entries(before).filter(([name]) => !/_proxy$/i.test(name));
-  process.env = { ...Object.fromEntries(others), [variable]: `http://ann:se%40cret@${address}` };
+  process.env = { ...Object.fromEntries(others), grpc_proxy: `http://ann:se%40cret@${address}` };
   t.after(() => {
     process.env = before;
     server.close();
@@ -57,7 +56,7 @@ function untilAvailable(call) {
 
 test('loopback is never proxied, and no_proxy is read as curl and Go read it', () => {
   const isDirect = (host: string, exceptions: string, variable = 'no_proxy') =>
-    proxyFor({ host, port: 2379 }, { http_proxy: 'http://127.0.0.1:1', [variable]: exceptions }) === null;
+    proxyFor({ host, port: 2379 }, { grpc_proxy: 'http://127.0.0.1:1', [variable]: exceptions }) === null;
   for (const host of ['localhost', 'LocalHost', 'a.localhost', '127.0.0.1', '127.9.8.7', '::1', '::ffff:7f00:1'])
     assert.ok(isDirect(host, ''), host);
   for (const [host, matching, others] of [
@@ -74,24 +73,46 @@ test('loopback is never proxied, and no_proxy is read as curl and Go read it', (
   }
 });
 
-test('a proxy variable that is no http URL is ignored with a warning that leaves out its value', (t) => {
-  const warnings = collectWarnings(t);
-  for (const value of ['socks5://ann:secret@127.0.0.1:1', 'ann:secret@127.0.0.1:1', 'http://ann:1/secret@127.0.0.1:1'])
-    assert.equal(proxyFor({ host: 'store.test', port: 1 }, { grpc_proxy: value }), null);
-  assert.match(JSON.stringify(warnings), /grpc_proxy is ignored/);
-  assert.doesNotMatch(JSON.stringify(warnings), /secret/);
+test('only grpc_proxy names a proxy', () => {
+  for (const variable of ['http_proxy', 'https_proxy', 'HTTP_PROXY', 'HTTPS_PROXY'])
+    assert.equal(proxyFor({ host: 'store.test', port: 1 }, { [variable]: 'http://127.0.0.1:1', grpc_proxy: '' }), null);
 });
 
-for (const variable of ['grpc_proxy', 'https_proxy', 'http_proxy']) {
-  test(`the library and the CLI reach loopback although ${variable} is unusable`, async (t) => {
-    await using served = await serveMember();
-    const proxy = await startProxy(t, 'HTTP/1.1 502 Bad Gateway\r\n\r\n', variable);
-    await using store = connect(`localhost:${served.port}`);
-    await untilAvailable(() => store.status());
-    assert.equal((await runRecorded(['member', 'list', '--endpoints', served.address])).stderr, '');
-    assert.deepEqual(proxy.requests, []);
-  });
-}
+test('a grpc_proxy that is no http URL is refused where it applies, without its value', () => {
+  for (const value of [
+    'socks5://ann:secret@127.0.0.1:1',
+    'ann:secret@127.0.0.1:1',
+    'http://ann:1/secret@127.0.0.1:1',
+  ]) {
+    const refusal = { code: 'invalidArgument', message: /^(?!.*secret).*grpc_proxy must be a URL/ };
+    assert.throws(() => checkProxy({ host: 'store.test', port: 1 }, { grpc_proxy: value }), refusal);
+    checkProxy({ host: 'localhost', port: 1 }, { grpc_proxy: value });
+  }
+});
+
+test('the library and the CLI reach loopback although the proxy is unusable', async (t) => {
+  await using served = await serveMember();
+  const proxy = await startProxy(t, 'HTTP/1.1 502 Bad Gateway\r\n\r\n');
+  await using store = connect(`localhost:${served.port}`);
+  await untilAvailable(() => store.status());
+  assert.equal((await runRecorded(['member', 'list', '--endpoints', served.address])).stderr, '');
+  assert.deepEqual(proxy.requests, []);
+});
+
+test('writes and watches both pass through the proxy, and the client never looks up the host', async (t) => {
+  await using served = await serveMember();
+  await startProxy(t, served.port);
+  const transport = socketTransport(null);
+  const closed = Promise.withResolvers();
+  const channel = transport.dial(REMOTE, { onClosed: closed.resolve });
+  assert.deepEqual([channel.resolved, await closed.promise], [undefined, true]);
+
+  await using store = connect(REMOTE, { timeoutMs: PATIENCE_MS });
+  const { revision } = await untilAvailable(() => store.put('key', 'value'));
+  const events = store.watch('key', { revision })[Symbol.asyncIterator]();
+  assert.equal((await events.next()).done, false);
+  await events.return();
+});
 
 test('another host is reached through the proxy, and TLS checks the name of that host', async (t) => {
   const directory = temporaryDirectory(t);
@@ -122,19 +143,19 @@ for (const [answer, problem] of [
     // A busy machine may need several attempts to get as far as the problem.
     for (let message = ''; !message.includes(problem);) {
       ({ message } = await backend.status(undefined).catch((error) => error));
-      assert.ok(message.includes(`the proxy http://${proxy.address} (https_proxy)`), message);
+      assert.ok(message.includes(`the proxy http://${proxy.address} (grpc_proxy)`), message);
       assert.doesNotMatch(message, /cret/);
     }
   });
 }
 
-test('a watch and the CLI name an unusable proxy', async (t) => {
-  const warnings = collectWarnings(t);
+test('a watch, a write and the CLI name an unusable proxy', async (t) => {
   await startProxy(t, 'HTTP/1.1 403 Forbidden\r\n\r\n');
   const backend = connectBackend([REMOTE], {});
   t.after(() => backend.close());
   const named = /the proxy http:.*add store.test to no_proxy/;
   await assert.rejects(backend.watch(WatchCreate.of({}), t.signal).next(), named);
-  assert.match(JSON.stringify(warnings), named);
+  await using store = connect(REMOTE, { timeoutMs: 500 });
+  await assert.rejects(store.put('key', 'value'), named);
   assert.match((await runRecorded(['member', 'list', '--endpoints', REMOTE])).stderr, named);
 });

@@ -1,10 +1,11 @@
-/** Chooses the HTTP proxy for a gRPC connection from the environment, and opens a tunnel through it. */
+/**
+ * Chooses the HTTP proxy for a gRPC connection, and opens a tunnel through it. Only `grpc_proxy` names one. Unlike
+ * grpc-js, this ignores `http_proxy` and `https_proxy`, which are set for the internet and rarely reach a store.
+ */
 import { BlockList, isIP, type Socket } from 'node:net';
 import { type Endpoint, formatEndpoint, isLoopback, isWildcard } from '../../../runtimes/host/net/endpoint.ts';
-import { warnOnce } from '../kv/warnings.ts';
+import { InvalidArgumentError } from '../kv/errors.ts';
 
-/** The environment variables that name a proxy, in the same order of precedence as in grpc-js. */
-const PROXY_VARIABLES = ['grpc_proxy', 'https_proxy', 'http_proxy'] as const;
 const EXCEPTION_VARIABLES = ['no_grpc_proxy', 'no_proxy', 'NO_PROXY'] as const;
 const HTTP_PORT = 80;
 const TUNNEL_TIMEOUT_MS = 10_000;
@@ -12,10 +13,7 @@ const TUNNEL_TIMEOUT_MS = 10_000;
 export interface HttpProxy {
   /** `host:port` */
   readonly address: string;
-  /**
-   * The proxy's URL without credentials, and the name of the environment variable that it came from, for error
-   * messages.
-   */
+  /** The proxy's URL without credentials, and the variable that it came from, for error messages. */
   readonly description: string;
   /** Value of the Proxy-Authorization header. */
   readonly authorization: string | null;
@@ -23,28 +21,37 @@ export interface HttpProxy {
 
 /** Returns the proxy to use for `target`, or null for a direct connection. */
 export function proxyFor(target: Endpoint, environment: NodeJS.ProcessEnv = process.env): HttpProxy | null {
-  const variable = PROXY_VARIABLES.find((name) => environment[name]);
-  if (variable === undefined) return null;
-  const host = normalizeHost(target.host);
-  if (isLocal(host)) return null;
-  const exceptions = EXCEPTION_VARIABLES.map((name) => environment[name]).find(Boolean) ?? '';
-  if (exceptions.split(/[\s,]+/).some((entry) => matches(entry, { host, port: target.port }))) return null;
-  const url = URL.parse(environment[variable] ?? '');
-  // Also reject a URL with "@" after its host. That happens when the password has an unescaped "/", "?" or "#", which
-  // makes the credentials parse as the host.
-  if (url?.protocol !== 'http:' || `${url.pathname}${url.search}${url.hash}`.includes('@')) {
-    const message = `${variable} is ignored, and gRPC connects directly: it must be a URL such as http://proxy.example:3128`;
-    warnOnce('unusableProxy', variable, message);
-    return null;
-  }
+  const url = isProxied(target, environment) ? parseProxyUrl(environment) : null;
+  if (url === null) return null;
   const { unescape: decode } = process.getBuiltinModule('node:querystring');
   const credentials = Buffer.from(`${decode(url.username)}:${decode(url.password)}`).toString('base64');
   const address = `${url.hostname}:${url.port || HTTP_PORT}`;
   return {
     address,
-    description: `http://${address} (${variable})`,
+    description: `http://${address} (grpc_proxy)`,
     authorization: url.username === '' && url.password === '' ? null : `Basic ${credentials}`,
   };
+}
+
+/** @throws InvalidArgumentError  if `grpc_proxy` applies to `target`, and is malformed. Its value may hold a password */
+export function checkProxy(target: Endpoint, environment: NodeJS.ProcessEnv = process.env): void {
+  if (isProxied(target, environment) && parseProxyUrl(environment) === null)
+    throw new InvalidArgumentError('the variable grpc_proxy must be a URL such as http://proxy.example:3128');
+}
+
+function isProxied(target: Endpoint, environment: NodeJS.ProcessEnv): boolean {
+  if (!environment['grpc_proxy']) return false;
+  const host = normalizeHost(target.host);
+  if (isLocal(host)) return false;
+  const exceptions = EXCEPTION_VARIABLES.map((name) => environment[name]).find(Boolean) ?? '';
+  return !exceptions.split(/[\s,]+/).some((entry) => matches(entry, { host, port: target.port }));
+}
+
+function parseProxyUrl(environment: NodeJS.ProcessEnv): URL | null {
+  const url = URL.parse(environment['grpc_proxy'] ?? '');
+  // Also reject a URL with "@" after its host. That happens when the password has an unescaped "/", "?" or "#", which
+  // makes the credentials parse as the host.
+  return url?.protocol !== 'http:' || `${url.pathname}${url.search}${url.hash}`.includes('@') ? null : url;
 }
 
 /** @param problem  the rest of a sentence that starts with "the proxy …" */
