@@ -104,7 +104,11 @@ test('a new store is refused without credentials, and for a wrong option', async
   const credentials = () => Promise.reject(new Error('hunter2'));
   for (const [backup, code, message] of [
     [{ ...bucket, credentials }, 'directoryEmpty', /backup\.credentials failed/],
-    [{ ...bucket, credentials: KEYS }, 'invalidArgument', /backup\.credentials must be a function: got object/],
+    [
+      { ...bucket, credentials: KEYS },
+      'invalidArgument',
+      /"credentials" of "backup" must be a function: got an object/,
+    ],
     [{ ...bucket, ...KEYS, credentials }, 'invalidArgument', /cannot be combined with backup\.accessKeyId/],
     [{ to: join(root, 'backup'), credentials }, 'invalidArgument', /backup\.credentials is for a bucket/],
   ])

@@ -1,12 +1,9 @@
-// Needs its own process: it changes the working directory, and listens to the warnings of the whole process.
+// Needs its own process: it changes the working directory, and silences the warnings of the whole process.
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync } from 'node:fs';
 import { after, beforeEach, test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../src/exports/coterie.ts';
-import { givenPath } from '../../src/runtimes/host/given-path.ts';
-import { toBackupSettings } from '../../src/store/embedded/options/backup-option.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { ROOT } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';
@@ -15,17 +12,13 @@ import { skipWithoutPosix } from '../support/tools.ts';
 import { eventually } from '../support/until.ts';
 
 const QUOTED = '"s3://id:hunter2@bucket/shop"';
+const NO_FOLDER = /^(?!.*hunter2).* names no existing folder, and the path of a new one must start with/;
 const skip = skipWithoutPosix();
 
-let warnings = [];
-process.removeAllListeners('warning').on('warning', (warning) => warnings.push(warning));
-const messagesOf = (code) => warnings.filter((warning) => warning.code === code).map(({ message }) => message);
+process.removeAllListeners('warning');
 after(() => process.chdir(ROOT));
 const root = temporaryDirectory();
-beforeEach(() => {
-  process.chdir(mkdtempSync(`${root}/`));
-  warnings = [];
-});
+beforeEach(() => process.chdir(mkdtempSync(`${root}/`)));
 
 /** Runs `backup --follow` until it has a backup. */
 function follow(to, { address }, ...flags) {
@@ -35,70 +28,61 @@ function follow(to, { address }, ...flags) {
   return runRecorded(words, { write, interrupted: () => following.promise });
 }
 
-test('a new store and the commands create no mistyped folder, and print no credentials', async () => {
+test('no store or command creates a folder whose path is not clearly local, or prints its credentials', async () => {
   const [port] = await freePorts(1);
-  for (const to of [QUOTED, '~/b', 'b2:bucket', 'backup\r']) {
-    for (const options of [{}, { shared: true }, { name: 'a', cluster: { a: `127.0.0.1:${port}` } }]) {
-      const refusal = { code: 'invalidArgument', message: /^backup\.to (?!.*hunter2).* names a local folder/ };
-      await assert.rejects(open('./data', { ...options, backup: { to } }), refusal);
+  await (await open('./old')).close();
+  await using memory = await open(':memory:');
+  const refusal = { code: 'invalidArgument', message: NO_FOLDER };
+  for (const to of [QUOTED, '~/b', 'b2:bucket', 'backup\r', '$DIR/b', 'undefined', 'my-bucket/shop', ' /mnt/b', '.b']) {
+    for (const options of [{}, { shared: true }, { name: 'a', cluster: { a: `127.0.0.1:${port}` } }])
+      for (const data of ['./new', './old']) await assert.rejects(open(data, { ...options, backup: { to } }), refusal);
+    await assert.rejects(memory.backup(to, { keep: 2 }), refusal);
+    await assert.rejects(memory.backup(`${to}/`), refusal);
+    for (const flags of [['--follow'], ['--take-over'], ['--keep', '3'], ['--every', '1h']]) {
+      const { code, stderr } = await runRecorded(['backup', to, ...flags, '--data', './old']);
+      assert.match(stderr, NO_FOLDER);
+      assert.equal(code, 2);
     }
-    for (const [verb, ...flags] of [
-      ['backup', '--follow', '--data', './data'],
-      ['backup', '--take-over', '--data', './data'],
-      ['backup', '--keep', '3', '--data', './data'],
-      ['restore', '--data', './data'],
-      ['restore', '--max-age', '5m'],
+    for (const flags of [
+      ['--data', './new'],
+      ['--max-age', '5m'],
     ]) {
-      const { code, stderr } = await runRecorded([verb, to, ...flags]);
-      assert.match(stderr, /^(?!.*hunter2).* names a local folder/);
-      assert.equal(code, verb === 'backup' ? 2 : 1);
+      const { code, stderr } = await runRecorded(['restore', to, ...flags]);
+      assert.doesNotMatch(stderr, /hunter2/);
+      assert.equal(code, 1);
     }
   }
-  assert.deepEqual(
-    readdirSync('.').filter((name) => name !== 'data'),
-    [],
-  );
+  for (const options of [{ shared: true }, { name: 'a', cluster: { a: `127.0.0.1:${port}` } }]) {
+    await using store = await open('./old', options);
+    await assert.rejects(store.backup('~/b', { keep: 2 }), refusal);
+  }
+  assert.deepEqual(readdirSync('.'), ['old']);
 });
 
-test('a store with data backs up to a mistyped folder, warns at each start, and is restored from it', {
-  skip,
-}, async () => {
-  await (await open('./data')).close();
+test('an existing folder of any name takes backups, and is restored', { skip }, async () => {
+  mkdirSync(QUOTED, { recursive: true });
   for (const key of ['first', 'second']) {
     await using store = await open('./data', { backup: { to: QUOTED } });
     await store.put(key, '');
   }
-  assert.equal(messagesOf('backupMistyped').length, 2);
-  assert.doesNotMatch(warnings.join(), /hunter2/);
-  const [recent, intact] = [
-    await runRecorded(['restore', QUOTED, '--max-age', '1h']),
-    await runRecorded(['restore', QUOTED, '--check']),
-  ];
-  assert.deepEqual([recent.code, intact.code], [1, 0]);
-  for (const { stderr } of [recent, intact]) assert.match(stderr, /^(?!.*hunter2).* names a local folder/);
-  assert.equal((await runRecorded(['restore', `./${QUOTED}`, '--max-age', '1h'])).code, 0);
-  assert.equal((await runRecorded(['restore', QUOTED, '--data', './restored', '--take-over'])).code, 0);
+  for (const flags of [['--max-age', '1h'], ['--check'], ['--data', './restored', '--take-over']]) {
+    const { code, stdout, stderr } = await runRecorded(['restore', QUOTED, ...flags]);
+    assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stdout + stderr, /hunter2/);
+  }
   await using restored = await open('./restored');
   assert.notEqual(await restored.get('second'), null);
 });
 
-test('backup() warns of a mistyped folder, and still saves there', { skip }, async () => {
+test('backup() creates ./NAME, then continues in NAME, and saves a file under any name', { skip }, async () => {
   await using store = await open(':memory:');
-  for (const path of ['./~/a', 'b']) await store.backup(path, { keep: 2 });
+  for (const path of ['./~/b', '~/b']) await store.backup(path, { keep: 2 });
   await store.backup('shop:latest');
-  await setImmediate();
-  assert.deepEqual(messagesOf('backupMistyped'), []);
-  for (const path of ['~/b', '~/b', 'b\r']) await store.backup(path, { keep: 2 });
-  await store.backup('$DIR/');
-  await setImmediate();
-  assert.deepEqual(
-    messagesOf('backupMistyped').map((message) => message.split(/,| or /)[0]),
-    ['starts with ~', 'has a carriage return', 'starts with a variable'].map((why) => `the path of backup() ${why}`),
-  );
-  assert.deepEqual([readdirSync('~/b').length, readdirSync('b\r').length], [2, 1]);
+  assert.deepEqual([readdirSync('~/b').length, readdirSync('.').sort()], [2, ['shop:latest', '~']]);
 });
 
 test('the commands of a refusal keep the quotes of a path apart from their own', { skip }, async () => {
+  mkdirSync('my backup');
   await using store = await open('old', { backup: { to: 'my backup' } });
   await eventually(async () => (await store.status()).backup?.revision);
   await assert.rejects(open('my data', { backup: { to: 'my backup' } }), {
@@ -108,23 +92,18 @@ test('the commands of a refusal keep the quotes of a path apart from their own',
   });
 });
 
-test('backup --follow creates ./NAME, and then continues in NAME with a warning', { skip }, async () => {
+test('backup --follow creates ./NAME, and then continues in NAME', { skip }, async () => {
   await using member = await serveMember();
-  assert.deepEqual(await follow('./~/b', member), { code: 0, stdout: '', stderr: '' });
-  const { code, stderr } = await follow('~/b', member);
-  assert.match(stderr, /^coterie: warning: the destination starts with ~/);
-  assert.equal(code, 0);
-  const once = (path) => runRecorded(['backup', path, '--endpoints', member.address]);
-  assert.match((await once('~/b')).stderr, /^coterie: warning: PATH starts with ~/);
-  assert.deepEqual([(await once('shop:latest')).stderr, (await once('~/c/file')).code], ['', 2]);
+  for (const to of ['./~/b', '~/b']) assert.deepEqual(await follow(to, member), { code: 0, stdout: '', stderr: '' });
+  const once = async (path) => (await runRecorded(['backup', path, '--endpoints', member.address])).code;
+  assert.deepEqual([await once('~/b'), await once('shop:latest'), await once('~/c/file')], [0, 0, 1]);
 });
 
-test('the option and the flag both warn of a retention that may mean months', async () => {
-  const given = { options: { to: './backup', keep: '6m' }, env: {}, workingDirectory: process.cwd() };
-  assert.equal((await toBackupSettings(given, givenPath('./data'))).keepMs, undefined);
-  await setImmediate();
-  assert.match(messagesOf('backupNotPruned').join(), /^backup\.keep is '6m'.* 6min .* 180d/);
+test('the option and the flag both refuse a retention that may mean months', async () => {
+  const message = /^backup\.keep is '6m'.* 6min .* 180d/;
+  await assert.rejects(open('./data', { backup: { to: './b', keep: '6m' } }), { code: 'invalidArgument', message });
   await using member = await serveMember();
-  assert.match((await follow('./backup', member, '--keep-for', '6m')).stderr, /warning: --keep-for is '6m'.* 180d/);
-  assert.equal((await follow('./backup', member, '--keep-for', '6M')).code, 2);
+  const { code, stderr } = await follow('./b', member, '--keep-for', '6m');
+  assert.match(stderr, /--keep-for is '6m'.* 180d/);
+  assert.deepEqual([code, readdirSync('.')], [2, []]);
 });

@@ -11,7 +11,7 @@ export interface BackupPart {
 
 /** The option `backup` of `open()`. The endpoint, the region and the credentials are only for a bucket. */
 export interface ContinuousBackupOptions {
-  /** A directory, or `s3://BUCKET/PREFIX` for an S3-compatible bucket. */
+  /** `s3://BUCKET/PREFIX` for an S3-compatible bucket, or a directory. A new one starts with `/`, `./`, `../` or a drive. */
   readonly to: string;
   /** How far back a restore must remain possible, such as `'7d'`. Default: nothing is deleted. */
   readonly keep?: string | undefined;

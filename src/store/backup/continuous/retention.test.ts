@@ -2,18 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readRetention } from './retention.ts';
 
-function read(given) {
-  const warnings = [];
-  return [readRetention(given, 'keep', RangeError, (warning) => warnings.push(warning)), ...warnings];
-}
+const read = (given) => readRetention(given, 'keep', RangeError);
 
-test('a retention that may mean months warns, and deletes nothing', () => {
-  for (const given of ['1m', '6m', '36m', '06m', ' 6 m\n', '1.5m']) {
-    const [keepMs, warning] = read(given);
-    assert.equal(keepMs, undefined, given);
-    assert.match(warning, /nothing is deleted/);
-  }
-  assert.match(read('6m')[1], /write 6min for minutes, or 180d for months/);
+test('a retention that may mean months is refused', () => {
+  for (const given of ['1m', '6m', '36m', '06m', ' 6 m\n', '1.5m'])
+    assert.throws(() => read(given), { name: 'RangeError', message: /could mean minutes or months/ }, given);
+  assert.throws(() => read('6m'), /write 6min for minutes, or 180d for months/);
 });
 
 test('any other retention counts as written', () => {
@@ -25,7 +19,7 @@ test('any other retention counts as written', () => {
     '360s': 6,
     '1d': 1440,
   }))
-    assert.deepEqual(read(given), [minutes * 60_000]);
+    assert.equal(read(given), minutes * 60_000);
 });
 
 test('a capital M is refused with both spellings, and so is what is no duration', () => {

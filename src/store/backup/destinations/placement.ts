@@ -31,20 +31,6 @@ export async function checkPlacement(
   return `${subject} is on the same disk as the data directory "${data.name}", so a failure of that disk loses both: use another disk, or a bucket`;
 }
 
-/**
- * Refuses a mistyped path, unless it exists: an earlier release may have backed up there.
- * @param subject  names the flag or option
- * @param mistake  a result of `describeMistake`
- */
-export async function refuseToCreate(
-  path: string,
-  subject: string,
-  mistake: string,
-  ErrorClass: new (message: string) => Error,
-): Promise<void> {
-  if (await stat(path).then(() => false, isMissing)) throw new ErrorClass(`${subject} ${mistake}`);
-}
-
 /** Resolves the links of an absolute path whose end may not exist yet. */
 async function locate(path: string): Promise<{ readonly path: string; readonly device: number }> {
   for (let existing = path; ; existing = dirname(existing)) {

@@ -1,6 +1,6 @@
 /** Checks the options that name a destination, and completes them from AWS's environment variables. */
 import { absolutePath, type GivenPath } from '../../../runtimes/host/given-path.ts';
-import { describeMistake, withoutCredentials } from '../mistyped.ts';
+import { withoutCredentials } from '../folder.ts';
 import { type DestinationOptions, describeUrl } from '../target.ts';
 import { type Credentials, type CredentialsSource, PRINTABLE_LINE, toCredentialsSource } from './credentials.ts';
 
@@ -9,8 +9,6 @@ export type DestinationSettings = DirectorySettings | BucketSettings;
 
 export interface DirectorySettings extends GivenPath {
   readonly kind: 'directory';
-  /** Set if the name was probably meant as something else: see `describeMistake`. */
-  readonly mistake?: string;
 }
 
 export interface BucketSettings {
@@ -75,13 +73,15 @@ export function resolveDestination(options: DestinationOptions, source: OptionSo
   const option = BUCKET_OPTIONS.find((name) => options[name] !== undefined);
   if (option !== undefined)
     throw new ErrorClass(`${names[option]} is for a bucket, but ${names.to} is a directory: write s3://BUCKET/PREFIX`);
-  const directory = { kind: 'directory', path: absolutePath(to, source.workingDirectory), name: to } as const;
-  const mistake = describeMistake(to);
-  return mistake === null ? directory : { ...directory, name: withoutCredentials(to), mistake };
+  return { kind: 'directory', path: absolutePath(to, source.workingDirectory), name: withoutCredentials(to) };
 }
 
 function resolveBucket(options: DestinationOptions, source: OptionSource): BucketSettings {
   const { bucket, folders } = parseBucketUrl(options.to.trim(), source);
+  // An empty endpoint, as from an unset variable, would send the backup to AWS.
+  const empty = (['endpoint', 'region'] as const).find((name) => options[name]?.trim() === '');
+  if (empty !== undefined)
+    throw new source.ErrorClass(`${source.names[empty]} must not be empty: give a value, or leave it out`);
   const region = lookUp('region', options, source);
   if (region !== null && !/^[\w-]+$/.test(region.value))
     throw new source.ErrorClass(`${region.from} must be the name of a region, such as eu-west-1`);

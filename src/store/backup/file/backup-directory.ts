@@ -5,6 +5,7 @@ import { join, resolve, sep } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { sleep } from '../../../runtimes/host/time.ts';
+import { checkNewFolder } from '../folder.ts';
 import { type Backup, explainFileError } from './backup-file.ts';
 import { applyRetention, listBackups, pruneParts, type RetentionReport } from './backup-retention.ts';
 
@@ -17,11 +18,16 @@ export interface BackupLocation extends GivenPath {
 }
 
 /** Finds out whether a path names a file or a directory, which is created if necessary. Returns null for a device or a pipe. */
-export async function prepareLocation({ path, name }: GivenPath, isDirectory: boolean): Promise<BackupLocation | null> {
+export async function prepareLocation(
+  { path, name }: GivenPath,
+  isDirectory: boolean,
+  ErrorClass: new (message: string) => Error,
+): Promise<BackupLocation | null> {
   if (STREAM_LINK.test(resolve(path))) return null;
   const found = await stat(path).catch(() => null);
   if (!(isDirectory || path.endsWith('/') || path.endsWith(sep) || found?.isDirectory()))
     return found === null || found.isFile() ? { path, name, isDirectory: false } : null;
+  await checkNewFolder({ path, name }, "the backup's path", ErrorClass);
   await mkdir(path, { recursive: true, mode: 0o700 }).catch((error) => {
     const remedy = found?.isFile()
       ? 'Choose a directory, not a file'

@@ -1,16 +1,16 @@
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
-import { asGiven, type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
+import { asGiven, givenPath } from '../../../runtimes/host/given-path.ts';
 import type { Backend, BackupOptions, SavedBackup } from '../../client/backends/backend.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive } from '../../client/kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
-import { warn, warnOnce } from '../../client/kv/warnings.ts';
-import { describeMistake } from '../mistyped.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
+import { warn } from '../../client/kv/warnings.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../target.ts';
 import type { Sink } from './sinks.ts';
 import { writeBackup } from './write-backup.ts';
 
-const BACKUP_OPTIONS: OptionNames<BackupOptions> = { keep: true, signal: true };
+const BACKUP_OPTIONS: OptionTypes<BackupOptions> = { keep: 'number', signal: 'signal' };
 const NOT_EMBEDDED =
   "backup() needs a store whose data is in this process, but this store is a client: run 'coterie backup FILE " +
   "--endpoints HOST:PORT' instead, with - as FILE for a pipe, or for etcd 'etcdctl snapshot save FILE'";
@@ -28,7 +28,7 @@ export class Backups {
 
   /** Saves files one at a time, so that each backup prunes those before it. */
   save(path: string | URL, options: BackupOptions): Promise<SavedBackup> {
-    warnOfUnknownOptions('backup', options, BACKUP_OPTIONS);
+    checkOptions('backup()', options, BACKUP_OPTIONS);
     checkPath(path);
     const target = givenPath(path);
     const { keep } = options;
@@ -37,7 +37,6 @@ export class Backups {
     const saved = this.#lastSaved.then(async () => {
       signal.throwIfAborted();
       if (this.#backend.backup === undefined) throw new InvalidArgumentError(NOT_EMBEDDED);
-      if (keep !== undefined || /[/\\]$/.test(target.name)) warnOfMistypedFolder(target);
       const { warnings, ...backup } = await this.#backend.backup(target, { keep, signal });
       for (const warning of warnings) warn('backupsProtected', warning);
       return { ...backup, file: asGiven(backup.file, target) };
@@ -48,7 +47,7 @@ export class Backups {
 
   /** Streams run beside other backups, so that a slow reader delays only its own. */
   stream(sink: Sink, options: BackupOptions): Promise<Omit<SavedBackup, 'file'>> {
-    warnOfUnknownOptions('backup', options, BACKUP_OPTIONS);
+    checkOptions('backup()', options, BACKUP_OPTIONS);
     if (options.keep !== undefined)
       throw new InvalidArgumentError('"keep" needs a directory, but this backup goes to a stream: leave it out');
     if (this.#backend.backupParts === undefined) throw new InvalidArgumentError(NOT_EMBEDDED);
@@ -67,12 +66,6 @@ export class Backups {
   #signalFor({ signal }: BackupOptions): AbortSignal {
     return AbortSignal.any([this.#closing.signal, ...(signal ? [signal] : [])]);
   }
-}
-
-/** The backup still goes there, because a program may rely on that folder. */
-function warnOfMistypedFolder({ name, path }: GivenPath): void {
-  const mistake = describeMistake(name);
-  if (mistake !== null) warnOnce('backupMistyped', path, `the path of backup() ${mistake}`);
 }
 
 function checkPath(path: string | URL): asserts path is string {

@@ -13,7 +13,7 @@ import {
 import { BASE_FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { DirectoryHeldError, DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { isLockFile } from '../../../runtimes/host/directory/lock-claim.ts';
-import { checkLookAlike } from '../../../runtimes/host/directory/look-alike.ts';
+import { checkNewStorePath } from '../../../runtimes/host/directory/new-store-path.ts';
 import { makeDirectory } from '../../../runtimes/host/disk.ts';
 import type { DurableStorage } from '../../../runtimes/host/durable-storage.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -74,7 +74,7 @@ export async function restore(state: InitialState, options: RestoreOptions): Pro
 /** @throws BackupError  if a directory is not empty. Nothing is changed */
 export async function checkDirectories(options: DirectoryOptions): Promise<void> {
   for (const directory of options.directories.values()) await requireUnused(directory, options);
-  for (const directory of options.directories.values()) await checkLookAlike(directory);
+  for (const directory of options.directories.values()) await checkNewStorePath(directory);
 }
 
 async function lockForRestore(directory: string): Promise<DirectoryLock> {
