@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { freePorts } from '../support/ports.ts';
 import { Program } from '../support/program.ts';
-import { until } from '../support/until.ts';
 import { lacksPackages, Project } from './project.ts';
 
 /** Uses the threads of the storage, of a cluster's member and of bcrypt. */
@@ -56,15 +55,11 @@ describe('under a watcher', { skip: lacksPackages }, () => {
     assert.equal(await program.line(/^results|Failed running/), 'results 500000,500000,$2b$', program.complaints);
   });
 
-  it('nodemon restarts for a visible directory, and the flag in the warning ends that', async () => {
+  it('nodemon restarts for a visible directory, and --ignore ends that', async () => {
     const looping = runScript('nodemon app.mjs data');
     await looping.line(/restarting due to changes/);
-    const flag = await until(
-      () => /\[directoryWatched\].* Add (.*) after/.exec(looping.complaints)?.[1],
-      () => `there is no warning in: ${looping.complaints}`,
-    );
     await looping.kill();
-    await assertKeepsRunning(runScript(`nodemon ${flag} app.mjs data`));
+    await assertKeepsRunning(runScript('nodemon --ignore data/ app.mjs data'));
   });
 
   it('nodemon leaves a directory alone whose name starts with a dot', () =>
@@ -73,5 +68,4 @@ describe('under a watcher', { skip: lacksPackages }, () => {
 
 async function assertKeepsRunning(program: Program): Promise<void> {
   assert.equal(await program.line(/restarting|^opened 10$/), 'opened 10');
-  assert.doesNotMatch(program.complaints, /directoryWatched/);
 }

@@ -27,7 +27,7 @@ const openAndClose = (directory, options) =>
     ({ code, message }) => `${code}: ${message}`,
   );
 
-test("when a store's user has changed, each way to open it gives the chown command", { skip }, async (t) => {
+test("when a store's user has changed, each way to open it says so", { skip }, async (t) => {
   const parent = realpathSync(temporaryDirectory(t));
   const [data, link] = [join(parent, 'my data'), join(parent, 'link')];
   const shell = (line) => execFileSync('sh', ['-c', line], { cwd: data });
@@ -40,27 +40,27 @@ test("when a store's user has changed, each way to open it gives the chown comma
     plain: () => openAndClose(link),
     from: async () => (await runRecorded(['backup', join(parent, 'backup'), '--from', link])).stderr,
   };
-  const assertAdvice = (message, uid) => assert.ok(message.includes(`chown -R ${uid} '${data}'`), message);
+  const assertAdvice = (message) => assert.match(message, /run as uid \d+$|Run as the user who owns the store's files/);
   // The other user may be unable to read this checkout, so root loads the code.
   for (const way of Object.values(ways)) await way();
 
   shell(`chown ${OLD_UID} sockets`);
-  assertAdvice(await ways.shared(), 0);
+  assertAdvice(await ways.shared());
   shell(`chown -R ${OLD_UID} .`);
-  assertAdvice(await ways.shared(), 0);
+  assertAdvice(await ways.shared());
 
   for (const modes of ['chmod 700 .', 'chmod 777 . && chmod 644 identity.json', 'chmod -R a+rX .']) {
     shell(modes);
-    for (const way of Object.values(ways)) assertAdvice(await asNewUser(way), NEW_UID);
+    for (const way of Object.values(ways)) assertAdvice(await asNewUser(way));
     shell(`chown -R ${OLD_UID} .`);
   }
 
   // As under an fsGroup, the files are accessible. Only sharing needs their owner.
   shell('chmod -R a+rwX .');
-  for (const way of [ways.shared, ways.data]) assertAdvice(await asNewUser(way), NEW_UID);
+  for (const way of [ways.shared, ways.data]) assertAdvice(await asNewUser(way));
 });
 
-test("another user's directory that visibly holds no store gets no chown command", { skip }, async (t) => {
+test("a new store in another user's directory is refused", { skip }, async (t) => {
   const parent = temporaryDirectory(t);
   chmodSync(parent, 0o755);
   for (const shared of [false, true]) {
@@ -79,26 +79,7 @@ async function storeWithShell(t) {
   return { parent, data, shell: (line) => execFileSync('sh', ['-c', line], { cwd: parent }) };
 }
 
-test("a store below another user's closed folder gets no chown command", { skip }, async (t) => {
-  const { parent, shell } = await storeWithShell(t);
-  shell(`mkdir -m 700 home && chown ${OLD_UID} home && mv data home/own && chown -R ${NEW_UID} home/own`);
-  for (const name of ['own', 'new']) {
-    const directory = join(parent, 'home', name);
-    assert.match(await asNewUser(() => openAndClose(directory)), /^directoryUnusable: .* can write to$/);
-    assert.match(await asNewUser(() => openAndClose(directory, { shared: true })), /owns the store's files$/);
-  }
-});
-
-test("the chown command for another user's closed directory says that it must hold the store", { skip }, async (t) => {
-  const { parent, shell } = await storeWithShell(t);
-  shell(`mkdir -m 700 home && chown ${OLD_UID} home`);
-  for (const shared of [false, true]) {
-    const outcome = await asNewUser(() => openAndClose(join(parent, 'home'), { shared }));
-    assert.match(outcome, /If this directory holds your store, .*chown -R/);
-  }
-});
-
-test("if only some files are another user's, the chown command is the only remedy", { skip }, async (t) => {
+test("if only some files are another user's, the error does not advise a repair", { skip }, async (t) => {
   const { data, shell } = await storeWithShell(t);
   for (const [files, code] of [
     ['wal/*', 'walWrite'],
@@ -109,7 +90,7 @@ test("if only some files are another user's, the chown command is the only remed
     shell(`chown -R ${NEW_UID} data && chown ${OLD_UID} data/${files}`);
     for (const shared of [false, true]) {
       const outcome = await asNewUser(() => openAndClose(data, { shared }));
-      assert.ok(outcome.startsWith(`${code}: `) && outcome.endsWith(`chown -R ${NEW_UID} ${data}`), outcome);
+      assert.ok(outcome.startsWith(`${code}: `) && outcome.includes('chown -R'), outcome);
       assert.doesNotMatch(outcome, /free some space|restore|replace/);
     }
   }

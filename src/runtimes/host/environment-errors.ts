@@ -5,13 +5,17 @@ const FREE_DESCRIPTORS =
   'There are no free file descriptors: close some files or sockets, or raise the limit (ulimit -n), and try again';
 const FREE_SPACE = 'The disk is full: free some space, and try again';
 const FREE_MEMORY = 'There is not enough memory: free some, or raise the limit, and try again';
-const GRANT_ACCESS = "Node's permission model (--permission) denies this: grant it, or run without --permission";
+export const GRANT_ACCESS: string =
+  "Node's permission model (--permission) denies this. Under it, a store needs { shared: true }, an existing directory " +
+  'with --allow-fs-read and --allow-fs-write, and --allow-addons, --allow-worker and --allow-net';
+export const RUN_AS_OWNER = "Run as the user who owns the store's files, or give them to this user with chown -R";
 
 const REMEDIES: ReadonlyMap<unknown, string> = new Map([
   ['EMFILE', FREE_DESCRIPTORS],
   ['ENFILE', FREE_DESCRIPTORS],
   ['ENOSPC', FREE_SPACE],
   ['EDQUOT', FREE_SPACE],
+  ['EACCES', `${RUN_AS_OWNER}. For a new store, choose a directory that this user can write to`],
   ['EROFS', 'The file system is read-only: mount it for writing, or choose another directory'],
   ['ENOMEM', FREE_MEMORY],
   ['ERR_MEMORY_ALLOCATION_FAILED', FREE_MEMORY],

@@ -1,5 +1,5 @@
-import { describeDenial } from '../../runtimes/host/directory/changed-user.ts';
-import { IDENTITY_FILE, readIdentityFile } from '../../runtimes/host/directory/directory.ts';
+import { readIdentityFile } from '../../runtimes/host/directory/directory.ts';
+import { environmentRemedy } from '../../runtimes/host/environment-errors.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import type { Member } from '../server/index.ts';
 import { AdminError } from './errors.ts';
@@ -11,8 +11,8 @@ export async function withOfflineMember<T>(directory: string, use: (member: Memb
   const owner = await ownerAfterMigration(directory);
   if (owner === null) {
     await readIdentityFile(directory).catch((error) => {
-      const denial = describeDenial(directory, IDENTITY_FILE, error);
-      if (denial !== null) throw new AdminError(`cannot read the store in "${directory}": ${denial}`);
+      const remedy = environmentRemedy(error);
+      if (remedy !== null) throw new AdminError(`cannot read the store in "${directory}": ${error.message}. ${remedy}`);
     });
     throw new AdminError(`no store found in "${directory}": expected a data directory, or a server as HOST:PORT`);
   }

@@ -84,7 +84,7 @@ test('a node that cannot start advises a restore only for what may be damage', (
     assert.doesNotMatch(messageFor(new Error('failed', { cause: systemError(code) })), DAMAGE_ADVICE, code);
 });
 
-test('under the permission model, open() names the missing flags and creates nothing', POSIX, async (t) => {
+test('under the permission model, open() names the flags that it needs and creates nothing', POSIX, async (t) => {
   const cwd = temporaryDirectory(t);
   const program = `${IMPORT_OPEN}
     for (const options of ${JSON.stringify(await Promise.all(Object.values(MODES).map((optionsOf) => optionsOf())))})
@@ -93,8 +93,7 @@ test('under the permission model, open() names the missing flags and creates not
   const { stdout, stderr } = await execute(process.execPath, [...flags, '-e', program], { cwd });
   const errors = stdout.trim().split('\n');
   assert.equal(errors.length, 3, stderr);
-  for (const error of errors)
-    explains(/"\.\/data".*--permission.*Add --allow-addons --allow-worker/)(JSON.parse(error));
+  for (const error of errors) explains(/"\.\/data".*--permission.*--allow-addons, --allow-worker/)(JSON.parse(error));
   assert.deepEqual(readdirSync(cwd), []);
 });
 

@@ -70,7 +70,7 @@ describe('the embedded store', () => {
   it('refuses a timeoutMs that is not a positive integer, before it creates anything', async () => {
     const directory = join(parent, 'data');
     for (const timeoutMs of [0, -1, 1.5, Number.NaN, '5000', null])
-      await assert.rejects(open(directory, { timeoutMs }), { code: 'invalidArgument', message: /^timeoutMs must be/ });
+      await assert.rejects(open(directory, { timeoutMs }), { code: 'invalidArgument', message: /timeoutMs.* must be/ });
     assert.equal(existsSync(directory), false);
   });
 

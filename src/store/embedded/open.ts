@@ -1,30 +1,19 @@
 import { errorMessage } from '../../kernel/realms.ts';
 import { printable } from '../../kernel/text/printable.ts';
 import { type DataPath, dataPath } from '../../runtimes/host/directory/data-path.ts';
-import { type Endpoint, formatEndpoint, schemesOf } from '../../runtimes/host/net/endpoint.ts';
+import { GRANT_ACCESS } from '../../runtimes/host/environment-errors.ts';
 import { WITHOUT_TLS } from '../api/security/options.ts';
 import type { BackupSettings } from '../backup/uploader/hosted-uploader.ts';
 import type { Backend } from '../client/backends/backend.ts';
-import { toEndpoint } from '../client/connection.ts';
 import { DirectoryError, InvalidArgumentError } from '../client/kv/errors.ts';
-import { warnOnce } from '../client/kv/warnings.ts';
 import { BackedStore } from '../facade/backed-store.ts';
-import { connectStore } from '../facade/connect.ts';
 import { type OpenSettings, simulatedConnect } from '../facade/simulated-connect.ts';
 import type { Store } from '../facade/store.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { checkDescriptors } from './descriptors.ts';
 import type { MemberSettings } from './member/embedded.ts';
+import type { ClusterSettings } from './options/cluster-option.ts';
 import { MEMORY, type OpenOptions, type OpenRequest, parseOpenOptions } from './options/open-options.ts';
-import type { OpenedKind } from './permissions.ts';
-
-/** The option `cluster`, parsed. */
-interface Cluster {
-  readonly members: ReadonlyMap<string, Endpoint>;
-  readonly tls: boolean;
-}
-
-const CLIENT_IGNORES_CONSOLE = `open() ignores "console" in a client: mount createConsole() from 'coterie/console' instead`;
 
 /**
  * Opens a store inside this process, creating its data directory if needed. An acknowledged write survives a crash of
@@ -41,9 +30,10 @@ const CLIENT_IGNORES_CONSOLE = `open() ignores "console" in a client: mount crea
  * The store keeps the process alive only while a call is in flight, and it is safe to exit without closing it.
  * With the option `backup`, writes that await their upload also keep it alive, for at most ten seconds.
  *
+ * @throws InvalidArgumentError if an option is unknown or contradicts another
  * @throws InUseError if a process already has the directory open, unless both pass `shared`; the message names the process
  * @throws DirectoryError if the directory is not writable, belongs to another member, has an unsupported format, or is
- *   corrupt, or if it is empty although the destination of `backup` holds a backup
+ *   corrupt. Also if it has no store, and its path is not allowed for a new one or the destination of `backup` holds a backup
  * @throws CertificateError if `ca`, `cert`, `key` or `crl` is invalid, or the certificate is not valid for a member
  * @throws MemberError if this instance cannot join the cluster, for example because its port is in use or its data
  *   belongs to another cluster
@@ -59,19 +49,7 @@ const CLIENT_IGNORES_CONSOLE = `open() ignores "console" in a client: mount crea
 export async function open(directory: string, options: OpenOptions = {}): Promise<Store> {
   const request = parseOpenOptions(directory, options);
   request.signal?.throwIfAborted();
-  if (simulatedConnect()) warnOfSimulatedOptions(request);
-  if (options.cluster === undefined) return await openAlone(request);
-  const cluster = parseCluster(options.cluster);
-  const address = options.name === undefined ? undefined : cluster.members.get(options.name);
-  return await (address === undefined
-    ? openClient(request, cluster, options.name)
-    : openInstance(request, cluster, address));
-}
-
-function warnOfSimulatedOptions({ console, metrics, backup }: OpenRequest): void {
-  for (const [option, value] of Object.entries({ console: console.at, metrics, backup })) {
-    if (value !== null) warnOnce('unknownOption', `simulated ${option}`, `open() ignores "${option}" in a simulation`);
-  }
+  return await (request.cluster === null ? openAlone(request) : openInstance(request, request.cluster));
 }
 
 /** Opens a store with a single member. */
@@ -81,8 +59,8 @@ async function openAlone(request: OpenRequest): Promise<Store> {
   if (simulated) return simulated.open(simulatedSettings(request, null));
   if (request.directory === MEMORY) return new BackedStore(await startEmbedded(request, null, null));
   const directory = findDirectory(request);
+  checkProcess(directory, request);
   const kind = request.isShared ? 'shared' : 'embedded';
-  await checkProcess(directory, kind);
   // Of the processes that share a directory, only the one that becomes its owner needs the disk thread.
   if (kind === 'shared') return await openDirectory(request, directory, kind);
   const { withEarlyDiskThread } = await import('../../runtimes/host/disk-thread/connections.ts');
@@ -135,9 +113,7 @@ async function startEmbedded(
 }
 
 async function startShared(request: OpenRequest, directory: DataPath, backup: BackupSettings | null): Promise<Backend> {
-  const { name, console, metrics, onConsole, signal, timeoutMs } = request;
-  const { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory } = request.access;
-  const access = { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory }; // an unknown option may not be cloneable
+  const { name, console, metrics, access, onConsole, signal, timeoutMs } = request;
   const options = { directory, name, settings: memberSettings(request), console, metrics, backup, access, onConsole };
   const { openShared } = await import('./shared/open-shared.ts');
   return await openShared(options, signal, timeoutMs);
@@ -148,68 +124,27 @@ function memberSettings(request: OpenRequest): MemberSettings {
   return { keepHistory, memoryBytes, hasDefaultMemory, requestLimits, monitoredNamespaces, ...consensus };
 }
 
-/** For an instance whose name is not in `cluster`. */
-async function openClient(request: OpenRequest, { members, tls }: Cluster, name: string | undefined): Promise<Store> {
-  const { directory, access, timeoutMs } = request;
-  if (!simulatedConnect() && (await hasData(findDirectory(request)))) {
-    const which = name === undefined ? '"name" is not set' : `the name "${name}" is not in "cluster"`;
-    const remedy = `set "name" to its member (one of ${[...members.keys()].join(', ')}), or use another directory for a client`;
-    throw new InvalidArgumentError(`"${directory}" contains a member's data, but ${which}: ${remedy}`);
-  }
-  warnOfBecomingClient(name, [...members.keys()]);
-  if (request.console.at !== null) warnOnce('unknownOption', 'console', CLIENT_IGNORES_CONSOLE);
-  if (request.metrics !== null)
-    warnOnce('unknownOption', 'metrics', 'open() ignores "metrics" in a client: scrape the members instead');
-  if (request.backup !== null)
-    warnOnce('unknownOption', 'backup', 'open() ignores "backup" in a client: pass it to the instances in "cluster"');
-  return connectStore([...members.values()].map(formatEndpoint), {
-    ...access,
-    tls,
-    ...(timeoutMs !== undefined && { timeoutMs }),
-  });
-}
-
 /** Starts this instance's member in a thread, and waits until it has joined the cluster. */
-async function openInstance(request: OpenRequest, { members, tls }: Cluster, address: Endpoint): Promise<Store> {
-  const { name, listen, timeoutMs, console, metrics, access, signal, onConsole } = request;
-  checkInstanceOptions(request, tls);
+async function openInstance(request: OpenRequest, { members, listen }: ClusterSettings): Promise<Store> {
+  const { name, timeoutMs, console, metrics, access, signal, onConsole } = request;
   const simulated = simulatedConnect();
   if (simulated) {
     refuseName(checkNewName(name));
     return simulated.open(simulatedSettings(request, members));
   }
   const directory = findDirectory(request);
-  await checkProcess(directory, 'instance');
+  checkProcess(directory, request);
   await checkDirectory(directory);
   // The stricter rules for new names do not apply to an existing directory, which keeps its name.
   if (!(await hasData(directory))) refuseName(checkNewName(name));
   const backup = await parseBackup(request, directory);
   signal?.throwIfAborted();
-  const settings = { ...memberSettings(request), listen: listen === undefined ? address : toEndpoint(listen) };
+  const settings = { ...memberSettings(request), listen };
   const options = { directory, name, settings, timeoutMs, console, metrics, backup, access };
   const { ThreadedBackend } = await import('./member/threaded.ts');
   const backend = await ThreadedBackend.start({ type: 'instance', instances: members }, options, signal, onConsole);
   if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
   return await createStore(backend, backup);
-}
-
-function parseCluster(addresses: Readonly<Record<string, string>>): Cluster {
-  const members = new Map(Object.entries(addresses).map(([member, at]) => [member, toEndpoint(at)]));
-  return { members, tls: schemesOf(Object.values(addresses)).includes('https') };
-}
-
-function checkInstanceOptions({ directory, listen, access }: OpenRequest, tls: boolean): void {
-  if (directory === MEMORY)
-    throw new InvalidArgumentError(
-      'a cluster member must store its data on disk: pass a directory instead of ":memory:"',
-    );
-  if (access.cert !== undefined) return;
-  if (tls)
-    throw new InvalidArgumentError(
-      '"cluster" has https:// addresses, but no certificate is set: pass cert, key and ca',
-    );
-  if (schemesOf(listen ?? []).includes('https'))
-    process.emitWarning('listen starts with https://, but TLS is off: give cert, key and ca', 'Coterie');
 }
 
 function simulatedSettings(request: OpenRequest, cluster: OpenSettings['cluster']): OpenSettings {
@@ -240,33 +175,24 @@ function unusable(cause: unknown): DirectoryError {
   return new DirectoryError('directoryUnusable', errorMessage(cause), { cause });
 }
 
-async function hasData(directory: DataPath): Promise<boolean> {
-  const { ownerAfterMigration } = await import('../migrations/index.ts');
-  return (await ownerAfterMigration(directory)) !== null;
+/** Runs before a member joins a cluster, which it would otherwise do with an empty directory. */
+async function checkDirectory(directory: DataPath): Promise<void> {
+  const { checkNewStorePath } = await import('../../runtimes/host/directory/new-store-path.ts');
+  await checkNewStorePath(directory).catch((cause) => Promise.reject(unusable(cause)));
 }
 
 /** Checks that this process has the descriptors and permissions that a store needs. */
-async function checkProcess(directory: DataPath, kind: OpenedKind): Promise<void> {
+function checkProcess(directory: DataPath, { isShared }: OpenRequest): void {
   checkDescriptors(directory);
-  if (process.permission !== undefined) {
-    const { checkPermissions } = await import('./permissions.ts');
-    await checkPermissions(directory, kind);
-  }
+  // Without the network, a shared store would wait for an owner that it cannot reach.
+  const scopes = isShared ? ['addon', 'worker', 'net'] : ['addon', 'worker'];
+  if (scopes.some((scope) => process.permission?.has(scope) === false))
+    throw new DirectoryError('directoryUnusable', `cannot open "${directory.name}". ${GRANT_ACCESS}`);
 }
 
-/** Runs before a member joins a cluster, which it would otherwise do with an empty directory. */
-async function checkDirectory(directory: DataPath): Promise<void> {
-  const { checkLookAlike } = await import('../../runtimes/host/directory/look-alike.ts');
-  const warning = await checkLookAlike(directory).catch((cause) => Promise.reject(unusable(cause)));
-  if (warning !== null) warnOnce('lookAlikeDirectory', directory.name, warning);
-  const { warnOfDevelopmentTools } = await import('./development-tools.ts');
-  await warnOfDevelopmentTools(directory);
-}
-
-function warnOfBecomingClient(name: string | undefined, members: readonly string[]): void {
-  const cause = name === undefined ? '"name" is undefined' : `the name "${name}" is not in "cluster"`;
-  const remedy = `set "name" to one of ${members.join(', ')}, or call connect() if a client is intended`;
-  warnOnce('notAMember', String(name), `open() returns a client that stores no data, because ${cause}: ${remedy}`);
+async function hasData(directory: DataPath): Promise<boolean> {
+  const { ownerAfterMigration } = await import('../migrations/index.ts');
+  return (await ownerAfterMigration(directory)) !== null;
 }
 
 function refuseName(problem: string | null): void {

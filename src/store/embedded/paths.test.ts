@@ -65,7 +65,7 @@ for (const [mode, optionsOf] of sample(Object.entries(MODES), ([mode]) => mode =
     await using store = await open('.data', await optionsOf());
     assert.equal((await store.backup('./one.backup')).file, './one.backup');
     await assert.rejects(store.backup('./missing/file'), /cannot write "\.\/missing\/file"/);
-    const saving = store.backup('backups/');
+    const saving = store.backup('./backups/');
     process.chdir(other);
     const { file } = await saving;
     assert.deepEqual(readdirSync(join(own, 'backups')), [basename(file)]);
@@ -87,8 +87,6 @@ test('errors show the directory as it was given', async (t) => {
     await assert.rejects(refusal('./.data', { shared: true }), /directory "\.\/\.data" is in use/);
   }
   await assert.rejects(refusal('./.data', { name: 'b' }), /directory "\.\/\.data" belongs to node "a"/);
-  await assert.rejects(refusal('./.data\u200b'), /"\.\/\.data\\u200b" holds no store, and looks like "\.data"/);
-  await assert.rejects(refusal('./.data', { cluster: { b: '127.0.0.1:1' } }), /"\.\/\.data" contains a member's data/);
 });
 
 test('a path with ".." after a link finds its store beside the link, or else beside the target', POSIX, async (t) => {

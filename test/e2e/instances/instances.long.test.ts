@@ -79,7 +79,7 @@ describe('the instances of a service', () => {
     const at = (member: string): Instance => new Instance(member, join(directory, name, member), cluster);
     const made = [at('a'), at('b'), at('c')] as const;
     instances = made;
-    store = await open(join(directory, 'nobody'), { cluster, timeoutMs: PATIENCE_MS });
+    store = connect(Object.values(cluster), { timeoutMs: PATIENCE_MS });
     return made;
   }
 
@@ -201,8 +201,7 @@ describe('the instances of a service', () => {
     });
     await assert.rejects(open(b.directory, { name: 'd', cluster }), {
       code: 'invalidArgument',
-      message:
-        /contains a member's data, but the name "\w+" is not in "cluster": set "name" to its member \(one of a, b, c\)/,
+      message: /name must be one of the names in "cluster" \(a, b, c\): got 'd'/,
     });
     await assert.rejects(open(a.directory, { name: 'c', cluster }), { name: 'InUseError', code: 'inUse' });
     await assert.rejects(open(':memory:', { name: 'c', cluster }), { code: 'invalidArgument' });

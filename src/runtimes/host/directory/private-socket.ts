@@ -16,9 +16,8 @@ import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { isError, tryRemove } from '../disk.ts';
-import { environmentRemedy } from '../environment-errors.ts';
+import { environmentRemedy, RUN_AS_OWNER } from '../environment-errors.ts';
 import type { GivenPath } from '../given-path.ts';
-import { adviseChown } from './changed-user.ts';
 import { DirectoryError } from './directory.ts';
 import type { DirectoryGuard } from './guard.ts';
 import { listenOn, type StopListening, withAddress } from './lock-socket.ts';
@@ -91,7 +90,7 @@ async function preparePrivateFolder(directory: GivenPath, folder: string): Promi
     // is not new at a later start, but that start has already been refused for the owner of the identity file.
     if (found.isDirectory() && !isOwn && !isNew) {
       const problem = `cannot share "${directory.name}", because its folder "${FOLDER}" belongs to uid ${found.uid}`;
-      throw new DirectoryError('directoryUnusable', `${problem}. ${adviseChown(directory.path)}`);
+      throw new DirectoryError('directoryUnusable', `${problem}. ${RUN_AS_OWNER}`);
     }
     if (!found.isDirectory() || !isOwn) throw new Error(`"${folder}" is not a folder of this user`);
     await chmod(folder, 0o700);

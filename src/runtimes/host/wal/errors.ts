@@ -75,7 +75,7 @@ export class WalWriteError extends Error {
   override readonly name = 'WalWriteError';
   readonly code = 'walWrite';
 
-  constructor(what: string, cause: unknown, remedy: string = remedyFor(cause)) {
-    super(`cannot ${what}: ${errorMessage(cause)}. ${remedy}`, { cause });
+  constructor(what: string, cause: unknown) {
+    super(`cannot ${what}: ${errorMessage(cause)}. ${remedyFor(cause)}`, { cause });
   }
 }

@@ -16,13 +16,11 @@
  *
  * See format.ts for the bytes, and recovery.ts for what happens after a crash.
  */
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import { unpooled } from '../../../kernel/data/unpooled.ts';
 import { asError } from '../../../kernel/realms.ts';
-import { describeDenial } from '../directory/changed-user.ts';
-import { IDENTITY_FILE } from '../directory/directory.ts';
 import { type Disk, FULL_RETRY_MS, isError, isFullDisk, isOutOfDescriptors } from '../disk.ts';
 import { type UnreadableTail, WalCorruptError, WalMissingError, WalWriteError } from './errors.ts';
 import {
@@ -157,8 +155,7 @@ export class Wal {
       return { wal, records: new Map([...recovered.live].map(([process, { records }]) => [process, records])) };
     } catch (error) {
       if (error instanceof WalCorruptError || error instanceof WalMissingError) throw error;
-      const denial = describeDenial(dirname(options.directory), IDENTITY_FILE, error) ?? undefined;
-      throw new WalWriteError(`open the write-ahead log in "${options.directory}"`, causeOf(error), denial);
+      throw new WalWriteError(`open the write-ahead log in "${options.directory}"`, causeOf(error));
     }
   }
 

@@ -259,7 +259,6 @@ test('a simulation ignores the option', async () => {
   await simulate({ seed: 1 }, (cluster) =>
     cluster.run('app', async () => (await open('data', { backup: { to } })).close()),
   );
-  assert.match(await warningOf('unknownOption'), /ignores "backup" in a simulation/);
   assert.equal(existsSync(to), false);
 });
 
@@ -270,10 +269,11 @@ test('a wrong option is refused before anything is created, and no secret is sho
   symlinkSync(parent, link);
   for (const [backup, expected, data = directory] of [
     ['s3://key:hunter2@shop', /backup must be false, or an object .*: got string/],
-    [{ to: undefined }, /backup\.to must be a string: got undefined/],
+    [{ to: undefined }, /backup\.to must be a directory or .*: got undefined/],
     [{ to: 's3://key:hunter2@shop' }, /must not contain credentials/],
-    [{ to: 's3://shop', secretAccessKey: ['hunter2'] }, /backup\.secretAccessKey must be a string: got object/],
-    [{ to, keep: 7 }, /backup\.keep must be a duration with a unit/],
+    [{ to: 's3://shop', secretAccessKey: ['hunter2'] }, /"secretAccessKey" of "backup" must be a string: got an array/],
+    [{ to, keep: 7 }, /"keep" of "backup" must be a string/],
+    [{ to: 's3://shop', endpoint: '' }, /backup\.endpoint must not be empty/],
     [{ to, keep: '7' }, /7 needs a unit/],
     [{ to, intervalMs: 0 }, /backup\.intervalMs must be a whole number/],
     [{ to: join(directory, 'backup') }, /must be outside the data directory/],

@@ -9,20 +9,20 @@ import { isInUse } from '../../backup/continuous/ownership.ts';
 import { readRetention } from '../../backup/continuous/retention.ts';
 import { contactMemoryFor } from '../../backup/destinations/bucket-contact.ts';
 import { openDestination } from '../../backup/destinations/open.ts';
-import { checkPlacement, refuseToCreate } from '../../backup/destinations/placement.ts';
+import { checkPlacement } from '../../backup/destinations/placement.ts';
 import {
   type DestinationSettings,
   isAtAws,
   type OptionSource,
   resolveDestination,
 } from '../../backup/destinations/settings.ts';
+import { checkNewFolder } from '../../backup/folder.ts';
 import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../backup/target.ts';
 import type { BackupSettings } from '../../backup/uploader/hosted-uploader.ts';
 import { destinationIdOf } from '../../backup/uploader/local-record.ts';
 import { createProgressMemory } from '../../backup/uploader/shared-progress.ts';
 import { DirectoryError, InvalidArgumentError } from '../../client/kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
-import { warn, warnOnce } from '../../client/kv/warnings.ts';
+import { warnOnce } from '../../client/kv/warnings.ts';
 import { needsMigration } from '../../migrations/index.ts';
 import type { MemberKind } from '../../server/index.ts';
 
@@ -31,54 +31,32 @@ export interface GivenBackup extends Pick<OptionSource, 'env' | 'workingDirector
   readonly options: ContinuousBackupOptions;
 }
 
-const TEXT_OPTIONS = {
+const NAMES = {
   to: 'backup.to',
   endpoint: 'backup.endpoint',
   region: 'backup.region',
   accessKeyId: 'backup.accessKeyId',
   secretAccessKey: 'backup.secretAccessKey',
   sessionToken: 'backup.sessionToken',
+  credentials: 'backup.credentials',
 } as const;
-const OPTIONS: OptionNames<ContinuousBackupOptions> = {
-  to: true,
-  keep: true,
-  intervalMs: true,
-  endpoint: true,
-  region: true,
-  accessKeyId: true,
-  secretAccessKey: true,
-  sessionToken: true,
-  credentials: true,
-};
 
-/** Validates the option, and warns of a destination that would be lost with the store. Makes no request. */
+/** Validates the option's values, and warns of a destination that would be lost with the store. Makes no request. */
 export async function toBackupSettings(given: GivenBackup, directory: DataPath): Promise<BackupSettings> {
   const { options, ...environment } = given;
-  warnOfUnknownOptions('open: backup', options, OPTIONS);
-  for (const [option, name] of Object.entries(TEXT_OPTIONS)) {
-    const value: unknown = Reflect.get(options, option);
-    // Only the type is shown, because the value may hold a secret.
-    if (typeof value !== 'string' && (value !== undefined || option === 'to'))
-      throw new InvalidArgumentError(`${name} must be a string: got ${value === null ? 'null' : typeof value}`);
-  }
-  const { credentials } = options;
-  if (credentials !== undefined && typeof credentials !== 'function') {
-    const got = credentials === null ? 'null' : typeof credentials;
-    const remedy = 'Give fixed keys as backup.accessKeyId and backup.secretAccessKey';
-    throw new InvalidArgumentError(`backup.credentials must be a function: got ${got}. ${remedy}`);
-  }
-  const names = { ...TEXT_OPTIONS, credentials: 'backup.credentials' };
+  if (options.to === undefined)
+    throw new InvalidArgumentError('backup.to must be a directory or s3://BUCKET/PREFIX: got undefined');
+  const source = { ...environment, names: NAMES, ErrorClass: InvalidArgumentError };
   const settings = {
     progress: createProgressMemory(),
     intervalMs: toIntervalMs(options.intervalMs),
-    keepMs: toKeepMs(options.keep),
-    destination: withContact(resolveDestination(options, { ...environment, names, ErrorClass: InvalidArgumentError })),
+    keepMs: options.keep === undefined ? undefined : readRetention(options.keep, 'backup.keep', InvalidArgumentError),
+    destination: withContact(resolveDestination(options, source)),
   };
   const { destination } = settings;
-  const mistake = destination.kind === 'directory' ? destination.mistake : undefined;
-  if (mistake !== undefined) warn('backupMistyped', `backup.to ${mistake}`);
+  if (destination.kind === 'directory') await checkNewFolder(destination, NAMES.to, InvalidArgumentError);
   const warning = await checkPlacement(destination, directory, InvalidArgumentError);
-  if (warning !== null && mistake === undefined) warnOnce('backupOnSameDisk', warning, warning);
+  if (warning !== null) warnOnce('backupOnSameDisk', warning, warning);
   return { ...settings, destinationId: destinationIdOf(destination) };
 }
 
@@ -92,13 +70,6 @@ function toIntervalMs(given: number | undefined): number | undefined {
   throw new InvalidArgumentError(`backup.intervalMs must be ${rule}: got ${describe(given)}`);
 }
 
-function toKeepMs(given: string | undefined): number | undefined {
-  if (given === undefined) return undefined;
-  if (typeof given === 'string')
-    return readRetention(given, 'backup.keep', InvalidArgumentError, (message) => warn('backupNotPruned', message));
-  throw new InvalidArgumentError(`backup.keep must be a duration with a unit, such as '7d': got ${describe(given)}`);
-}
-
 interface NewStore {
   readonly directory: DataPath;
   readonly name: string;
@@ -110,7 +81,6 @@ interface NewStore {
  * next attempt is refused too. It never restores the backup instead, because in a rolling deploy, where the old store
  * still runs, that would fork the store.
  * @throws DirectoryError  `directoryEmpty`
- * @throws InvalidArgumentError  if the store would create a folder with a mistyped name
  */
 export async function checkNewStore(
   { destination: settings }: BackupSettings,
@@ -119,8 +89,6 @@ export async function checkNewStore(
 ): Promise<void> {
   const { directory } = store;
   if (await holdsStore(directory)) return;
-  if (settings.kind === 'directory' && settings.mistake !== undefined)
-    await refuseToCreate(settings.path, 'backup.to', settings.mistake, InvalidArgumentError);
   const empty = `the data directory "${directory.name}" holds no store`;
   let refusal: string;
   try {

@@ -1,10 +1,11 @@
 /** The `console` option of `open()`. */
 
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ConsoleMode } from '../../api/console.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
 
 export interface OpenConsoleOptions {
   /**
@@ -12,7 +13,7 @@ export interface OpenConsoleOptions {
    * options apply to the console on the instance's own port.
    */
   readonly port?: number | undefined;
-  /** The address to listen on. Any other than loopback needs `cert` and `key`, or `insecure`. Default: `127.0.0.1`. */
+  /** The address at which `port` listens. Any other than loopback needs `cert` and `key`, or `insecure`. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
   /** Allows changing jobs, queues and crons, editing keys and revoking leases. Default: false. */
   readonly allowWrites?: boolean | undefined;
@@ -31,7 +32,12 @@ export interface ConsoleSettings {
   readonly at: Endpoint | null;
 }
 
-const OPTIONS: OptionNames<OpenConsoleOptions> = { port: true, host: true, allowWrites: true, onListening: true };
+const OPTIONS: OptionTypes<OpenConsoleOptions> = {
+  port: 'number',
+  host: 'string',
+  allowWrites: 'boolean',
+  onListening: 'function',
+};
 const PORT_MAX = 65_535;
 
 export function toConsoleSettings(
@@ -44,15 +50,13 @@ export function toConsoleSettings(
     throw new InvalidArgumentError(
       `console must be a port such as 8080, { port, host, allowWrites } or false: got ${describe(given)}`,
     );
-  warnOfUnknownOptions('open: console', options, OPTIONS);
-  const { port, host = '127.0.0.1', allowWrites = false, onListening }: OpenConsoleOptions = options;
-  if (typeof allowWrites !== 'boolean')
-    throw new InvalidArgumentError(`console.allowWrites must be true or false: got ${describe(allowWrites)}`);
-  if (typeof host !== 'string' || host === '')
+  checkOptions('"console"', options, OPTIONS);
+  const { port, host = '127.0.0.1', allowWrites = false }: OpenConsoleOptions = options;
+  if (host === '')
     throw new InvalidArgumentError(`console.host must be an address such as "127.0.0.1": got ${describe(host)}`);
-  if (onListening !== undefined && typeof onListening !== 'function')
-    throw new InvalidArgumentError(`console.onListening must be a function: got ${describe(onListening)}`);
   const mode = allowWrites ? 'write' : 'read';
+  if (port === undefined && options.host !== undefined)
+    throw new InvalidArgumentError('console.host is the address of a port of its own: also set console.port');
   if (port === undefined && hasCluster) return { mode, at: null };
   if (port === undefined || !Number.isInteger(port) || port < 0 || port > PORT_MAX)
     throw new InvalidArgumentError(

@@ -5,7 +5,12 @@ import { open } from '../../../exports/coterie.ts';
 test('open() refuses a domain that is not one name', async () => {
   for (const option of ['domain', 'leaderDomain']) {
     const message = new RegExp(`^${option} must be the name of one domain`);
-    for (const value of ['', 'east/', 'east,west', ['east'], null])
+    for (const value of [['east'], null])
+      await assert.rejects(open(':memory:', { [option]: value }), {
+        code: 'invalidArgument',
+        message: /must be a string/,
+      });
+    for (const value of ['', 'east/', 'east,west'])
       await assert.rejects(open(':memory:', { [option]: value }), { code: 'invalidArgument', message });
   }
 });

@@ -33,7 +33,8 @@ test('keepHistory takes a duration or an object, and refuses what is ambiguous',
     ['1M', /'M' is ambiguous/],
     ['0s', /minimum is 1ms/],
     ['-1h', /without a sign/],
-    [{ hours: 1 }, /neither field/],
+    [{ hours: 1 }, /no option "hours"/],
+    [{}, /neither field/],
     [{ revisions: 0 }, /positive integer/],
   ] as const) {
     await assert.rejects(open(':memory:', { keepHistory } as OpenOptions), { name: 'InvalidArgumentError', message });

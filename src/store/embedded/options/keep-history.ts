@@ -3,6 +3,7 @@ import { describe } from '../../../kernel/text/describe-value.ts';
 import type { RetentionPolicy } from '../../api/member-status.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive } from '../../client/kv/operations.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
 
 const FORMS = "a duration with a unit, such as '1h', or { revisions: N } or { seconds: N }";
 
@@ -16,6 +17,7 @@ export function toRetentionPolicy(given: string | RetentionPolicy | undefined): 
   if (typeof given !== 'object' || given === null) {
     throw new InvalidArgumentError(`keepHistory must be ${FORMS}: got ${describe(given)}`);
   }
+  checkOptions('"keepHistory"', given, { revisions: 'number', seconds: 'number' });
   const { revisions, seconds }: { revisions?: number; seconds?: number } = given;
   if (revisions === undefined) {
     if (seconds !== undefined) return { seconds: positive(seconds, 'keepHistory.seconds') };

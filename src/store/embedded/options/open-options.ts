@@ -1,5 +1,6 @@
 /** The options of `open()`, and their validation. */
 
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { workingDirectory } from '../../../runtimes/host/given-path.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -8,14 +9,14 @@ import { monitoredNamespacesProblem } from '../../api/namespace-prefix.ts';
 import { allowedHostsProblem } from '../../api/security/allowed-hosts.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import type { ContinuousBackupOptions } from '../../backup/target.ts';
-import type { ConnectOptions } from '../../client/connection.ts';
+import { ACCESS_OPTIONS, type ConnectOptions, checkAccess } from '../../client/connection.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive } from '../../client/kv/operations.ts';
 import type { CallOptions } from '../../client/kv/options/call-options.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
-import { warnOnce } from '../../client/kv/warnings.ts';
+import { checkOptions } from '../../client/kv/options/check-options.ts';
 import type { RequestLimits } from '../../machine/validate.ts';
 import type { GivenBackup } from './backup-option.ts';
+import { type ClusterSettings, toClusterSettings } from './cluster-option.ts';
 import { type ConsoleSettings, type OpenConsoleOptions, toConsoleSettings } from './console-option.ts';
 import { toDomainSettings } from './domain-options.ts';
 import { toRetentionPolicy } from './keep-history.ts';
@@ -30,9 +31,9 @@ export interface OpenOptions
     Omit<ConnectOptions, 'timeoutMs' | 'discover' | 'tls'> {
   /**
    * Timeout for each call in milliseconds, as for `connect()`. It does not limit `open()` itself. A write that times out
-   * rejects with `unknownOutcome`, or with `unavailable` if it was certainly not executed. Default: 5000, and 7000 for an
-   * instance that becomes a client. With `shared`, by default a call waits for up to a minute while an owner responds or
-   * takes over. The timeout does not count the wait behind a burst of calls, so use a `signal` for a firm deadline.
+   * rejects with `unknownOutcome`, or with `unavailable` if it was certainly not executed. Default: 5000. With `shared`,
+   * by default a call waits for up to a minute while an owner responds or takes over.
+   * The timeout does not count the wait behind a burst of calls, so use a `signal` for a firm deadline.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -48,11 +49,10 @@ export interface OpenOptions
   readonly name?: string | undefined;
   /**
    * The `host:port` of each member by name, used for both peer and client traffic. Pass the same value on all
-   * instances. An instance whose `name` is not listed becomes a client and stores no data. Default: a single member
-   * with no port.
+   * instances. It must list this instance's `name`. Default: a single member with no port.
    */
   readonly cluster?: Readonly<Record<string, string>> | undefined;
-  /** Address to listen on, such as `0.0.0.0:2380` behind a proxy. Default: this member's address in `cluster`. */
+  /** Address to listen on, such as `0.0.0.0:2380` behind a proxy. Used only with `cluster`. Default: this member's address there. */
   readonly listen?: string | undefined;
   /**
    * This instance's failure domain, such as a region or zone. Domains nest, as in `'east/zone-1'`. A sharded store
@@ -118,39 +118,46 @@ export interface OpenOptions
   readonly monitoredNamespaces?: readonly string[] | undefined;
 }
 
-const OPEN_OPTIONS: OptionNames<OpenOptions> = {
-  timeoutMs: true,
-  shared: true,
-  name: true,
-  cluster: true,
-  listen: true,
-  domain: true,
-  leaderDomain: true,
-  keepHistory: true,
-  backup: true,
-  memory: true,
-  maxRequestBytes: true,
-  reads: true,
-  electionTimeoutMs: true,
-  heartbeatIntervalMs: true,
-  hashCheckIntervalMs: true,
-  console: true,
-  metrics: true,
-  monitoredNamespaces: true,
-  ca: true,
-  cert: true,
-  key: true,
-  crl: true,
-  clientCertAuth: true,
-  insecure: true,
-  allowedHosts: true,
-  user: true,
-  password: true,
-  signal: true,
+const OPEN_OPTIONS: OptionTypes<Omit<OpenOptions, keyof typeof ACCESS_OPTIONS>> = {
+  timeoutMs: 'number',
+  shared: 'boolean',
+  name: 'string',
+  cluster: 'custom',
+  listen: 'string',
+  domain: 'string',
+  leaderDomain: 'string',
+  keepHistory: 'custom',
+  backup: 'custom',
+  memory: 'custom',
+  maxRequestBytes: 'custom',
+  reads: ['lease', 'quorum'],
+  electionTimeoutMs: 'number',
+  heartbeatIntervalMs: 'number',
+  hashCheckIntervalMs: 'number',
+  console: 'custom',
+  metrics: 'custom',
+  monitoredNamespaces: 'custom',
+  clientCertAuth: 'boolean',
+  insecure: 'boolean',
+  allowedHosts: 'custom',
+  signal: 'signal',
+};
+
+const BACKUP_OPTIONS: OptionTypes<ContinuousBackupOptions> = {
+  to: 'string',
+  keep: 'string',
+  intervalMs: 'number',
+  endpoint: 'string',
+  region: 'string',
+  accessKeyId: 'string',
+  secretAccessKey: 'string',
+  sessionToken: 'string',
+  credentials: 'function',
 };
 
 /** The directory name that selects an in-memory store. */
 export const MEMORY = ':memory:';
+const MEMBER_NEEDS_DISK = 'needs a directory: a member must store its data on disk, and not in ":memory:"';
 
 /** The arguments of `open()` after validation, with their defaults. */
 export interface OpenRequest {
@@ -159,10 +166,10 @@ export interface OpenRequest {
   readonly isShared: boolean;
   /** Undefined for the default, which depends on the kind of store. */
   readonly timeoutMs: number | undefined;
-  readonly listen: string | undefined;
+  readonly cluster: ClusterSettings | null;
   readonly access: ConnectOptions & SecurityOptions & GivenTlsOptions;
   readonly keepHistory: ReturnType<typeof toRetentionPolicy>;
-  /** Validated later, by code that is loaded only for it. */
+  /** Its values are validated later, by code that is loaded only for it. */
   readonly backup: GivenBackup | null;
   readonly memoryBytes: number;
   readonly hasDefaultMemory: boolean;
@@ -176,13 +183,14 @@ export interface OpenRequest {
 }
 
 export function parseOpenOptions(directory: string, options: OpenOptions): OpenRequest {
-  warnOfIgnoredOptions(options);
+  checkOptions('open()', options, { ...OPEN_OPTIONS, ...ACCESS_OPTIONS });
+  checkAccess(options);
   const {
     timeoutMs,
     shared = false,
     name = 'a',
     cluster,
-    listen,
+    listen: _,
     domain,
     leaderDomain,
     signal,
@@ -203,15 +211,17 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     throw new InvalidArgumentError(`directory must be a path or ":memory:": got ${describe(directory)}`);
   }
   refuseOption('shared', sharedProblem(shared, directory, cluster !== undefined));
+  refuseOption('cluster', cluster !== undefined && directory === MEMORY ? MEMBER_NEEDS_DISK : null);
   refuseOption('backup', backupProblem(backup, directory));
-  refuseOption('allowedHosts', allowedHostsProblem(access.allowedHosts ?? []));
+  if (backup !== false) checkOptions('"backup"', backup, BACKUP_OPTIONS);
+  if (access.allowedHosts !== undefined) refuseOption('allowedHosts', allowedHostsProblem(access.allowedHosts));
   refuseOption('monitoredNamespaces', monitoredNamespacesProblem(monitoredNamespaces));
   return {
     directory,
     name,
     isShared: shared,
     timeoutMs: timeoutMs === undefined ? undefined : positive(timeoutMs, 'timeoutMs'),
-    listen,
+    cluster: toClusterSettings(options),
     access: { ...access, workingDirectory: workingDirectory() },
     keepHistory: toRetentionPolicy(keepHistory),
     backup: backup ? { options: { ...backup }, env: { ...process.env }, workingDirectory: workingDirectory() } : null,
@@ -234,8 +244,7 @@ function refuseOption(name: keyof OpenOptions, problem: string | null): void {
   if (problem !== null) throw new InvalidArgumentError(`${name} ${problem}`);
 }
 
-function sharedProblem(shared: unknown, directory: string, hasCluster: boolean): string | null {
-  if (typeof shared !== 'boolean') return `must be true or false: got ${describe(shared)}`;
+function sharedProblem(shared: boolean, directory: string, hasCluster: boolean): string | null {
   if (!shared) return null;
   if (hasCluster) return 'cannot be combined with "cluster": let the other processes connect() to its addresses';
   return directory === MEMORY ? 'needs a directory: a store in ":memory:" belongs to one process' : null;
@@ -246,13 +255,7 @@ function backupProblem(backup: unknown, directory: string): string | null {
   // Only the type is shown, because a URL may hold a secret.
   if (typeof backup !== 'object' || backup === null)
     return `must be false, or an object such as { to: 's3://BUCKET/PREFIX' }: got ${backup === null ? 'null' : typeof backup}`;
+  if ('credentials' in backup && typeof backup.credentials === 'string')
+    return 'takes a function as "credentials": give fixed keys as backup.accessKeyId and backup.secretAccessKey';
   return directory === MEMORY ? 'needs a directory: a store in ":memory:" is a new one at each start' : null;
-}
-
-function warnOfIgnoredOptions(options: OpenOptions): void {
-  const { cluster, name = '', listen } = options;
-  const isClient = cluster !== undefined && !Object.hasOwn(cluster, name);
-  warnOfUnknownOptions('open', options, isClient ? { ...OPEN_OPTIONS, discover: true } : OPEN_OPTIONS);
-  if (cluster !== undefined || listen === undefined) return;
-  warnOnce('unknownOption', 'listen', 'open() ignores "listen" without "cluster": a single-member store opens no port');
 }

@@ -7,9 +7,9 @@ test('open() takes a read mode and an election timeout, and refuses invalid ones
   await store.put('key', 'value');
   assert.notEqual(await store.get('key'), null);
   for (const [options, message] of [
-    [{ hashCheckIntervalMs: '1h' }, /hashCheckIntervalMs must be a number/],
-    [{ reads: 'fast' }, /reads must be 'lease' or 'quorum'/],
-    [{ electionTimeoutMs: '1s' }, /electionTimeoutMs must be a whole number of milliseconds/],
+    [{ hashCheckIntervalMs: '1h' }, /"hashCheckIntervalMs" of open\(\) must be a number/],
+    [{ reads: 'fast' }, /"reads" of open\(\) must be one of 'lease', 'quorum'/],
+    [{ electionTimeoutMs: 1.5 }, /electionTimeoutMs must be a whole number of milliseconds/],
     [{ electionTimeoutMs: 100, heartbeatIntervalMs: 50 }, /at least 5 times heartbeatIntervalMs/],
   ])
     await assert.rejects(open(':memory:', options), { name: 'InvalidArgumentError', message });

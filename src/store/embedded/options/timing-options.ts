@@ -12,8 +12,6 @@ export function toTimingSettings(
 ): Pick<StoreNodeOptions, 'reads' | 'timing'> & { readonly hashCheckIntervalMs: number | undefined } {
   if (hashCheckIntervalMs !== undefined && !(Number.isFinite(hashCheckIntervalMs) && hashCheckIntervalMs >= 0))
     throw new InvalidArgumentError(`hashCheckIntervalMs must be a number from 0: got ${describe(hashCheckIntervalMs)}`);
-  if (reads !== undefined && reads !== 'lease' && reads !== 'quorum')
-    throw new InvalidArgumentError(`reads must be 'lease' or 'quorum': got ${describe(reads)}`);
   const election = { name: 'electionTimeoutMs', ms: electionTimeoutMs };
   const heartbeat = { name: 'heartbeatIntervalMs', ms: heartbeatIntervalMs };
   return { reads, hashCheckIntervalMs, timing: electionTiming(election, heartbeat, InvalidArgumentError) };

@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { adviseChown, describeDenial } from '../../../runtimes/host/directory/changed-user.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { IDENTITY_FILE, type Identity, readOwner } from '../../../runtimes/host/directory/directory.ts';
 import { isError, isMissing } from '../../../runtimes/host/disk.ts';
+import { environmentRemedy, RUN_AS_OWNER } from '../../../runtimes/host/environment-errors.ts';
 import { DirectoryError } from '../../client/kv/errors.ts';
 import { needsMigration } from '../../migrations/index.ts';
 
@@ -21,15 +21,14 @@ export async function findOtherUser(directory: DataPath): Promise<number | null>
   const ownUid = process.geteuid?.();
   const file = await stat(join(directory.path, IDENTITY_FILE)).catch((cause: Error) => {
     if (isMissing(cause) || isError(cause, 'ENOTDIR')) return null;
-    const remedy = describeDenial(directory.path, IDENTITY_FILE, cause) ?? "Run as the user who owns the store's files";
+    const remedy = environmentRemedy(cause) ?? RUN_AS_OWNER;
     const message = `cannot use "${directory.name}": ${cause.message}. ${remedy}`;
     throw new DirectoryError('directoryUnusable', message, { cause });
   });
   if (ownUid === undefined || file === null || file.uid === ownUid) return null;
   if (ownUid === ROOT_UID) return file.uid;
   const problem = `the store in "${directory.name}" belongs to uid ${file.uid}, but this process runs as uid ${ownUid}`;
-  const remedy = `run as the user who owns the store's files. ${adviseChown(directory.path)}`;
-  throw new DirectoryError('directoryUnusable', `${problem}: ${remedy}`);
+  throw new DirectoryError('directoryUnusable', `${problem}. ${RUN_AS_OWNER}`);
 }
 
 /** Returns the identity of a store that this version can open without creating or migrating it. */

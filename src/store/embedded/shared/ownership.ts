@@ -1,7 +1,6 @@
 /** Makes this process the owner of a shared directory that has none, if it may be. */
 
 import { asError } from '../../../kernel/realms.ts';
-import { adviseChown } from '../../../runtimes/host/directory/changed-user.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { lockDirectory, readOwner } from '../../../runtimes/host/directory/directory.ts';
 import { DirectoryHeldError, findHolder } from '../../../runtimes/host/directory/lock.ts';
@@ -121,7 +120,7 @@ export class Ownership {
       return { isTakeover: false, error: notExecuted(`${noOwner}, and this command needs one: start your service`) };
     const uid = await findOtherUser(directory);
     if (uid !== null) {
-      const message = `${noOwner}, and only the user who owns its files may open it: start your service, or run as uid ${uid}. ${adviseChown(directory.path)}`;
+      const message = `${noOwner}, and only the user who owns its files may open it: start your service, or run as uid ${uid}`;
       return { isTakeover: false, error: new DirectoryError('directoryUnusable', message) };
     }
     await this.#start(occasion, await this.#prepare(occasion));

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { decode } from '../../../kernel/data/decode.ts';
 import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import { DirectoryError } from '../../../runtimes/host/directory/directory.ts';
-import { isError } from '../../../runtimes/host/disk.ts';
 import { environmentRemedy } from '../../../runtimes/host/environment-errors.ts';
 import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { findDataFileFault } from '../../../runtimes/host/lmdb/check.ts';
@@ -80,8 +79,7 @@ const DATABASE_PREFIX = 'storage/';
 
 export function damaged(path: string, problem: string, cause?: unknown): DirectoryError {
   const what = `cannot migrate the data of release 0.1 in "${path}": ${problem}`;
-  const remedy =
-    environmentRemedy(cause) ?? (isError(cause, 'EACCES') ? "Run as the user who owns the store's files" : null);
+  const remedy = environmentRemedy(cause);
   if (remedy !== null) return new DirectoryError('directoryUnusable', `${what}. ${remedy}`, cause);
   return new DirectoryError('directoryFormat', `${what}. Restore the directory from a copy`, cause);
 }
