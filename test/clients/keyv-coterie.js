@@ -1,4 +1,4 @@
-// Runs our store for Keyv under Keyv's own suite.
+// Runs our store for Keyv under Keyv's own suite. One of its tests gives two namespaces one adapter, which ours refuses.
 import { after } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
 import { KeyvCoterie } from '../../src/store/adapters/keyv.ts';
