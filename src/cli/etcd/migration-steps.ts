@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { IDENTITY_FILE } from '../../runtimes/host/directory/directory.ts';
-import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
+import { checkNewStorePath } from '../../runtimes/host/directory/new-store-path.ts';
 import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import { describeMixedData, holdsEtcdData, type Migration } from '../../store/etcd/etcd-data.ts';
 import type { Arguments } from '../arguments.ts';
@@ -16,7 +16,7 @@ const SNAPSHOT_FILE = 'etcd-snapshot.db';
 export async function checkServeDirectory(given: Arguments, terminal: Terminal): Promise<void> {
   const directory = given.text('data');
   if (directory === undefined) return;
-  await checkLookAlike(directory);
+  await checkNewStorePath(directory);
   if (!(await holdsEtcdData(directory))) return;
   if ((await readdir(directory)).includes(IDENTITY_FILE))
     return terminal.warn(`coterie: warning: ${describeMixedData(directory)}`);

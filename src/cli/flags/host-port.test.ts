@@ -24,7 +24,7 @@ test('commas and spaces separate the addresses of a list', () => {
 });
 
 test('the scheme decides about TLS however the list is written', () => {
-  assert.equal(credentialsFor('HTTP://localhost:1, ', { tls: true }), null);
+  assert.throws(() => credentialsFor('HTTP://localhost:1, ', { tls: true }), { code: 'invalidArgument' });
   assert.notEqual(credentialsFor('localhost:1 HTTPS://localhost:2', {}), null);
 });
 

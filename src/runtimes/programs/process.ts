@@ -26,8 +26,8 @@ const ERROR_EVENTS: readonly unknown[] = ['uncaughtException', 'unhandledRejecti
 const NODE_EVENTS: readonly unknown[] = ['warning', 'newListener', 'removeListener'];
 /** Warnings that a process emits only once. In a program's output they would make its first run differ from the others. */
 const ONCE_PER_PROCESS: readonly unknown[] = [
-  ...['DeprecationWarning', 'ExperimentalWarning', 'defaultNotStored', 'lossyUpdate', 'notAMember'],
-  ...['outsideTransaction', 'sharedAdapter', 'strippedField', 'suspiciousKey'],
+  ...['DeprecationWarning', 'ExperimentalWarning', 'defaultNotStored', 'lossyUpdate'],
+  ...['outsideTransaction', 'strippedField', 'suspiciousKey'],
 ];
 
 /** Returns the object that the program knows as `process`. */

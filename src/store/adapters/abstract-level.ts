@@ -112,7 +112,7 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
     const { limit, reverse } = bounds;
     if (isEmpty(span)) return;
     await this.#snapshotsTaken;
-    if (limit < 0) await this.#store.delete(span);
+    if (limit < 0) await this.#store.delete({ ...span, all: true });
     if (limit <= 0) return;
     const order = reverse ? 'descend' : 'ascend';
     for await (const { key } of scan(this.#store, span, { keysOnly: true, limit, order }))

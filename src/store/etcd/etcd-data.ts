@@ -3,7 +3,7 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
 import { ownerOf } from '../../runtimes/host/directory/directory.ts';
-import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
+import { checkNewStorePath } from '../../runtimes/host/directory/new-store-path.ts';
 import { isMissing } from '../../runtimes/host/disk.ts';
 import { flagWords } from '../../runtimes/host/shell/words.ts';
 import type { EtcdConfig } from './config.ts';
@@ -31,7 +31,7 @@ export interface Migration {
 /** Returns the migration that is needed if the flags point at etcd's data, and otherwise null. */
 export async function findEtcdData(values: FlagValues, config: EtcdConfig): Promise<Migration | null> {
   const { directory, name, clientUrls } = config;
-  await checkLookAlike(directory); // before the member contacts a cluster. Any warning is logged when it opens the directory
+  await checkNewStorePath(directory); // before the member contacts a cluster
   const walDirectory = values.text('wal-dir');
   const isInDirectory = await holdsEtcdData(directory);
   const isOurs = (await ownerOf(directory)) !== null;

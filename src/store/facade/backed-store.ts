@@ -252,10 +252,10 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     this.#backups ??= new Backups(this.#shared.backend);
     const backups = this.#backups;
     if (typeof target === 'string' || target instanceof URL)
-      return await this.trackRead(options.signal, () => backups.save(target, options));
+      return await this.trackRead(options?.signal, () => backups.save(target, options));
     const sink = toSink(target);
     try {
-      return await this.trackRead(options.signal, () => backups.stream(sink, options));
+      return await this.trackRead(options?.signal, () => backups.stream(sink, options));
     } catch (error) {
       sink.fail(error);
       throw error;

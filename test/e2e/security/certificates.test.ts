@@ -156,7 +156,7 @@ test("the one port of an instance serves clients and members, and takes no clien
   const [first, second] = await Promise.all([start('a'), start('b')]);
   await using a = first;
   await using b = second;
-  await using guest = await open(join(directory, 'guest'), { cluster, ca });
+  await using guest = connect(Object.values(cluster), { ca });
   await guest.put('key', 'value');
   assert.equal((await b.get('key'))?.valueText, 'value');
   const clusterId = (await a.status()).clusterId.toString(16);

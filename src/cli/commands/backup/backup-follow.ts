@@ -7,7 +7,8 @@ import { keepProcess, sleep } from '../../../runtimes/host/time.ts';
 import { readRetention } from '../../../store/backup/continuous/retention.ts';
 import { BackgroundDestination } from '../../../store/backup/destinations/background.ts';
 import type { Destination } from '../../../store/backup/destinations/destination.ts';
-import { checkPlacement, refuseToCreate } from '../../../store/backup/destinations/placement.ts';
+import { checkPlacement } from '../../../store/backup/destinations/placement.ts';
+import { checkNewFolder } from '../../../store/backup/folder.ts';
 import { serveBackupMetrics } from '../../../store/backup/follow/metrics-server.ts';
 import { RemoteMember } from '../../../store/backup/follow/remote-member.ts';
 import { RemoteStore } from '../../../store/backup/follow/remote-store.ts';
@@ -43,11 +44,9 @@ interface FollowSettings extends Pick<UploaderOptions, 'intervalMs' | 'keepMs'> 
 export async function backUpContinuously(given: Arguments, terminal: Terminal): Promise<number> {
   const destinationSettings = await parseDestination(given, terminal);
   const data = given.has('data') ? givenPath(given.text('data') ?? '') : null;
-  const settings = given.has('follow') ? await parseFollowFlags(given, terminal) : null;
-  if (destinationSettings.kind === 'directory' && destinationSettings.mistake !== undefined) {
-    await refuseToCreate(destinationSettings.path, 'the destination', destinationSettings.mistake, UsageError);
-    printWarning(given, terminal, `the destination ${destinationSettings.mistake}`);
-  }
+  const settings = given.has('follow') ? await parseFollowFlags(given) : null;
+  if (destinationSettings.kind === 'directory')
+    await checkNewFolder(destinationSettings, 'the destination', UsageError);
   if (settings !== null) ignoreHangupWithoutTerminal();
   const interrupted = new AbortController();
   const { signal } = interrupted;
@@ -68,13 +67,12 @@ export async function backUpContinuously(given: Arguments, terminal: Terminal): 
   }
 }
 
-async function parseFollowFlags(given: Arguments, terminal: Terminal): Promise<FollowSettings> {
+async function parseFollowFlags(given: Arguments): Promise<FollowSettings> {
   const [metrics, keep] = [given.text('metrics'), given.text('keep-for')];
-  const warn = (message: string): void => printWarning(given, terminal, message);
   refuseHttps(metrics, '--metrics', 'that port never uses TLS; use http://');
   return {
     intervalMs: given.duration('interval', { minMs: 1, maxMs: INTERVAL_MS_MAX }),
-    keepMs: keep === undefined ? undefined : readRetention(keep, '--keep-for', UsageError, warn),
+    keepMs: keep === undefined ? undefined : readRetention(keep, '--keep-for', UsageError),
     metrics: metrics === undefined ? null : await parseListenAddress(metrics, '--metrics'),
   };
 }

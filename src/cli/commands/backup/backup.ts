@@ -1,13 +1,10 @@
-import { dirname } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { asGiven, type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
-import { refuseToCreate } from '../../../store/backup/destinations/placement.ts';
 import { prepareLocation, repeatBackups, saveBackupAt } from '../../../store/backup/file/backup-directory.ts';
 import { BackupError, type OnProgress, saveBackup, streamBackup } from '../../../store/backup/file/backup-file.ts';
 import { verifyStream } from '../../../store/backup/file/backup-stream.ts';
-import { describeMistake } from '../../../store/backup/mistyped.ts';
 import { downloadBackup } from '../../../store/backup/on-demand/download.ts';
 import { writeBackup } from '../../../store/backup/on-demand/write-backup.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/backup/target.ts';
@@ -101,7 +98,7 @@ Example:
       await writeToStdout(given, terminal, signal);
       return EXIT.ok;
     }
-    const target = await checkName(given, terminal);
+    const target = givenPath(given.at(0));
     const once = (): Promise<void> => saveToPath(target, given, terminal, keep, signal);
     await once();
     if (everyMs !== null) await repeat(once, everyMs, given, terminal, signal);
@@ -156,17 +153,6 @@ function checkTarget(given: Arguments, { isTty }: Terminal): void {
   if (isTty) throw new UsageError(`standard output is a terminal: give a file, or use a pipe: ${UPLOAD_EXAMPLE}`);
 }
 
-/** Refuses a mistyped folder, or warns if it exists. A file in the working directory may have any name. */
-async function checkName(given: Arguments, terminal: Terminal): Promise<GivenPath> {
-  const target = givenPath(given.at(0));
-  const mistake = describeMistake(target.name);
-  const isFolder = given.has('every') || given.has('keep') || /[/\\]$/.test(target.name);
-  if (mistake === null || !(isFolder || /[/\\]/.test(target.name))) return target;
-  await refuseToCreate(isFolder ? target.path : dirname(target.path), 'PATH', mistake, UsageError);
-  printWarning(given, terminal, `PATH ${mistake}`);
-  return target;
-}
-
 async function saveToPath(
   target: GivenPath,
   given: Arguments,
@@ -174,7 +160,7 @@ async function saveToPath(
   keep: number | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const location = await prepareLocation(target, given.has('every') || given.has('keep'));
+  const location = await prepareLocation(target, given.has('every') || given.has('keep'), UsageError);
   if (location === null) {
     const problem = `PATH must be a regular file or a directory: "${target.name}" is a device or a pipe`;
     throw new UsageError(`${problem}. Give - to write to standard output`);

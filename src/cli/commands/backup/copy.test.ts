@@ -9,8 +9,10 @@ import { plainKeys } from '../../../../test/etcd-snapshots/snapshots.ts';
 import { Etcd, isEtcdMissing } from '../../../../test/support/servers/etcd.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { connect, open } from '../../../exports/coterie.ts';
+import { CertificateAuthority } from '../../../store/admin/certificate-authority.ts';
 import { copyToNewDirectory } from '../../../store/backup/copy/copy.ts';
 import { connectNatively } from '../../../store/client/connection.ts';
+import { loadSecurity } from '../../../store/server/security.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
@@ -150,4 +152,14 @@ test("a copy to etcd needs no large transaction, and names a key that exceeds et
   }
   await source.delete('large');
   assert.equal((await runRecorded(['copy', served.address, etcd.address])).stdout, 'copied 49 keys\n');
+});
+
+test('the TLS flags are for the cluster without http://, and are refused if there is none', async () => {
+  const authority = await CertificateAuthority.open(newPath());
+  const tls = { ca: authority.ca, ...(await authority.issue('a', ['127.0.0.1'], 1)) };
+  await using plain = await serveMember();
+  await using secure = await serveMember(loadSecurity(tls));
+  const copyTo = (to) => runRecorded(['copy', `http://${plain.address}`, to, '--ca', tls.ca]);
+  assert.equal((await copyTo(secure.address)).code, 0);
+  assert.match((await copyTo(newPath())).stderr, /starts with http:.*"ca" asks for TLS/);
 });

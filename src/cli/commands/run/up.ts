@@ -1,7 +1,9 @@
+import { existsSync } from 'node:fs';
 import { extname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
+import { checkNewStorePath } from '../../../runtimes/host/directory/new-store-path.ts';
 import { flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { LocalCluster } from '../../../store/admin/local-cluster.ts';
 import {
@@ -75,6 +77,7 @@ Example:
     const { requestReplyPort: calls } = serving;
     if (calls !== null) checkHighest(count, calls, calls, '--request-reply');
     const directory = given.text('data') ?? './coterie-data/up';
+    if (!existsSync(directory)) await checkNewStorePath(directory);
     const nodes = localNodes(count, clientPort, resolve(directory), serving);
     await checkPorts(nodes);
     const [called = null] = nodes.map(({ requestReply }) => requestReply);

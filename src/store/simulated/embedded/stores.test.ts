@@ -11,8 +11,9 @@ import { simulate } from '../simulate.ts';
 const { directory, file, trace } = temporaryProject();
 const CLUSTER = { a: 'one:2380', b: 'two:2380', c: 'three:2380' };
 const INSTANCES = Object.entries({ one: 'a', two: 'b', three: 'c' });
-const counter = file(`import { open } from 'coterie';
-  const store = await open('data', { name: process.env.NAME, cluster: ${JSON.stringify(CLUSTER)} });
+const counter = file(`import { connect, open } from 'coterie';
+  const [name, cluster] = [process.env.NAME, ${JSON.stringify(CLUSTER)}];
+  const store = name === 'none' ? connect(Object.values(cluster)) : await open('data', { name, cluster });
   setInterval(() => store.increment('n').then(console.log, () => {}), 500);`);
 
 describe('open() in a simulated program', () => {

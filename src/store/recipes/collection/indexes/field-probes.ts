@@ -1,7 +1,6 @@
 /** Finds out what a schema does with an indexed field, by running it on trial values. A field is a path with dots. */
 import { isDeepStrictEqual } from 'node:util';
 import { isMisspelling, nearest } from '../../../../kernel/text/nearest.ts';
-import { plainName } from '../../../client/kv/options/unknown-options.ts';
 import type { EncodedValue, ParsedValue } from '../entry-codec.ts';
 import { stringifyWithDigits } from '../exact-numbers.ts';
 import { isFields, ownField } from '../json-parts.ts';
@@ -148,4 +147,9 @@ function withPart(json: unknown, [name, ...rest]: Path, part: unknown): unknown 
   const copy = { ...Object(json), [name]: withPart(partAt(json, [name]), rest, part) };
   if (copy[name] === undefined) delete copy[name];
   return copy;
+}
+
+/** Returns a name in lower case and without separators. */
+function plainName(name: string): string {
+  return name.toLowerCase().replaceAll(/[-_]/g, '');
 }

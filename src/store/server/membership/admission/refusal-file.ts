@@ -5,7 +5,7 @@ import { list, record, type Schema, text } from '../../../../kernel/data/schema.
 import { errorMessage } from '../../../../kernel/realms.ts';
 import { DirectoryError } from '../../../../runtimes/host/directory/directory.ts';
 import type { DirectoryGuard } from '../../../../runtimes/host/directory/guard.ts';
-import { isError, isMissing, replaceDurably } from '../../../../runtimes/host/disk.ts';
+import { isMissing, replaceDurably } from '../../../../runtimes/host/disk.ts';
 import { environmentRemedy } from '../../../../runtimes/host/environment-errors.ts';
 import type { Log } from '../../../../runtimes/host/log.ts';
 import type { Duplicate, PeerRefusal } from './admit.ts';
@@ -105,8 +105,7 @@ export class RefusalFile<Refusal extends { readonly clusterId: string }> {
       if (schema.check(stored, 'ignore') === null) return schema.load(stored);
     } catch (error) {
       if (isMissing(error)) return null;
-      const remedy =
-        environmentRemedy(error) ?? (isError(error, 'EACCES') ? "Run as the user who owns the store's files" : null);
+      const remedy = environmentRemedy(error);
       if (remedy !== null)
         throw new DirectoryError(
           'directoryUnusable',
