@@ -87,7 +87,12 @@ const LISTENER_ARGUMENTS = { 0: ['', null, 0, WRONG_TYPE] };
 
 /** By the interface and the method, as the API report has them: [the call, its arguments, what it accepts]. */
 export const CALLS = {
-  open: [(_, ...given) => open(...given), [':memory:', options()], {}],
+  // Without `cluster`, `listen` is not used. The console's port 0 is any free port.
+  open: [
+    (_, ...given) => open(...given),
+    [':memory:', options()],
+    { listen: [''], hashCheckIntervalMs: [0], console: [0] },
+  ],
   connect: [(_, ...given) => connect(...given), ['127.0.0.1:1', options()], {}],
 
   'op.get': [(_, ...given) => op.get(...given), ['k', options()], READ_SHAPE],
