@@ -60,8 +60,10 @@ export function parseConnectOptions(
   addresses: readonly string[] = parseEndpoints(given, env),
 ): ConnectOptions {
   // One https:// endpoint enables TLS for all connections, because the addresses that the client later discovers from
-  // the cluster have no scheme of their own.
-  const tls = schemesOf(addresses).includes('https');
+  // the cluster have no scheme of their own. Any other address without a scheme follows the endpoints, too.
+  const schemes = schemesOf(addresses);
+  const inherited = schemes.includes(null) ? schemesOf(parseEndpoints(given, env)) : [];
+  const tls = [...schemes, ...inherited].includes('https');
   const tlsFlag = Object.keys(TLS_FLAGS).find((flag) => given.has(flag));
   if (tlsFlag !== undefined) refuseHttp(addresses.join(), 'an endpoint', `--${tlsFlag}`);
   if (tls) refuseHttp(addresses.join(), 'an endpoint', "another endpoint's https://");

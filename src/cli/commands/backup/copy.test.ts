@@ -161,5 +161,21 @@ test('the TLS flags are for the cluster without http://, and are refused if ther
   await using secure = await serveMember(loadSecurity(tls));
   const copyTo = (to) => runRecorded(['copy', `http://${plain.address}`, to, '--ca', tls.ca]);
   assert.equal((await copyTo(secure.address)).code, 0);
-  assert.match((await copyTo(newPath())).stderr, /starts with http:.*"ca" asks for TLS/);
+  assert.match((await copyTo(newPath())).stderr, /has http:\/\/, but --ca turns TLS on/);
+});
+
+test('an address without a scheme uses TLS if the other side or the endpoints have https://', async () => {
+  await using plain = await serveMember();
+  await using other = await serveMember();
+  const https = `https://${other.address}`;
+  const backup = newPath();
+  await runRecorded(['backup', backup, '--endpoints', plain.address]);
+  const env = { COTERIE_ENDPOINTS: https };
+  const results = await Promise.all([
+    runRecorded(['copy', plain.address, newPath()], { env }),
+    runRecorded(['copy', plain.address, https]),
+    runRecorded(['restore', backup, '--into', plain.address], { env }),
+  ]);
+  for (const { stderr } of results) assert.match(stderr, new RegExp(`${plain.address}\\b.*TLS`));
+  assert.equal((await runRecorded(['copy', `http://${plain.address}`, newPath()], { env })).code, 0);
 });

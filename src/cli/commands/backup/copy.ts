@@ -131,12 +131,15 @@ function parseAccess(given: Arguments, { env }: Terminal, from: string, to: stri
   if (own.length > 0)
     return [parseConnectOptions(new Arguments([], new Map(own)), {}, [from]), parseConnectOptions(given, env, [to])];
   const isPlain = (side: string): boolean => schemesOf(side).every((scheme) => scheme === 'http');
-  // The shared TLS flags do not contradict one side's http://, if the other side uses them.
-  const optionsOf = (side: string, other: string): ConnectOptions =>
-    isPlain(side) && isServer(other) && !isPlain(other)
-      ? parseCredentials(given, env)
-      : parseConnectOptions(given, env, [side]);
-  return [optionsOf(from, to), optionsOf(to, from)];
+  // TLS does not contradict one side's http://, if the other side uses it.
+  const servers = [from, to].filter(isServer);
+  const shared = parseConnectOptions(
+    given,
+    env,
+    servers.every(isPlain) ? servers : servers.filter((side) => !isPlain(side)),
+  );
+  const optionsOf = (side: string): ConnectOptions => (isPlain(side) ? parseCredentials(given, env) : shared);
+  return [optionsOf(from), optionsOf(to)];
 }
 
 function isServer(typed: string): boolean {
