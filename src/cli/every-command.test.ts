@@ -272,6 +272,8 @@ test('flags that contradict each other, or that the command would ignore, are re
     [`call ping --server ${served.address} --ca c`, /--ca requires --semantics exactly-once/],
     [`call ping --server ${served.address} --crl c`, /--crl requires --ca/],
     [`call ping --server ${served.address} --semantics maybe --tries 2`, /--tries requires --semantics at-most-once/],
+    ['check two-generals --exec-timeout 5', /--exec-timeout requires --exec/],
+    ['studio two-generals --exec-timeout 5', /--exec-timeout requires --exec/],
     ['studio --seed 1', /--seed needs a protocol/],
     ['studio --out d --port 0', /--out cannot be combined with --port/],
     ['get k --user :secret', /the name in --user must not be empty/],
@@ -297,6 +299,12 @@ test('a copy uses the TLS flags for the one side that does not start with http:/
   await cli(['put', 'k', 'v', '--endpoints', plain.address]);
   const { stdout, stderr } = await cli(['copy', `http://${plain.address}`, secured.address, '--ca', TLS.ca]);
   assert.equal(stdout, 'copied 1 key\n', stderr);
+});
+
+test('the studio takes --exec-timeout for a solution, whose command its directory names', async () => {
+  await cli(['lab', 'new', 'rpc', 'solution']);
+  const { stderr } = await cli(['studio', '--solution', 'solution', '--exec-timeout', '30', '--test', 'missing']);
+  assert.match(stderr, /has no test 'missing'/);
 });
 
 test('only --all deletes every key', async () => {

@@ -7,11 +7,7 @@ import { SECOND_MS } from '../values/duration.ts';
 export const EXEC_FLAGS: Readonly<Record<string, Flag>> = {
   exec: { value: 'COMMAND', help: 'Run this shell command as the external nodes; see docs/lab/external-nodes.md' },
   'exec-nodes': { value: 'NAME,…', help: 'With --exec, also replace these nodes with the program', requires: 'exec' },
-  'exec-timeout': {
-    value: 'TIME',
-    help: 'With --exec, the time that the program has for one step (default: 10s)',
-    requires: 'exec',
-  },
+  'exec-timeout': { value: 'TIME', help: 'With --exec, the time that the program has for one step (default: 10s)' },
 };
 
 export interface Exec {
@@ -24,6 +20,8 @@ export interface Exec {
 /** Returns null without `--exec`. */
 export function parseExec(given: Arguments): Exec | null {
   const command = given.text('exec');
+  // The flag cannot declare this, because a solution to a lab takes it without --exec.
+  if (command === undefined && given.has('exec-timeout')) throw new UsageError('--exec-timeout requires --exec');
   if (command === undefined) return null;
   if (command.trim() === '')
     throw new UsageError(`--exec must be a command, such as --exec ${shellWord('python3 node.py')}`);
