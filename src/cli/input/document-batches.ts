@@ -40,7 +40,7 @@ export async function* jsonLineBatches(
   if (start !== null && start.length > 0) throw new UsageError(`cannot read ${name}: ${NOT_JSON}`);
 }
 
-export function startsJson(line: string | null): boolean {
+function startsJson(line: string | null): boolean {
   return /^\s*[{[]/.test(line ?? '');
 }
 
@@ -53,9 +53,16 @@ export async function* documentBatches(
   let whole = '';
   let wholeBytes = 0;
   let lastNumber = 1;
+  let previous: Line | undefined;
   for await (const lines of jsonLineBatches(chunks, name, TO_LINES)) {
     isWhole ??= startsWholeJson(lines.find(({ text }) => startsJson(text))?.text ?? '');
     if (!isWhole) {
+      for (const line of lines) {
+        // Read line by line, an object that is nested in such a document could pass for a document of its own.
+        if (previous !== undefined && continues(previous, line))
+          throw new UsageError(`line ${previous.number} of ${name} starts a document of several lines: ${TO_LINES}`);
+        previous = line;
+      }
       yield lines;
       continue;
     }
@@ -69,6 +76,17 @@ export async function* documentBatches(
     }
   }
   if (isWhole) yield* inBatches(recordsOf(whole, name));
+}
+
+/** Whether `line` is indented below an incomplete document. */
+function continues({ text: previous }: Line, { text }: Line): boolean {
+  if (previous === null || text === null || text.search(/\S/) <= previous.search(/\S/)) return false;
+  try {
+    JSON.parse(previous);
+    return false;
+  } catch {
+    return true;
+  }
 }
 
 function recordsOf(text: string, name: string): Iterable<JsonRecord> {

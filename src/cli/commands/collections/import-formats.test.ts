@@ -99,6 +99,16 @@ test('a malformed line does not affect the next', async () => {
   assert.deepEqual(stderr.match(/(?<=^coterie: line )\d+/gm).map(Number), [1, 3, 5, 7, 9, 11]);
 });
 
+test('a nested object of a document of several lines is never imported as a document', async () => {
+  const rest = ' "items": [\n  {"_id": "nested"}\n ]}\n';
+  for (const start of ['{"_id": "a"}\n{\n "_id": "b",\n', '{"_id": "a", "owner": {},\n']) {
+    const { code, stderr } = await cli(IMPORT, stdin(start + rest));
+    assert.match(stderr, /line \d of standard input starts a document of several lines: convert it to JSON Lines/);
+    assert.deepEqual([code, await store.get('users/nested')], [2, null]);
+  }
+  assert.equal((await cli(IMPORT, stdin('{"_id":"c"}\n  {"_id":"d"}\n'))).stdout, 'imported 2 entries\n');
+});
+
 test('a problem in an array names its document, and a truncated array imports nothing', async () => {
   await usersOf(store).index('email').build();
   const start = '[{"_id":1,"email":"a"},{"_id":2,"email":"a"},7,{"_id":1}';

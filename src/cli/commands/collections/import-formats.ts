@@ -31,7 +31,6 @@ export function parseImportFormat(given: Arguments, terminal: Terminal): ImportF
     throw new UsageError(`--key is the private key for TLS, and needs --cert. ${FOR_DOCUMENTS}`);
   const keyField = given.text('key-field');
   if (keyField === undefined) return ENTRIES;
-  if (keyField === '') throw new UsageError('--key-field must not be empty: name a field, such as _id');
   return documents(keyField, (message) => printWarning(given, terminal, message));
 }
 
