@@ -1,5 +1,7 @@
+import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { splitLines } from '../../../kernel/text/text-file.ts';
+import { isTooLarge } from '../../../store/client/kv/transact/commit-if.ts';
 import type { Namespace } from '../../../store/facade/store.ts';
 import type { AddOptions, DebounceOption, NewJob } from '../../../store/recipes/queue/producer/new-jobs.ts';
 import type { Queue } from '../../../store/recipes/queue/queue.ts';
@@ -118,8 +120,9 @@ function lastIndexesOf(duplicates: readonly string[], ids: readonly string[]): S
 
 /** The library names a job by its index, which is not its line: lines count from 1, and may be blank. */
 function withPlace(error: unknown, places: readonly string[]): unknown {
-  if (error instanceof Error && 'jobIndex' in error)
-    error.message = error.message.replace(`jobs[${error.jobIndex}]`, `${places[Number(error.jobIndex)]}`);
+  if (!(error instanceof Error && 'jobIndex' in error)) return error;
+  const problem = isTooLarge(error) ? 'the request is too large, and no job was added' : errorMessage(error.cause);
+  error.message = `${places[Number(error.jobIndex)]}: ${problem}`;
   return error;
 }
 
