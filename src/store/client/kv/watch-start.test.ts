@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { op, open, RefusedError, UnavailableError } from '../../../exports/coterie.ts';
 import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
 import { BackedStore } from '../../facade/backed-store.ts';
@@ -94,6 +94,18 @@ test('a watch that was called in an outage delivers the writes that followed, th
   await store.increment('a/counter');
   await store.namespace('a/').put('last', '');
   assert.deepEqual(await keysOf(changes, 2), ['counter', 'last']);
+});
+
+test('a watch delivers the deletes of a lease that is closed right after its call', async () => {
+  await using store = await openDelayed({ beforeRead: () => setTimeout(50) });
+  const [lease, unused] = [await store.lease(60), await store.lease(60)];
+  await store.put('leased', '', { lease });
+  const changes = store.watch(ALL);
+  await unused.close();
+  await lease.close();
+  await store.put('last', '');
+  const [{ type, keyText }] = await take(changes, 1);
+  assert.deepEqual([type, keyText], ['delete', 'leased']);
 });
 
 test('a write that changes nothing does not move the start of a watch before its call', async () => {

@@ -3,6 +3,7 @@
  *
  * The call asks the store for its revision. But a write that follows the call can overtake that request, and the watch
  * would then start after it. So the watch starts no later than the writes that this client has sent since the call.
+ * The response to a lease's revocation does not say whether it has deleted a key, so a revocation waits for the request.
  */
 import { onAbort } from '../../api/calls/abort.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
@@ -45,6 +46,8 @@ export class WatchStarts {
   /** The number of the latest watch, until a write sent after it has changed a key. Later writes cannot precede that one. */
   #waitingWatch: number | null = null;
   #watchCount = 0;
+  /** The requests for the revision that are in flight. */
+  readonly #requests = new Set<Promise<number>>();
 
   /** Whether `onWrite` must be called for a write that is sent now. */
   get needsWrites(): boolean {
@@ -66,6 +69,11 @@ export class WatchStarts {
     this.#lastWrite = write;
   }
 
+  /** Calls `send` once the watches that have been called so far have their revisions, or have failed to get them. */
+  afterRequests<T>(send: () => Promise<T>): Promise<T> {
+    return this.#requests.size === 0 ? send() : Promise.allSettled(this.#requests).then(send);
+  }
+
   /** Sends a request, but opens no stream, and reports a failure to nobody. */
   request(backend: Backend, key: Uint8Array): WatchStart {
     this.#watchCount += 1;
@@ -73,7 +81,9 @@ export class WatchStarts {
     /** The last write before the watch. Null once the start is known. */
     let before: SentWrite | null = this.#lastWrite;
     const ask = async (signal: AbortSignal): Promise<number> => {
-      const next = (await currentRevision(backend, key, signal)) + 1;
+      const request = currentRevision(backend, key, signal);
+      this.#requests.add(request);
+      const next = (await request.finally(() => this.#requests.delete(request))) + 1;
       const first = Math.min(next, await this.#firstRevisionAfter(before));
       before = null;
       return first;
