@@ -3,6 +3,7 @@
  * keys without the prefix, so in another namespace it would silently test or write other keys. It stays valid in every
  * client and view that has the same prefix.
  */
+import { assert } from '../../../kernel/assert.ts';
 import { compareBytes } from '../../api/byte-string.ts';
 import type { Compare, Operation, TxnRequest } from '../../api/kv_pb.ts';
 import { InvalidArgumentError } from './errors.ts';
@@ -14,12 +15,14 @@ interface Origin {
   readonly name: string;
 }
 
-/** By condition, or by the `success` branch of a transaction, which `op.txn` keeps when it copies the rest. */
-const origins = new WeakMap<Compare | readonly Operation[], Origin>();
+/** By condition, or by the first operation of a transaction's `success` branch, which `op.txn` keeps in its copy. */
+const origins = new WeakMap<Compare | Operation, Origin>();
 
 /** Records that a condition or transaction, which a recipe gives to its user, names keys of `store`. */
 export function asHandleOf<Handle extends Compare | TxnRequest>(store: object, name: string, handle: Handle): Handle {
-  origins.set('success' in handle ? handle.success : handle, { prefix: prefixOf(store), name });
+  const key = 'success' in handle ? handle.success[0] : handle;
+  assert(key !== undefined, `${name} has no operation`);
+  origins.set(key, { prefix: prefixOf(store), name });
   return handle;
 }
 
@@ -32,7 +35,8 @@ export function requireOwnConditions(store: object, conditions: readonly Compare
 export function requireOwnOperations(store: object, operations: readonly Operation[]): void {
   for (const operation of operations) {
     if (operation.type !== 'txn') continue;
-    requireOwn(store, origins.get(operation.success));
+    const first = operation.success[0];
+    requireOwn(store, first && origins.get(first));
     requireOwnConditions(store, operation.compares);
     requireOwnOperations(store, operation.success);
     requireOwnOperations(store, operation.failure);

@@ -129,7 +129,8 @@ export const op: {
     checkConditions(`a transaction's "compares"`, compares);
     checkOperations(`a transaction's "success" branch`, success);
     checkOperations(`a transaction's "failure" branch`, failure);
-    return { type: 'txn', compares, success, failure };
+    // The caller may reuse its arrays before the request is sent.
+    return { type: 'txn', compares: compares.slice(), success: success.slice(), failure: failure.slice() };
   },
 };
 

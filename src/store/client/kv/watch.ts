@@ -1,7 +1,7 @@
 import { compareBytes, fromByteString, toByteString } from '../../api/byte-string.ts';
 import { RangeRequest } from '../../api/kv_pb.ts';
 import { refuse } from '../../api/refusal.ts';
-import { isUnbounded, type KeyRange } from '../../api/span.ts';
+import type { KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
 import { bytesToJson, toText } from './bytes.ts';
@@ -10,7 +10,7 @@ import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.t
 import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { toKeyValue } from './results.ts';
-import type { Selection } from './selection.ts';
+import { type Selection, toSelection } from './selection.ts';
 import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
 import { type WithCursor, withCursor } from './watch-cursor.ts';
@@ -270,9 +270,7 @@ async function* joinFragments(
 
 /** Returns the keys of a range that are not below `first`. */
 function keysFrom({ key, end }: KeyRange, first: Uint8Array): Selection {
-  if (end.length === 0) return { key };
-  const from = compareBytes(first, key) > 0 ? first : key;
-  return isUnbounded(end) ? { from } : { from, to: end };
+  return toSelection({ key: end.length > 0 && compareBytes(first, key) > 0 ? first : key, end });
 }
 
 /** A response without events is a progress notification, unless it only confirms that the watch was created. */

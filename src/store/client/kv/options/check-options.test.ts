@@ -133,6 +133,29 @@ test('a buffer can be reused as soon as a call has taken it, as a key, a value o
   }
 });
 
+test("a transaction's range keeps the bound that it was given", async () => {
+  await using store = await open(':memory:');
+  for (const key of 'ab') await store.put(key, '');
+  const found = await store.transact((tx) => {
+    const buffer = Buffer.from('a');
+    const kvs = tx.range({ prefix: buffer });
+    buffer.fill('b');
+    return Array.fromAsync(kvs, ({ keyText }) => keyText);
+  });
+  assert.deepEqual(found, ['a']);
+});
+
+test('an array of operations can be reused as soon as a call has taken it', async () => {
+  await using store = await open(':memory:');
+  const success = [op.put('a', '', { ttlMs: 60_000 })];
+  const committed = store.commit({ success });
+  success[0] = op.put('b', '');
+  const nested = op.txn({ success });
+  success.length = 0;
+  await Promise.all([committed, store.commit({ success: [nested] })]);
+  assert.equal(await store.count({ prefix: '' }), 2);
+});
+
 test('no call stores an invalid date', async () => {
   await using store = await open(':memory:');
   const value = { at: new Date('tomorrow') };

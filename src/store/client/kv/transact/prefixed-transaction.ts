@@ -10,7 +10,7 @@ import { type Bytes, toKey } from '../bytes.ts';
 import { KeyValue } from '../key-value.ts';
 import type { PutShape } from '../operations.ts';
 import type { IncrementOptions } from '../options/call-options.ts';
-import { type Selection, toKeyRange } from '../selection.ts';
+import { type Selection, toKeyRange, toSelection } from '../selection.ts';
 import type { AddOptions } from './addition.ts';
 import type { OpenTransaction } from './open-transaction.ts';
 import type { TransactionRangeOptions } from './transaction.ts';
@@ -132,8 +132,7 @@ export class PrefixedTransaction implements OpenTransaction {
   }
 
   #selection(keys: Selection): Selection {
-    const { key, end } = prefixedRange(this.#prefix, toKeyRange(keys));
-    return end.length === 0 ? { key } : { from: key, to: end };
+    return toSelection(prefixedRange(this.#prefix, toKeyRange(keys)));
   }
 
   async *#eachWithoutPrefix(kvs: AsyncIterable<KeyValue>): AsyncGenerator<KeyValue> {

@@ -16,7 +16,7 @@ import { compare, op, type PutShape, putRequest, upperLimit } from '../operation
 import type { CallOptions, IncrementOptions } from '../options/call-options.ts';
 import { checkOptions, refuseOptions } from '../options/check-options.ts';
 import { keysRead, type TxnResult } from '../results.ts';
-import { type Selection, toKeyRange } from '../selection.ts';
+import { type Selection, toKeyRange, toSelection } from '../selection.ts';
 import { type Addition, type AddOptions, boundsOf, evaluate, toTerm } from './addition.ts';
 import { afterWrite, type BufferedWrite, toOperation, type VisibleWrites, WriteSet } from './buffered-write.ts';
 import { commitIf, isTooLarge, readIf } from './commit-if.ts';
@@ -107,7 +107,7 @@ export class Attempt implements OpenTransaction {
     checkOptions('tx.range()', options, RANGE_OPTIONS);
     const range = toKeyRange(keys);
     upperLimit(options.limit, 'limit');
-    return { [Symbol.asyncIterator]: () => this.#scan(keys, range, options, this.#writes) };
+    return { [Symbol.asyncIterator]: () => this.#scan(range, options, this.#writes) };
   }
 
   async view(): Promise<Pick<OpenTransaction, 'getMany' | 'range'>> {
@@ -115,7 +115,7 @@ export class Attempt implements OpenTransaction {
     const visible = this.#writes.view();
     return {
       getMany: (keys) => this.#getMany(keys, visible),
-      range: (keys, options = {}) => this.#scan(keys, toKeyRange(keys), options, visible),
+      range: (keys, options = {}) => this.#scan(toKeyRange(keys), options, visible),
     };
   }
 
@@ -378,12 +378,7 @@ export class Attempt implements OpenTransaction {
     return [...reads, ...this.#dependencies];
   }
 
-  async *#scan(
-    keys: Selection,
-    range: KeyRange,
-    options: TransactionRangeOptions,
-    visible: VisibleWrites,
-  ): AsyncGenerator<KeyValue> {
+  async *#scan(range: KeyRange, options: TransactionRangeOptions, visible: VisibleWrites): AsyncGenerator<KeyValue> {
     this.checkOpen();
     const { limit, order = 'ascend', keysOnly = false, pageSize } = options;
     const span = spanOf(range);
@@ -394,7 +389,7 @@ export class Attempt implements OpenTransaction {
     if (this.#compacted !== null) throw this.#compacted;
     const read = new RangeRead(range, revision, order === 'descend');
     this.#ranges.push(read);
-    const stored = this.#store.range(keys, {
+    const stored = this.#store.range(toSelection(range), {
       revision,
       order,
       keysOnly,
