@@ -41,7 +41,7 @@ export interface Worker<T = unknown, Result = unknown> extends AsyncDisposable {
    * That error is then the signal's reason.
    */
   readonly signal: AbortSignal;
-  /** Stops taking jobs, and resolves when the running ones have finished. It can be a listener, as for `SIGTERM`. */
+  /** Stops taking jobs, and resolves when the running ones have finished. It ignores a listener's arguments, such as `'SIGTERM'`. */
   close(options?: CloseOptions): Promise<void>;
   /** Adds a listener. If a listener throws, the error becomes a process warning. */
   on<Event extends keyof WorkerEvents>(
