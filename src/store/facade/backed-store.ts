@@ -169,14 +169,16 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     toKey(name, 'a name');
     positive(permits, 'permits');
     return {
-      acquire: async (options: HoldOptions = {}) => {
+      acquire: async (options: HoldOptions = {}, work?: unknown) => {
+        refuseWork('acquire()', work);
         checkOptions('acquire()', options, LOCK_OPTIONS);
         return await traced('acquire', 'internal', () => acquire(this, { ...options, name, permits }));
       },
     };
   }
 
-  async elect(name: string, options: ElectOptions = {}): Promise<Term> {
+  async elect(name: string, options: ElectOptions = {}, work?: unknown): Promise<Term> {
+    refuseWork('elect()', work);
     checkOptions('elect()', options, ELECT_OPTIONS);
     const { value = '' } = options;
     return await traced('elect', 'internal', () => acquire(this, { ...options, name, value, permits: 1 }));
@@ -291,4 +293,12 @@ class BackedNamespace extends BackedStore {
     const problem = `${describePrefix(this.prefix)} has no ${call}(), because that acts on the whole store`;
     return new InvalidArgumentError(`${problem}: call it on the result of open() or connect()`);
   }
+}
+
+/** A function in the place that it has in `lock()` would never run, and nobody would release what the call has acquired. */
+function refuseWork(call: string, work: unknown): void {
+  if (typeof work === 'function')
+    throw new InvalidArgumentError(
+      `${call} runs no function: hold its result with "await using", and then do the work`,
+    );
 }

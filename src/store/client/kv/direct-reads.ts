@@ -11,7 +11,7 @@ import { NO_BYTES } from '../../api/wire.ts';
 import { type Bytes, toKey } from './bytes.ts';
 import { positive, type RangeOptions, rangeRequest } from './operations.ts';
 import { GET_OPTIONS, type GetOptions, type ReadOptions } from './options/call-options.ts';
-import { checkOptions } from './options/check-options.ts';
+import { itemOptions } from './options/check-options.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 
 /** A key as a response has it. The client's `KeyValue` is a copy of this, with methods. */
@@ -41,8 +41,8 @@ export function getRequest(key: Uint8Array, revision = 0): RangeRequest {
   return rangeRequest({ key, end: NO_BYTES }, { revision }, false);
 }
 
-export function readKey(sender: ReadSender, key: Bytes, options: GetOptions): Promise<RangeResponse> {
-  checkOptions('get()', options, GET_OPTIONS);
+export function readKey(sender: ReadSender, key: Bytes, given: GetOptions, surplus: unknown): Promise<RangeResponse> {
+  const options = itemOptions('get()', given, surplus, GET_OPTIONS);
   return sender.sendRead(getRequest(toKey(key), options.revision), options);
 }
 

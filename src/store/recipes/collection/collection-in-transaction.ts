@@ -7,7 +7,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { OptionTypes } from '../../../kernel/options.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
-import { checkOptions, refuseOptions, requireFunction } from '../../client/kv/options/check-options.ts';
+import { checkOptions, itemOptions, refuseOptions, requireFunction } from '../../client/kv/options/check-options.ts';
 import { wholeTransaction } from '../../client/kv/transact/prefixed-transaction.ts';
 import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
 import type { TransactionRangeOptions } from '../../client/kv/transact/transaction.ts';
@@ -164,8 +164,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     return this.#write(prepare(), (put) => writeIf(this.#writer, transaction, key, put, entry));
   }
 
-  delete(given: string, options: Omit<ConditionOptions, 'signal'> = {}): Promise<boolean> {
-    checkOptions('collection.in(tx).delete()', options, DELETE_OPTIONS);
+  delete(given: string, passed: Omit<ConditionOptions, 'signal'> = {}, surplus?: unknown): Promise<boolean> {
+    const options = itemOptions('collection.in(tx).delete()', passed, surplus, DELETE_OPTIONS);
     const key = entryKey(this.#codec.prefix, given, 'write');
     const entry = expectedEntry(options);
     const fetched = this.#writer.read(this.#transaction, key, null);

@@ -6,7 +6,7 @@ import { asHandleOf } from '../../client/kv/handles.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { op, positive } from '../../client/kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../client/kv/options/call-options.ts';
-import { checkOptions, refuseOptions, requireFunction } from '../../client/kv/options/check-options.ts';
+import { checkOptions, itemOptions, refuseOptions, requireFunction } from '../../client/kv/options/check-options.ts';
 import { scan } from '../../client/kv/scan.ts';
 import { describeRecipe } from '../../client/kv/scope.ts';
 import { asWrite } from '../../client/kv/transact/outside-writes.ts';
@@ -168,9 +168,13 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     this.#spans = new JobSpans(name);
   }
 
-  add(value: T, options: AddOptions & DebounceOption & DuplicateOption & CallOptions = {}): Promise<string> {
+  add(
+    value: T,
+    given: AddOptions & DebounceOption & DuplicateOption & CallOptions = {},
+    surplus?: unknown,
+  ): Promise<string> {
     return this.#spans.send(async (span) => {
-      checkOptions('add()', options, ADD_OPTIONS);
+      const options = itemOptions('add()', given, surplus, ADD_OPTIONS);
       const { id, txn, debounced } = this.#newJobs.one(value, options, span);
       const onDuplicate = duplicateListener(options);
       if (debounced !== null) {
@@ -195,8 +199,8 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     });
   }
 
-  adds(value: T, options: AddOptions = {}): Operation {
-    checkOptions('adds()', options, JOB_OPTIONS);
+  adds(value: T, given: AddOptions = {}, surplus?: unknown): Operation {
+    const options = itemOptions('adds()', given, surplus, JOB_OPTIONS);
     const { txn, debounced } = this.#spans.create((span) => this.#newJobs.one(value, options, span));
     if (debounced !== null) {
       const remedy = 'use queue.in(tx).add() in store.transact() or job.transact()';
@@ -209,8 +213,8 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     const open = joinTransaction(this.#store, transaction, `queue "${this.#settings.name}"`);
     const listener = (options: DuplicateOption) =>
       options.onDuplicate === undefined ? null : duplicateListener(options);
-    const add = (value: T, options: AddOptions & DuplicateOption = {}) => {
-      checkOptions('in(tx).add()', options, ADD_IN_OPTIONS);
+    const add = (value: T, given: AddOptions & DuplicateOption = {}, surplus?: unknown) => {
+      const options = itemOptions('in(tx).add()', given, surplus, ADD_IN_OPTIONS);
       return this.#spans.create((span) =>
         addInTransaction(open, this.#destination, this.#newJobs.one(value, options, span), listener(options)),
       );
@@ -225,13 +229,13 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     const adding = { add, addMany } as Pick<QueueInTransaction<T>, 'add' | 'addMany'>;
     return {
       ...adding,
-      cancel: (id, options = {}) => open.waitFor(this.#cancelIn(open, id, options)),
+      cancel: (id, options = {}, surplus?: unknown) => open.waitFor(this.#cancelIn(open, id, options, surplus)),
       changeDelay: (id, delayMs, options = {}) => open.waitFor(this.#changeDelayIn(open, id, delayMs, options)),
     };
   }
 
-  async #cancelIn(open: OpenTransaction, given: string, options: CallOptions): Promise<boolean> {
-    checkOptions('cancel()', options, CALL_OPTIONS);
+  async #cancelIn(open: OpenTransaction, given: string, passed: CallOptions, surplus: unknown): Promise<boolean> {
+    const options = itemOptions('cancel()', passed, surplus, CALL_OPTIONS);
     const id = toId(given);
     return changeInTransaction(open, this.#keys, { call: 'cancel()', id, signal: options.signal }, () =>
       cancellingIn(open, this.#keys, this.#outcomes, id),
@@ -267,22 +271,22 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     return worker as Worker<T, Result>;
   }
 
-  async result(id: string, options: ResultOptions = {}): Promise<Result> {
-    checkOptions('result()', options, RESULT_OPTIONS);
+  async result(id: string, given: ResultOptions = {}, surplus?: unknown): Promise<Result> {
+    const options = itemOptions('result()', given, surplus, RESULT_OPTIONS);
     const { name, keepResultsMs } = this.#settings;
     if (keepResultsMs === 0)
       throw new InvalidArgumentError(`result() needs a keepResultsMs above 0: queue "${name}" has 0`);
     return (await this.#results.wait(toId(id), options)) as Result;
   }
 
-  async get(id: string, options: CallOptions = {}): Promise<JobDetails<T, Result> | null> {
-    checkOptions('queue.get()', options, CALL_OPTIONS);
+  async get(id: string, given: CallOptions = {}, surplus?: unknown): Promise<JobDetails<T, Result> | null> {
+    const options = itemOptions('queue.get()', given, surplus, CALL_OPTIONS);
     const valid = toId(id);
     return toDetails<T, Result>(valid, await findJob(this.#store, this.#keys, valid, options));
   }
 
-  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkOptions('cancel()', options, CALL_OPTIONS);
+  async cancel(id: string, given: CallOptions = {}, surplus?: unknown): Promise<boolean> {
+    const options = itemOptions('cancel()', given, surplus, CALL_OPTIONS);
     return asWrite(this.#store, 'queue.cancel()', () =>
       cancelJob(this.#store, this.#keys, this.#outcomes, toId(id), options),
     );

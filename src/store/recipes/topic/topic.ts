@@ -6,7 +6,7 @@ import { toJson } from '../../client/kv/json-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { op, positive, wholeNumber } from '../../client/kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../client/kv/options/call-options.ts';
-import { checkOptions, refuseOptions } from '../../client/kv/options/check-options.ts';
+import { checkOptions, itemOptions, refuseOptions } from '../../client/kv/options/check-options.ts';
 import { describeRecipe } from '../../client/kv/scope.ts';
 import { backgroundIterator } from '../../client/kv/traces.ts';
 import { asWrite } from '../../client/kv/transact/outside-writes.ts';
@@ -95,8 +95,8 @@ export class StoredTopic<T> implements Topic<T> {
     this.#ttlMs = Math.min(positive(keepSeconds, 'keepSeconds') * 1_000, TTL_MS_MAX);
   }
 
-  async publish(value: T, options: CallOptions = {}): Promise<number> {
-    checkOptions('publish()', options, CALL_OPTIONS);
+  async publish(value: T, given: CallOptions = {}, surplus?: unknown): Promise<number> {
+    const options = itemOptions('publish()', given, surplus, CALL_OPTIONS);
     const { signal } = options;
     const text = toJson(value, 'a message');
     const put = () => this.#store.put(this.#newKey(), text, { ttlMs: this.#ttlMs, signal });

@@ -43,6 +43,13 @@ const MISTAKES = [
   [(store) => store.txn({ success: [put] }).commit(), /txn\(\) has no option "success"/],
   [(store) => store.lock('l', () => store.delete('c/1'), { ifAvailable: true }), /lock\(name, options, work\)/],
   [(store) => store.queue('q').add('mail', { to: 'ada' }), /add\(\) has no option "to"/],
+  [(store) => store.queue('q').add('mail', { id: 7 }, { delay: 5 }), /add\(\) takes one object of options/],
+  [
+    (store) => store.transact((tx) => store.queue('q').in(tx).add('mail', {}, { jobId: 7 })),
+    /in\(tx\).add\(\) takes one/,
+  ],
+  [(store) => store.semaphore('s', 1).acquire({}, () => {}), /acquire\(\) runs no function/],
+  [(store) => store.elect('e', {}, () => {}), /elect\(\) runs no function/],
   [(store) => store.queue('q').list('completed'), /one of waiting/],
   [(store) => entries(store).put('1', 2, { ifAbsent: true, if: null }), /pass only one/],
 ];
@@ -102,6 +109,28 @@ test('the index and the array that `map` passes are no options', async () => {
     ['c', 'd'].forEach(tx.delete, tx);
   });
   assert.equal(await store.count({ prefix: '' }), 0);
+});
+
+test('each call on one key, job or message can be the callback of `map`', async () => {
+  await using store = await open(':memory:');
+  const [collection, queue, topic] = [entries(store), store.queue('q'), store.topic('t')];
+  const mapped = async (owner, method, item) => (await Promise.all([item].map(owner[method], owner)))[0];
+  await collection.put('1', 1);
+  assert.equal((await mapped(store, 'get', 'c/1')).valueText, '1');
+  assert.equal((await mapped(collection, 'get', '1')).value, 1);
+  assert.equal(await mapped(collection, 'delete', '1'), true);
+  assert.equal((await mapped(store, 'delete', 'c/1')).deleted, 0);
+  await mapped(topic, 'publish', 1);
+  await store.commit({ success: [await mapped(queue, 'adds', 1)] });
+  const id = await mapped(queue, 'add', 1);
+  assert.equal((await mapped(queue, 'get', id)).state, 'waiting');
+  assert.equal(await mapped(queue, 'cancel', id), true);
+  await assert.rejects(mapped(queue, 'result', id), { code: 'jobCancelled' });
+  await store.transact(async (tx) => {
+    await mapped(queue.in(tx), 'add', 1);
+    await mapped(queue.in(tx), 'cancel', 'none');
+    await mapped(collection.in(tx), 'delete', '1');
+  });
 });
 
 test("a worker's close() takes the arguments of a listener", async () => {

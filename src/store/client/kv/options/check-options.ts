@@ -1,3 +1,4 @@
+import { isRecord } from '../../../../kernel/is-object.ts';
 import { type OptionTable, optionsProblem } from '../../../../kernel/options.ts';
 import { describe } from '../../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../errors.ts';
@@ -17,6 +18,24 @@ export function checkOptions(subject: string, options: unknown, table: OptionTab
 /** Returns the options of a call that may be the callback of `map`, which passes an index and its array instead. */
 export function unlessMapped<Options>(options: Options, array: unknown): Options | undefined {
   return typeof options === 'number' && Array.isArray(array) ? undefined : options;
+}
+
+/**
+ * Checks and returns the options of a call on one key, job or message. Such a call may be the callback of `map`.
+ * @param surplus  the argument after the options. An object there holds options too, as in BullMQ's `add(name, data, options)`
+ */
+export function itemOptions<Options extends object>(
+  subject: string,
+  options: Options,
+  surplus: unknown,
+  table: OptionTable,
+): Partial<Options> {
+  if (unlessMapped(options, surplus) === undefined) return {};
+  checkOptions(subject, options, table);
+  if (!isRecord(surplus)) return options;
+  throw new InvalidArgumentError(
+    `${subject} takes one object of options, as its second argument: got a third argument`,
+  );
 }
 
 /**
