@@ -4,7 +4,11 @@
  * `accepts` names an argument by its position, and an option by its name. Whatever is not listed must be refused, except
  * that `undefined` is accepted for an option, and for the whole options.
  */
+import { createConsole } from '../../src/exports/console.ts';
 import { compare, connect, op, open } from '../../src/exports/coterie.ts';
+import { CoterieSessions } from '../../src/exports/express-session.ts';
+import { KeyvCoterie } from '../../src/exports/keyv.ts';
+import { runCoordinator } from '../../src/exports/node-cron.ts';
 
 /** Has none of the types that any argument takes. */
 export const WRONG_TYPE = new Map();
@@ -57,6 +61,14 @@ const closing =
     await worker.close(...given);
   };
 
+/** Stands for the store, as the argument of an adapter. */
+const STORE = Symbol('store');
+const adapter = (create, accepts = { prefix: [''] }) => [
+  (store, given, ...rest) => create(given === STORE ? store : given, ...rest),
+  [STORE, options()],
+  accepts,
+];
+
 const ofStore = of(same);
 const ofQueue = of(queue);
 const ofUsers = of(users);
@@ -95,15 +107,20 @@ export const CALLS = {
   ],
   connect: [(_, ...given) => connect(...given), ['127.0.0.1:1', options()], {}],
 
+  CoterieSessions: adapter((...given) => new CoterieSessions(...given)),
+  KeyvCoterie: adapter((...given) => new KeyvCoterie(...given)),
+  runCoordinator: adapter(runCoordinator),
+  createConsole: adapter(createConsole, {}),
+
   'op.get': [(_, ...given) => op.get(...given), ['k', options()], READ_SHAPE],
   'op.count': [(_, ...given) => op.count(...given), ['k', options()], {}],
   'op.put': [(_, ...given) => op.put(...given), ['k', 'v', options()], { 1: [''] }],
   'op.delete': [(_, ...given) => op.delete(...given), ['k', options()], {}],
   'op.txn': [(_, ...given) => op.txn(...given), [options()], { 0: NOT_UNDEFINED }],
-  'compare.version': [(_, keys, to) => compare.version(keys).equals(to), ['k', 1], { 1: [undefined, 0] }],
-  'compare.createRevision': [(_, keys, to) => compare.createRevision(keys).equals(to), ['k', 1], { 1: [undefined, 0] }],
-  'compare.modRevision': [(_, keys, to) => compare.modRevision(keys).equals(to), ['k', 1], { 1: [undefined, 0] }],
-  'compare.lease': [(_, keys, to) => compare.lease(keys).equals(to), ['k', 1n], { 1: [undefined] }],
+  'compare.version': [(_, keys, to) => compare.version(keys).equals(to), ['k', 1], { 1: [0] }],
+  'compare.createRevision': [(_, keys, to) => compare.createRevision(keys).equals(to), ['k', 1], { 1: [0] }],
+  'compare.modRevision': [(_, keys, to) => compare.modRevision(keys).equals(to), ['k', 1], { 1: [0] }],
+  'compare.lease': [(_, keys, to) => compare.lease(keys).equals(to), ['k', 1n], {}],
   'compare.value': [(_, keys, to) => compare.value(keys).equals(to), ['k', 'v'], { 1: [''] }],
 
   'Store.get': [ofStore('get'), ['k', options()], REVISION],

@@ -33,7 +33,18 @@ test('no store or command creates a folder whose path is not clearly local, or p
   await (await open('./old')).close();
   await using memory = await open(':memory:');
   const refusal = { code: 'invalidArgument', message: NO_FOLDER };
-  for (const to of [QUOTED, '~/b', 'b2:bucket', 'backup\r', '$DIR/b', 'undefined', 'my-bucket/shop', ' /mnt/b', '.b']) {
+  for (const to of [
+    QUOTED,
+    '~/b',
+    'b2:bucket',
+    'backup\r',
+    './backup\r',
+    '$DIR/b',
+    'undefined',
+    'my-bucket/shop',
+    ' /mnt/b',
+    '.b',
+  ]) {
     for (const options of [{}, { shared: true }, { name: 'a', cluster: { a: `127.0.0.1:${port}` } }])
       for (const data of ['./new', './old']) await assert.rejects(open(data, { ...options, backup: { to } }), refusal);
     await assert.rejects(memory.backup(to, { keep: 2 }), refusal);

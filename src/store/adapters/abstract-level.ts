@@ -6,6 +6,7 @@ import type { KeyValue } from '../client/kv/key-value.ts';
 import { op } from '../client/kv/operations.ts';
 import { checkOptions } from '../client/kv/options/check-options.ts';
 import { scan } from '../client/kv/scan.ts';
+import { requireStore } from '../facade/require-store.ts';
 import type { Namespace } from '../facade/store.ts';
 
 export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {
@@ -62,6 +63,7 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
   #snapshotsTaken: Promise<unknown> = Promise.resolve();
 
   constructor(store: Namespace, options: CoterieLevelOptions<K, V> = {}) {
+    requireStore(store);
     checkOptions('CoterieLevel', isRecord(options) ? { prefix: options['prefix'] } : options, OPTIONS);
     const { prefix = 'level/', ...levelOptions } = options;
     super({ encodings: { view: true }, implicitSnapshots: false, permanence: true, has: true }, levelOptions);

@@ -9,6 +9,7 @@ import { compare, op } from '../client/kv/operations.ts';
 import { checkOptions } from '../client/kv/options/check-options.ts';
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
+import { requireStore } from '../facade/require-store.ts';
 import type { Namespace } from '../facade/store.ts';
 import { everyKeyUnder } from './prefix.ts';
 
@@ -62,6 +63,7 @@ export class CoterieSessions extends SessionStore {
 
   constructor(store: Namespace, options: CoterieSessionsOptions = {}) {
     super();
+    requireStore(store);
     checkOptions('CoterieSessions', options, OPTIONS);
     const { prefix = 'sessions/', ttlSeconds = 24 * 60 * 60 } = options;
     if (!(ttlSeconds > 0)) {

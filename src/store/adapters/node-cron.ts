@@ -2,6 +2,7 @@ import type { OptionTypes } from '../../kernel/options.ts';
 import { compare, op } from '../client/kv/operations.ts';
 import { checkOptions } from '../client/kv/options/check-options.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
+import { requireStore } from '../facade/require-store.ts';
 import type { Namespace } from '../facade/store.ts';
 
 /**
@@ -33,6 +34,7 @@ const OPTIONS: OptionTypes<RunCoordinatorOptions> = { prefix: 'string' };
  * ```
  */
 export function runCoordinator(store: Namespace, options: RunCoordinatorOptions = {}): RunCoordinator {
+  requireStore(store);
   checkOptions('runCoordinator()', options, OPTIONS);
   const { prefix = 'cron/' } = options;
   return {

@@ -19,8 +19,10 @@ export async function checkNewFolder(
   subject: string,
   ErrorClass: new (message: string) => Error,
 ): Promise<void> {
-  if (isClearlyLocal(name) || !(await stat(path).then(() => false, isMissing))) return;
-  const rule = 'the path of a new one must start with /, ./, ../ or a drive';
+  // A file with CRLF line ends leaves a carriage return, and the folder would lie beside the intended one.
+  const isValid = isClearlyLocal(name) && !/\p{Cc}/u.test(name);
+  if (isValid || !(await stat(path).then(() => false, isMissing))) return;
+  const rule = 'the path of a new one must start with /, ./, ../ or a drive, and have no control character';
   throw new ErrorClass(
     `${subject} names no existing folder, and ${rule}. For a continuous backup to a bucket, write s3://BUCKET/PREFIX`,
   );

@@ -16,6 +16,7 @@ const REFUSED_PATHS = [
   ...['data\r', 'data/\r', 'da\tta', '"data"', "'data'", '“data”', 'donn\ufffdes', '\ufeffdata'],
   ...[' data', 'data ', 'data /', 'data\u00a0'],
   ...['s3://bucket/data', 's3:/bucket', 'file:./data', 'redis://ann:hunter2@host', '"redis://ann:hunter2@host"'],
+  '~/data',
   '.next/standalone/data',
 ];
 

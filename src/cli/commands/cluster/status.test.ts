@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import type { StoreStatus } from '../../../exports/coterie.ts';
-import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { Reachability } from '../../../store/api/member-status.ts';
 import { type MemberReport, stateOf, viewOfAll } from '../../../store/health/cluster-view.ts';
 import { checkCluster } from '../../../store/health/rules.ts';
@@ -131,7 +130,7 @@ test('a voter that is low on disk space is no spare', () => {
 });
 
 test('the free disk follows the columns of earlier releases, which scripts find by position', async (t) => {
-  await using served = await serveMember({ directory: dataPath(temporaryDirectory(t)) });
+  await using served = await serveMember({ directory: temporaryDirectory(t) });
   await served.member.call(put(Buffer.of(1), Buffer.of(1)));
   const { stdout } = await runRecorded(['status', '--endpoints', served.address]);
   assert.match(stdout, /^MEMBER .* SIZE +VERSION +FREE DISK\na .* MB +\d+\.\d+\.\S+ +[\d.]+ .B\n/);

@@ -13,6 +13,7 @@ import { IDENTITY_FILE } from './guard.ts';
 const URL_SYNTAX = /^(?:[a-z][a-z0-9+.-]+:[/\\]|file:)|[a-z0-9]{2}:\/\//i;
 /** U+FFFD is what Node reads in place of bytes that are not UTF-8. */
 const STRAY_CHARACTER = /[\p{Cc}"'`‘’“”\ufeff\ufffd]|^\s|\s[/\\]*$/u;
+const UNEXPANDED_HOME = /^~(?:[/\\]|$)/;
 /** Entries that show a store: ours, or etcd's. */
 const STORE_ENTRIES = [IDENTITY_FILE, 'member/snap'];
 
@@ -30,6 +31,8 @@ async function newStoreProblem(directory: DataPath): Promise<string | null> {
   const given = base !== '' && name.startsWith(base + sep) ? name.slice(base.length + 1) : name;
   // A URL is not shown, because it may hold a password.
   if (URL_SYNTAX.test(given)) return 'cannot create a store at a URL: give the path of a local directory';
+  if (UNEXPANDED_HOME.test(given))
+    return `cannot create a store at ${JSON.stringify(name)}: only a shell expands "~", so give the full path`;
   if (STRAY_CHARACTER.test(given)) {
     const rule = 'a control character, a quote, U+FFFD, a byte order mark, or a space at either end';
     return `cannot create a store at ${JSON.stringify(name)}: its path must not have ${rule}`;

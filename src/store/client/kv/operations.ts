@@ -237,25 +237,31 @@ export const compare: {
   value(keys: Selection | Bytes): Comparison<Bytes>;
   lease(keys: Selection | Bytes): Comparison<bigint>;
 } = {
-  version: (keys) => comparison(keys, 'version', (version: number) => ({ version: wholeNumber(version, 'version') })),
+  version: (keys) => comparison(keys, 'version', (version: number) => ({ version: operand(version, 'version') })),
   createRevision: (keys) =>
-    comparison(keys, 'create', (revision: number) => ({ createRevision: wholeNumber(revision, 'revision') })),
+    comparison(keys, 'create', (revision: number) => ({ createRevision: operand(revision, 'revision') })),
   modRevision: (keys) =>
-    comparison(keys, 'mod', (revision: number) => ({ modRevision: wholeNumber(revision, 'revision') })),
+    comparison(keys, 'mod', (revision: number) => ({ modRevision: operand(revision, 'revision') })),
   value: (keys) => comparison(keys, 'value', (value: Bytes) => ({ value: toBytes(value, 'a value') })),
-  lease: (keys) => comparison(keys, 'lease', (lease: bigint = 0n) => ({ lease: leaseId(lease) })),
+  lease: (keys) => comparison(keys, 'lease', (lease: bigint) => ({ lease: leaseId(lease) })),
 };
+
+/** A comparison has no default. As 0, an unset fencing token would pass exactly when its lock is gone. */
+function operand(value: number, what: string): number {
+  if (value !== undefined) return wholeNumber(value, what);
+  throw new InvalidArgumentError(`a condition's ${what} must not be undefined: for a missing key, compare with 0`);
+}
 
 function comparison<V>(
   keys: Selection | Bytes,
   target: Compare['target'],
-  operand: (value: V) => Partial<Compare>,
+  fieldsOf: (value: V) => Partial<Compare>,
 ): Comparison<V> {
   const { key, end } = toKeyRange(keys);
   const withRelation =
     (relation: Compare['relation']) =>
     (given: V): Compare => {
-      const { version = 0, createRevision = 0, modRevision = 0, value = NO_BYTES, lease = 0n } = operand(given);
+      const { version = 0, createRevision = 0, modRevision = 0, value = NO_BYTES, lease = 0n } = fieldsOf(given);
       return { relation, target, key, version, createRevision, modRevision, value, lease, end };
     };
   return {

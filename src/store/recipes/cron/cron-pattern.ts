@@ -20,16 +20,24 @@ const ZONE_ABBREVIATIONS: readonly string[] = ['UTC', 'GMT', 'CET', 'EET', 'WET'
 export function parsePattern(pattern: string, timeZone: string): NextTime {
   if (typeof pattern !== 'string')
     throw new InvalidArgumentError(`a cron pattern must be a string such as '0 3 * * *': got ${describe(pattern)}`);
-  if (/^[a-z]{3}$|^$/i.test(timeZone) && !ZONE_ABBREVIATIONS.includes(timeZone.toUpperCase()))
+  if (!isTimeZone(timeZone))
     throw new InvalidArgumentError(`timeZone must be a name such as 'Europe/London' or 'UTC': got '${timeZone}'`);
   const problem = dialectProblem(pattern.trim().split(/\s+/));
   if (problem !== null) throw new InvalidArgumentError(`invalid cron pattern '${pattern}': ${problem}`);
   try {
     return compilePattern(pattern, timeZone);
   } catch (error) {
-    throw new InvalidArgumentError(
-      `invalid cron pattern '${pattern}' or time zone '${timeZone}': ${(error as Error).message}`,
-    );
+    throw new InvalidArgumentError(`invalid cron pattern '${pattern}': ${(error as Error).message}`);
+  }
+}
+
+function isTimeZone(name: string): boolean {
+  if (name.length === 3 && !ZONE_ABBREVIATIONS.includes(name.toUpperCase())) return false;
+  try {
+    new Intl.DateTimeFormat('en', { timeZone: name });
+    return true;
+  } catch {
+    return false;
   }
 }
 

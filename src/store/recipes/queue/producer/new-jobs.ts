@@ -120,7 +120,7 @@ export class NewJobs {
   }
 
   #buildAt(job: NewJob<unknown>, index: number, origin: Origin): Addition {
-    if (typeof job !== 'object' || job === null || !('value' in job))
+    if (typeof job !== 'object' || job === null)
       throw new InvalidArgumentError(`jobs[${index}] must be an object such as { value, id }: got ${describe(job)}`);
     try {
       checkOptions('a job', job, NEW_JOB_FIELDS);
