@@ -108,6 +108,37 @@ test('a watch delivers the deletes of a lease that is closed right after its cal
   assert.deepEqual([type, keyText], ['delete', 'leased']);
 });
 
+test("in an outage, closing a lease does not add its own timeout to that of a watch's request", async () => {
+  const backend = await EmbeddedBackend.start(null, 'a');
+  const timedOut = [];
+  let isDown = false;
+  const timeOut = async ({ type }) => {
+    await setImmediate();
+    timedOut.push(type);
+    throw new UnavailableError('not executed');
+  };
+  await using store = new BackedStore({
+    ...outliving(backend),
+    call: (request, signal) => (isDown ? timeOut(request) : backend.call(request, signal)),
+    close: () => backend.close(),
+  });
+  const lease = await store.lease(60);
+  isDown = true;
+  store.watch(ALL);
+  await lease.close();
+  assert.deepEqual(timedOut, ['txn']);
+});
+
+test("a lease is revoked although a watch's request is refused", async () => {
+  const beforeRead = () => setTimeout(10).then(() => Promise.reject(new RefusedError('permissionDenied', 'denied')));
+  await using store = await openDelayed({ beforeRead });
+  const lease = await store.lease(60);
+  await store.put('leased', '', { lease });
+  store.watch(ALL);
+  await lease.close();
+  assert.equal(await store.get('leased'), null);
+});
+
 test('a write that changes nothing does not move the start of a watch before its call', async () => {
   const reads = Promise.withResolvers();
   await using store = await openDelayed({ beforeRead: () => reads.promise });

@@ -10,7 +10,7 @@ import type { StoreRefusal } from '../../api/command_pb.ts';
 import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { Backend, ClientRequest } from '../backends/backend.ts';
-import { RefusedError } from './errors.ts';
+import { RefusedError, UnavailableError } from './errors.ts';
 
 type Response = ResponseTo<ClientRequest> | StoreRefusal;
 
@@ -69,9 +69,16 @@ export class WatchStarts {
     this.#lastWrite = write;
   }
 
-  /** Calls `send` once the watches that have been called so far have their revisions, or have failed to get them. */
+  /**
+   * Calls `send` once the store has answered the requests of the watches that have been called so far. If it is
+   * unavailable, rejects instead: the caller has already waited for one timeout, and `send` would start a second.
+   */
   afterRequests<T>(send: () => Promise<T>): Promise<T> {
-    return this.#requests.size === 0 ? send() : Promise.allSettled(this.#requests).then(send);
+    if (this.#requests.size === 0) return send();
+    const throwIfOutage = (error: unknown): void => {
+      if (error instanceof UnavailableError) throw error;
+    };
+    return Promise.all(Array.from(this.#requests, (request) => request.catch(throwIfOutage))).then(send);
   }
 
   /** Sends a request, but opens no stream, and reports a failure to nobody. */
