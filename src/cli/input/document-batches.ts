@@ -78,15 +78,10 @@ export async function* documentBatches(
   if (isWhole) yield* inBatches(recordsOf(whole, name));
 }
 
-/** Whether `line` is indented below an incomplete document. */
+/** Whether `line` is indented below a line that ends where JSON expects a value or a field. */
 function continues({ text: previous }: Line, { text }: Line): boolean {
-  if (previous === null || text === null || text.search(/\S/) <= previous.search(/\S/)) return false;
-  try {
-    JSON.parse(previous);
-    return false;
-  } catch {
-    return true;
-  }
+  if (previous === null || text === null) return false;
+  return text.search(/\S/) > previous.search(/\S/) && /[{[,:]\s*$/.test(previous);
 }
 
 function recordsOf(text: string, name: string): Iterable<JsonRecord> {

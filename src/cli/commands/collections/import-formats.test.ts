@@ -99,6 +99,12 @@ test('a malformed line does not affect the next', async () => {
   assert.deepEqual(stderr.match(/(?<=^coterie: line )\d+/gm).map(Number), [1, 3, 5, 7, 9, 11]);
 });
 
+test('an indented line below a malformed one does not stop the import', async () => {
+  const [newlineInString, stackTrace] = ['{"_id":"x","note":"one\n  two"}', 'Error: lost\n    at next (export.js:3:7)'];
+  const { stdout } = await cli(IMPORT, stdin(`{"_id":1}\n${newlineInString}\n{"_id":2}\n${stackTrace}\n{"_id":3}\n`));
+  assert.equal(stdout, 'imported 3 entries, 4 documents refused\n');
+});
+
 test('a nested object of a document of several lines is never imported as a document', async () => {
   const rest = ' "items": [\n  {"_id": "nested"}\n ]}\n';
   for (const start of ['{"_id": "a"}\n{\n "_id": "b",\n', '{"_id": "a", "owner": {},\n']) {
