@@ -121,8 +121,8 @@ function lastIndexesOf(duplicates: readonly string[], ids: readonly string[]): S
 /** The library names a job by its index, which is not its line: lines count from 1, and may be blank. */
 function withPlace(error: unknown, places: readonly string[]): unknown {
   if (!(error instanceof Error && 'jobIndex' in error)) return error;
-  const problem = isTooLarge(error) ? 'the request is too large, and no job was added' : errorMessage(error.cause);
-  error.message = `${places[Number(error.jobIndex)]}: ${problem}`;
+  const outcome = isTooLarge(error) ? '. No job was added' : '';
+  error.message = `${places[Number(error.jobIndex)]}: ${errorMessage(error.cause)}${outcome}`;
   return error;
 }
 

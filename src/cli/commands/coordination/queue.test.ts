@@ -69,6 +69,7 @@ test('a bad job is reported with its line of stdin, and no job is added', async 
       assert.notEqual(code, 0);
       assert.match(stderr, /line 301 of stdin/, bad.slice(0, 40));
       assert.doesNotMatch(stderr, /jobs\[|\\r/);
+      if (bad.length > 2 ** 20) assert.match(stderr, /the limit is 1\.5 MiB/);
     }
   }
   await refused('queue add mail -', 2, /line 3 of stdin: a job's value/, '1\n\n1e999');

@@ -123,6 +123,6 @@ async function checkLargest(
       throw asOutageOf(store, new UnavailableError('not executed: no response arrived, and no job was added'));
     if (!(error instanceof RefusedError) || !isTooLarge(error)) throw error;
     const message = `${error.message}: jobs[${largest.index}] has about ${largest.bytes} bytes, and no job was added`;
-    throw Object.assign(new RefusedError(error.code, message), { jobIndex: largest.index });
+    throw Object.assign(new RefusedError(error.code, message), { jobIndex: largest.index, cause: error });
   }
 }
