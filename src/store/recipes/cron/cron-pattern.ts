@@ -32,7 +32,7 @@ export function parsePattern(pattern: string, timeZone: string): NextTime {
 }
 
 function isTimeZone(name: string): boolean {
-  if (name.length === 3 && !ZONE_ABBREVIATIONS.includes(name.toUpperCase())) return false;
+  if (/^[a-z]{3}$/i.test(name) && !ZONE_ABBREVIATIONS.includes(name.toUpperCase())) return false;
   try {
     new Intl.DateTimeFormat('en', { timeZone: name });
     return true;

@@ -96,7 +96,7 @@ test('a time zone or pattern that would be misread is refused, and its usual for
   ])
     await assert.rejects(start(pattern), { code: 'invalidArgument' }, pattern);
   assert.deepEqual(await store.crons(), []);
-  for (const zone of ['UTC', 'GMT', 'CET', 'Europe/London', 'Asia/Kolkata', 'US/Pacific', 'Japan', 'Etc/UTC'])
+  for (const zone of ['UTC', 'GMT', 'CET', 'Europe/London', 'Asia/Kolkata', 'US/Pacific', 'Japan', 'Etc/UTC', '+01'])
     await start('0 3 * * *', zone);
   for (const pattern of [
     '0 0 12 * * ?',
