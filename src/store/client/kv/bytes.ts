@@ -45,10 +45,12 @@ function allocateShort(length: number): Uint8Array {
 }
 
 function copyOf(bytes: Uint8Array): Uint8Array {
-  if (bytes.length > SHORT_BYTES_MAX) return new Uint8Array(bytes);
-  const copy = allocateShort(bytes.length);
-  copy.set(bytes);
-  return copy;
+  if (bytes.length > HEAP_BYTES_MAX) {
+    // Node's pool spares most copies a buffer of their own.
+    const { buffer, byteOffset, length } = Buffer.from(bytes);
+    return new Uint8Array(buffer, byteOffset, length);
+  }
+  return new Uint8Array(bytes);
 }
 
 /** @param spareBytes  number of bytes to allocate after the text */
