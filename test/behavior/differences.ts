@@ -22,4 +22,16 @@ export const DIFFERENCES: readonly Difference[] = [
     },
     reason: 'They ignored an argument, acted on every key, or ran without the lock.',
   },
+  {
+    program: 'a delete and an update with a filter that excludes the entry',
+    modes: MODES,
+    now: { withoutFunction: { invalidArgument: 1 } },
+    reason: 'An unknown option is refused, whatever its value.',
+  },
+  {
+    program: 'a pause of a group, and a list with a limit',
+    modes: MODES,
+    now: { resume: { invalidArgument: 1 } },
+    reason: 'It resumed the whole queue.',
+  },
 ];

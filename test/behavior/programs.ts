@@ -176,7 +176,7 @@ export const PROGRAMS: Record<string, (context: Context) => Promise<Outcomes>> =
     return {
       calls: await tally([entries.delete('a', options), entries.update('b', () => 'new', options)]),
       values: [await textOf(store, 'filtered/a'), await textOf(store, 'filtered/b')],
-      withoutFunction: await entries.delete('c', { filter: undefined }),
+      withoutFunction: await tally([entries.delete('c', { filter: undefined })]),
     };
   },
 

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { createRequire } from 'node:module';
-import { delimiter, join, resolve, sep } from 'node:path';
+import { delimiter, dirname, join, resolve, sep } from 'node:path';
 import { after, afterEach, test } from 'node:test';
 import { readmeExample } from '../e2e/examples/readme-example.ts';
 import { freePorts, isFree } from '../support/ports.ts';
@@ -76,7 +76,7 @@ function exampleOf(page: string, index: number): string {
 /** Runs the command that `pattern` finds in `output` with the system's shell, and the path that the manual sets. */
 function paste(output: string, pattern: RegExp, flags = ''): Program {
   const command = pattern.exec(output)?.[1] ?? assert.fail(`expected ${pattern} in:\n${output}`);
-  const PATH = resolve('node_modules/.bin') + delimiter + process.env.PATH;
+  const PATH = [resolve('node_modules/.bin'), dirname(process.execPath), process.env.PATH].join(delimiter);
   return new Program(spawn(`${command} ${flags}`, { cwd, env: { ...options.env, PATH }, shell: true }));
 }
 

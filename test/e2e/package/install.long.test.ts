@@ -137,7 +137,7 @@ test('the smoke test passes without root, with a read-only home and a linked tem
   await chmod(directory, 0o755);
   await chmod(cwd, 0o1777);
   // The other user may be unable to enter this checkout.
-  const node = join(directory, 'my node');
+  const node = join(directory, 'my node', 'node');
   await cp(process.execPath, node);
   const smokeTest = join(await workspace.checkout(), 'test/smoke/smoke.ts');
   const options = { cwd, env, ...(process.getuid?.() === 0 && NON_ROOT) };
