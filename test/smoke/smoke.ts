@@ -134,7 +134,7 @@ test('a backup into a new directory can be restored', async () => {
   const source = await open(join(cwd, 'source'));
   await Promise.all(Array.from({ length: 200 }, (_, index) => source.put(`key/${index}`, value)));
   await source.close();
-  await coterie('backup', `backups${sep}`, '--from', 'source').output();
+  await coterie('backup', `.${sep}backups${sep}`, '--from', 'source').output();
   const [file = ''] = readdirSync(join(cwd, 'backups'));
   await coterie('restore', join('backups', file), '--data', 'restored').output();
   const restored = await open(join(cwd, 'restored'));
