@@ -117,7 +117,8 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
       rmSync(dependencies, { recursive: true, force: true });
       renameSync(`${dependencies}-away`, dependencies);
     });
-    cpSync(`${dependencies}-away/croner`, join(dependencies, 'croner'), { recursive: true });
+    for (const name of ['croner', 'leven'])
+      cpSync(`${dependencies}-away/${name}`, join(dependencies, name), { recursive: true });
     const program = `
       const { open } = await import('coterie');
       for (const options of [{}, { name: 'a', cluster: { a: '127.0.0.1:${port}' } }])
