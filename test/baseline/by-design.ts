@@ -59,7 +59,7 @@ export const TRANSPARENT_OWNERS: readonly RegExp[] = [
   // The lasting worker's watches hold their last response. Either path to it may be the shorter one.
   /^BackedStore\.#(watches, changes|inFlight, resolve)$/,
   // Node removes its weak references to signals only after the collection that a snapshot starts with.
-  /^global\.Abort(Signal|Controller), \w+Registry$/,
+  /^global \(global\*\)\.Abort(Signal|Controller), \w+Registry$/,
   /^AbortSignal\.<symbol kDependantSignals>$/,
   // Node keeps the empty list of a cancelled timer's duration until that has passed, if the timer held no process alive.
   /, timerListMap$/,
