@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
 import { open } from '../../../exports/coterie.ts';
-import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 import { CollectionCaches } from './caches.ts';
 import { definitionKeys } from './indexes/definitions.ts';
 
@@ -41,39 +40,22 @@ test("a new collection object runs its schema as often as a kept one, but no sto
 
 test('namespaces whose first writes are concurrent, or later, all store the same definitions', async () => {
   await using store = await open(':memory:');
-  await Promise.all(['a', 'b'].map((tenant) => usersOf(store, tenant).put('ada', { email: 'ada' })));
-  await usersOf(store, 'c').put('ada', { email: 'ada' });
+  const declared = { login: { fields: ['role', 'email'], unique: true } };
+  const put = (tenant) => usersOf(store, tenant, User, declared).put('ada', { email: 'ada' });
+  await Promise.all(['a', 'b'].map(put));
+  await put('c');
   for (const tenant of ['a', 'b', 'c']) {
     const { valueText } = await store.get(`${tenant}/${definitionKeys('users/')[0]}`);
-    assert.deepEqual(JSON.parse(valueText).indexes[1].defaulted, ['role'], tenant);
+    const fills = [{ field: 'role', missing: 'role', type: 'constant', value: 'member' }];
+    assert.deepEqual(JSON.parse(valueText).indexes[0].fills, fills, tenant);
   }
-});
-
-test("a write does not wait for another collection's trial, and does not take it for finished", async () => {
-  await using store = await open(':memory:');
-  const [reached, released] = [Promise.withResolvers(), Promise.withResolvers()];
-  const validate = async (value) => {
-    if (value.email === 'slow' && value.role === undefined) {
-      reached.resolve();
-      await released.promise;
-    }
-    return User['~standard'].validate(value);
-  };
-  const schema = { '~standard': { version: 1, vendor: 'test', validate } };
-  const slow = usersOf(store, 'a', schema).put('ada', { email: 'slow', role: 'admin' });
-  await reached.promise;
-  await usersOf(store, 'b', schema).put('ada', { email: 'ada', role: 'admin' });
-  released.resolve();
-  await slow;
-  const { valueText } = await store.get(`b/${definitionKeys('users/')[0]}`);
-  assert.deepEqual(JSON.parse(valueText).indexes[1].defaulted, ['role']);
 });
 
 test('each namespace has its own state of an index, and its own name in errors', async () => {
   await using store = await open(':memory:');
   for (const tenant of ['a', 'b', 'c']) {
     await usersOf(store, tenant, User, {}).put('ada', { email: 'ada' });
-    await usersOf(store, tenant).put('bob', { email: 'bob' });
+    await usersOf(store, tenant).put('ada', { email: 'ada' });
   }
   await usersOf(store, 'a').index('email').build();
   const find = (tenant) => usersOf(store, tenant).index('email').get('ada');
@@ -82,7 +64,7 @@ test('each namespace has its own state of an index, and its own name in errors',
   await assert.rejects(find('c'), { code: 'indexNotReady', message: /in namespace "c\/"/ });
   for (const tenant of ['b', 'c']) {
     const message = new RegExp(`in namespace "${tenant}/"`);
-    await assert.rejects(usersOf(store, tenant).put('eve', { email: 'bob' }), { code: 'uniqueViolation', message });
+    await assert.rejects(usersOf(store, tenant).put('eve', { email: 'ada' }), { code: 'uniqueViolation', message });
   }
   await usersOf(store, 'b').dropIndex('email');
   await assert.rejects(find('b'), { code: 'indexDropped' });
@@ -104,49 +86,6 @@ test('a program can change its object of indexes between calls', async () => {
   );
   declared.email.fields[0] = 'role';
   await assert.rejects(users().index('email').get('ada'), { code: 'indexMismatch' });
-});
-
-test('each collection of one schema warns of a misspelled field', async (t) => {
-  await using store = await open(':memory:');
-  const warnings = collectWarnings(t);
-  for (const prefix of ['staff/', 'guests/'])
-    await store.collection(prefix, User, { indexes: { email: { fields: ['emial'] } } }).put('ada', { email: 'ada' });
-  assert.deepEqual(
-    warnings.map(({ code, message }) => [code, /of '(.*?)'/.exec(message)[1], message.endsWith('"email"?')]),
-    [
-      ['unknownIndexField', 'staff/', true],
-      ['unknownIndexField', 'guests/', true],
-    ],
-  );
-});
-
-test("a name in one namespace's value neither causes nor silences a warning in another", async (t) => {
-  await using store = await open(':memory:');
-  const warnings = collectWarnings(t);
-  const Product = z.object({ kind: z.string(), traits: z.record(z.string(), z.string()) });
-  const options = { indexes: { color: { fields: ['kind', 'traits.color'] } } };
-  const put = (tenant, prefix, traits) =>
-    store.namespace(tenant).collection(prefix, Product, options).put('hat', { kind: 'hat', traits });
-  await put('a/', 'drafts/', { COLOR: 'red' });
-  await put('b/', 'products/', { color: 'red' });
-  await put('b/', 'products/', {});
-  assert.deepEqual(
-    warnings.map(({ code, message }) => [code, /in namespace "(.*?)"/.exec(message)[1]]),
-    [
-      ['unknownIndexField', 'a/'],
-      ['indexHidesEntries', 'b/'],
-    ],
-  );
-});
-
-test('indexes on the same fields do not share a trial if only one of them has an array field', async () => {
-  await using store = await open(':memory:');
-  const Post = z.object({ tags: z.array(z.string()).default([]) });
-  const put = (prefix, tags) => store.collection(prefix, Post, { indexes: { tags } }).put('hello', { tags: ['news'] });
-  await assert.rejects(put('drafts/', { fields: ['tags'] }), { code: 'invalidValue' });
-  await put('posts/', { fields: ['tags'], arrayField: 'tags' });
-  const { valueText } = await store.get(definitionKeys('posts/')[1]);
-  assert.equal(JSON.parse(valueText).indexes[0].defaulted, undefined, 'an empty array has no rows');
 });
 
 test('the same definitions are parsed once, until many other prefixes or states have been', () => {

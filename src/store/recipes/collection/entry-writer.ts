@@ -4,6 +4,7 @@ import type { PutShape } from '../../client/kv/operations.ts';
 import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
 import type { EncodedValue, Entry } from './entry-codec.ts';
 import { joinKey } from './entry-key.ts';
+import type { WriteGuard } from './write-guard.ts';
 
 export type EntryPut = EncodedValue & { readonly expiry: Pick<PutShape, 'lease' | 'ttlMs'> };
 
@@ -15,28 +16,31 @@ export interface EntryWrite {
 
 /** Writes a collection's entries in a transaction, with or without indexes. */
 export interface EntryWriter {
-  /** The keys that every write reads besides its entry. */
-  readonly sharedKeys: readonly string[];
-  /**
-   * Stores the schema's output for the indexed fields that an update has changed, or for all of them if it has changed
-   * nothing. `write` does so only for changed fields, and only where it would otherwise be refused.
-   */
-  normalize(key: string, value: EncodedValue): Promise<EncodedValue>;
+  /** Returns the condition under which a put or a delete needs no read, or null if it must be a transaction. */
+  guard(): WriteGuard | null;
+  /** Returns the error to throw for one that a write has caused. */
+  explain(error: unknown): unknown;
   /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
   read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null>;
+  /** Like `read`, for the store's keys of several entries. */
+  readMany(transaction: OpenTransaction, entryKeys: readonly Uint8Array[]): Promise<(KeyValue | null)[]>;
   /** Fetches what a put of `json` will need into the transaction's cache, so that concurrent puts share requests. */
-  prefetch(transaction: OpenTransaction, key: string, json: unknown, output?: unknown): Promise<void>;
+  prefetch(transaction: OpenTransaction, key: string, json: unknown): Promise<void>;
   /** Puts the entry, or deletes it for null. If this rejects, the entry is unchanged. */
   write(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<void>;
   /** Writes distinct entries that the transaction has read. It reads their index rows together, and skips the right ones. */
   writeMany(transaction: OpenTransaction, writes: readonly EntryWrite[]): Promise<void>;
 }
 
+const UNCONDITIONAL: WriteGuard = { compares: [] };
+
+/** Bypasses all indexes. */
 export function plainWriter(prefix: string): EntryWriter {
   return {
-    sharedKeys: [],
-    normalize: async (_key, value) => value,
+    guard: () => UNCONDITIONAL,
+    explain: (error) => error,
     read: (transaction, key) => transaction.get(joinKey(prefix, key)),
+    readMany: (transaction, entryKeys) => transaction.getMany(entryKeys),
     async prefetch() {},
     async write(transaction, key, put) {
       if (put === null) transaction.delete(joinKey(prefix, key));

@@ -2,15 +2,17 @@
  * Sends the puts and deletes of one key in the order of the calls. Validation is asynchronous, and takes longer for some
  * values than for others, so a later write could otherwise overtake an earlier one.
  *
- * Writes that take the same steps before their request are pipelined. Any other write waits for the earlier results.
+ * Writes that take the same steps before their request are pipelined. Any other write waits for the earlier results. If the
+ * guard of a pipelined write fails, it also fails for the later ones, and each is sent again after the earlier results.
  */
 
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { isUnavailableOrUnknown } from '../../client/kv/errors.ts';
+import type { WriteGuard } from './write-guard.ts';
 
 export interface OrderedWrite {
-  /** Whether the write reads first, and may be retried, as with indexes. */
-  readonly isTransaction: boolean;
+  /** Null if the write reads first, and may be retried, as with indexes. */
+  readonly guard: WriteGuard | null;
   /** A write with a TTL may wait for a lease, which it shares with the writes that have the same TTL. */
   readonly ttlMs: number | undefined;
   readonly signal: AbortSignal | undefined;
@@ -19,6 +21,7 @@ export interface OrderedWrite {
 /** The writes of one key that are in progress. */
 interface KeyWrites {
   latest?: {
+    readonly guard: WriteGuard | null;
     readonly ttlMs: number | undefined;
     /** Resolves when this write, and all before it, have been sent. */
     readonly sent: Promise<void>;
@@ -35,30 +38,35 @@ export class KeyWriteOrder {
   /**
    * Calls `send` once `prepared` has resolved, and the earlier writes of `key` cannot be overtaken.
    * @param prepared  null if there is nothing to prepare
+   * @param send  must await `earlierWrites` before any request that follows a failed guard
    */
   async run<Prepared, Result>(
     key: string,
     prepared: Promise<Prepared> | null,
-    send: (prepared: Prepared | null) => Promise<Result>,
-    { isTransaction, ttlMs, signal }: OrderedWrite,
+    send: (prepared: Prepared | null, earlierWrites: () => Promise<void>) => Promise<Result>,
+    { guard, ttlMs, signal }: OrderedWrite,
   ): Promise<Result> {
     const writes = this.#byKey.get(key) ?? { timeouts: 0 };
     const { latest: earlier, timeouts: timeoutsAtCall } = writes;
-    const sendsAtOnce = !isTransaction && ttlMs === undefined;
-    if (earlier === undefined && prepared === null && sendsAtOnce) return await send(null);
     const [sent, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-    const latest = { ttlMs, sent: after(earlier?.sent, sent.promise), ended: after(earlier?.ended, ended.promise) };
+    const latest = {
+      guard,
+      ttlMs,
+      sent: after(earlier?.sent, sent.promise),
+      ended: after(earlier?.ended, ended.promise),
+    };
     writes.latest = latest;
     this.#byKey.set(key, writes);
     void latest.ended.then(() => writes.latest === latest && this.#byKey.delete(key));
+    const earlierWrites = async (): Promise<void> => earlier && (await untilAborted(earlier.ended, signal));
     try {
-      const value = await prepared;
-      const isPipelined = !isTransaction && earlier?.ttlMs === ttlMs;
+      const value = prepared && (await prepared);
+      const isPipelined = guard !== null && earlier?.guard === guard && earlier.ttlMs === ttlMs;
       if (earlier !== undefined) await untilAborted(isPipelined ? earlier.sent : earlier.ended, signal);
-      const result = send(value);
+      const result = send(value, earlierWrites);
       sent.resolve();
       // In an outage, the waiting writes would otherwise time out one after another.
-      if (sendsAtOnce || writes.timeouts > timeoutsAtCall) ended.resolve();
+      if (writes.timeouts > timeoutsAtCall) ended.resolve();
       return await result;
     } catch (error) {
       if (isUnavailableOrUnknown(error)) writes.timeouts += 1;

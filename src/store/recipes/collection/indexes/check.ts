@@ -60,6 +60,7 @@ export async function checkIndex(
       return 'done';
     };
   await scan.rows(handlerFor('rows'));
+  if (repair) await scan.repairMarkers();
   await scan.entries(prefix, handlerFor('entries'));
   return result;
 }

@@ -7,12 +7,11 @@ import type { CallOptions } from '../../../client/kv/options/call-options.ts';
 import { retryOnConflict } from '../../../client/kv/transact/transact.ts';
 import { lastKeyRead } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
-import type { IndexLayout } from './layout.ts';
 
 /** Other writes wait for a delete. */
 const ROWS_PER_DELETE = 1_000;
 
-/** Marks an index as dropped, which stops its writers and builders, and then deletes its rows. */
+/** Marks an index as dropped, which stops its writers and builders, and then deletes its rows and markers. */
 export async function dropIndex(
   store: KeyValueStore,
   definitions: IndexDefinitions,
@@ -21,14 +20,16 @@ export async function dropIndex(
 ): Promise<boolean> {
   if (typeof name !== 'string') throw new InvalidArgumentError(`an index name must be a string: got ${describe(name)}`);
   const indexes = await retryOnConflict(store, (tx) => definitions.markDropped(tx, name), { signal });
-  for (const index of indexes) await deleteKeys(store, index, { signal });
+  for (const index of indexes) {
+    await store.delete(index.progressKey, { signal });
+    for (const prefix of [index.rowPrefix, index.markerPrefix]) await deleteKeys(store, prefix, { signal });
+  }
   return indexes.some(({ definition }) => definition.state !== 'dropped');
 }
 
-async function deleteKeys(store: KeyValueStore, index: IndexLayout, { signal }: CallOptions): Promise<void> {
-  await store.delete(index.progressKey, { signal });
-  for (let from: Bytes = index.rowPrefix; ;) {
-    const last = await lastKeyRead(store, { prefix: index.rowPrefix, from }, { limit: ROWS_PER_DELETE, signal });
+async function deleteKeys(store: KeyValueStore, prefix: string, { signal }: CallOptions): Promise<void> {
+  for (let from: Bytes = prefix; ;) {
+    const last = await lastKeyRead(store, { prefix, from }, { limit: ROWS_PER_DELETE, signal });
     if (last === null) return;
     await store.delete({ from, to: successor(last) }, { signal });
     from = successor(last);

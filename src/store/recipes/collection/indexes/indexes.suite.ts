@@ -39,7 +39,7 @@ export function indexTests(current: () => Store): void {
 
   it('an index on an array has a row for each distinct element, through writes, builds and a drop', async () => {
     const Article = z.object({ tags: z.array(z.string()), at: z.number() });
-    const plain = current().collection('tagged/', Article);
+    const plain = current().collection('tagged/', Article, { indexes: false });
     const articles = current().collection('tagged/', Article, {
       indexes: { tag: { fields: ['tags', 'at'], arrayField: 'tags' } },
     });
@@ -136,6 +136,57 @@ export function indexTests(current: () => Store): void {
     await Promise.all([users.index('email').build(), users.index('team').build()]).then(check);
   });
 
+  it('every kind of write maintains the indexes without the option, also when one is added meanwhile', async () => {
+    const [plain, users] = [current().collection('undeclared/', User), usersAt('undeclared')];
+    await plain.put('a', { email: 'a' });
+    await users.index('email').build();
+    await assert.rejects(plain.put('twin', { email: 'a' }, { ifAbsent: true }), { code: 'uniqueViolation' });
+    for (const key of ['b', 'c', 'd', 'e']) await plain.put(key, { email: key });
+    await plain.update('a', () => ({ email: 'z' }));
+    await plain.delete('b');
+    await plain.deleteMany({ prefix: 'c' });
+    await plain.updateMany({ prefix: 'd' }, () => ({ email: 'y' }));
+    await current().transact((tx) => plain.in(tx).put('e', { email: 'x' }));
+    assert.deepEqual(
+      (await rowsAt('undeclared')).map((row) => row.valueText),
+      ['e', 'd', 'a'],
+    );
+  });
+
+  it('a conditional write without indexes tells its own condition from a new index', async () => {
+    const plain = current().collection('conditional/', User);
+    await plain.put('a', { email: 'a' });
+    assert.equal(await plain.put('a', { email: 'b' }, { ifAbsent: true }), false);
+    await usersAt('conditional').index('email').build();
+    assert.equal(await plain.put('b', { email: 'b' }, { ifAbsent: true }), true);
+    assert.equal((await rowsAt('conditional')).length, 2);
+  });
+
+  it('lookups find what an old instance has written without a default, and a build stores it', async () => {
+    const old = current().collection('defaulted/', z.object({ email: z.string() }));
+    const users = current().collection('defaulted/', User.extend({ team: z.string().default('t') }), {
+      indexes: { login: { fields: ['team', 'email'], unique: true } },
+    });
+    await users.put('new', { email: 'b' });
+    await old.put('old', { email: 'a' }, { ttlMs: 60_000 });
+    await assert.rejects(old.put('twin', { email: 'b' }), { code: 'uniqueViolation' });
+    await assert.rejects(users.put('twin', { email: 'a' }), { code: 'uniqueViolation' });
+    assert.equal(keysOf(await users.index('login').page({ where: { team: 't' } })), 'old,new');
+    await users.index('login').build();
+    const kv = await current().get('defaulted/old');
+    assert.deepEqual([kv.json().team, kv.lease !== 0n], ['t', true]);
+    assert.equal(await current().count({ prefix: '_coterie/index/defaulted%2F/missing' }), 0);
+  });
+
+  it('the first write builds a unique index, also inside a transaction', async () => {
+    await current().collection('first/', User).put('a', { email: 'a' });
+    const users = usersAt('first');
+    const put = (email: string) => current().transact((tx) => users.in(tx).put(email + email, { email }));
+    const [twin, other] = await Promise.allSettled(['a', 'b'].map(put));
+    assert.deepEqual([twin.reason?.code, other.status], ['uniqueViolation', 'fulfilled']);
+    assert.equal(keysOf(await users.index('email').page()), 'a,bb');
+  });
+
   it('raw writes never cause a wrong result, and a build repairs the index', async () => {
     const users = usersAt('raw');
     const email = users.index('email');
@@ -158,7 +209,7 @@ export function indexTests(current: () => Store): void {
   });
 
   it('an index is added to existing entries, maintained by older code, and stays dropped', async () => {
-    const old = current().collection('added/', User, { indexes: {} });
+    const old = current().collection('added/', User);
     await Promise.all(Array.from({ length: 130 }, (_, at) => old.put(`${at}`, { email: `${at}` })));
     const users = usersAt('added');
     await assert.rejects(users.index('email').get('7'), { code: 'indexNotReady', message: /build\(\)/ });

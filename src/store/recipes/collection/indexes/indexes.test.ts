@@ -32,7 +32,7 @@ const User = z.object({ email: z.string(), age: z.number().optional() });
 const indexes = { email: { fields: ['email'], unique: true }, age: { fields: ['age', 'email'] } };
 const users = store.collection('u/', User, { indexes });
 const otherUsers = other.collection('u/', User, { indexes });
-const plain = other.collection('u/', User);
+const plain = other.collection('u/', User, { indexes: false });
 const fill = (length) => Promise.all(Array.from({ length }, (_, at) => plain.put(1_000 + at, { email: `${at}` })));
 const writes = (request) => request.type === 'put' || (request.success?.some(writes) ?? false);
 
@@ -82,7 +82,7 @@ test('a write takes two requests with indexes and one without, and a lookup neve
   ])
     assert.equal((await requestsOf(() => store.collection('u/', User, { indexes }).put('k', value))).length, 2);
   assert.equal((await requestsOf(() => users.delete('k'))).length, 2);
-  assert.equal((await requestsOf(() => store.collection('u/', User).put('k', { email: 'a' }))).length, 1);
+  assert.equal((await requestsOf(() => store.collection('none/', User).put('k', { email: 'a' }))).length, 1);
 });
 
 test('concurrent first writes do not all try to store the definitions', async () => {
@@ -217,10 +217,11 @@ test('a write maintains an index that is built between its read and its commit',
 
 test('a build that meets a drop leaves no row', async () => {
   await fill(3);
-  await users.put('a', { email: 'a' });
+  await users.put('1000', { email: '0' });
   onRequest = (request) => writes(request) && otherUsers.dropIndex('email');
   await assert.rejects(users.index('email').build(), { code: 'indexDropped' });
-  assert.equal(await other.count({ prefix: '_' }), 1);
+  assert.equal(await other.count({ prefix: '_coterie/index/u%2F/v1/email/' }), 0);
+  assert.equal(await other.count({ prefix: '_coterie/index/u%2F/progress' }), 0);
 });
 
 test('a query in a transaction misses no entry that the transaction moves meanwhile', async () => {
@@ -287,12 +288,13 @@ test('indexes on arrays and missing values keep their format, apart from the key
   assert.deepEqual(stored, [
     [
       '_coterie/index/p%2F/definitions-v2',
-      JSON.stringify({ version: 2, indexes: [{ ...definition, state: 'ready' }] }),
+      JSON.stringify({ version: 2, indexes: [{ ...definition, state: 'ready', shapes: ['ac80a15519'] }] }),
     ],
+    ['_coterie/index/p%2F/missing-v2/tag/ac80a15519/k', 'k'],
     ['_coterie/index/p%2F/v2/tag/b1\0a\0k', 'k'],
     ['_coterie/index/p%2F/v2/tag/sa\0a\0k', 'k'],
   ]);
-  assert.equal(withoutIndexedValues(stored[2][0]), '_coterie/index/p%2F/v2/tag/…');
+  assert.equal(withoutIndexedValues(stored[3][0]), '_coterie/index/p%2F/v2/tag/…');
 });
 
 test('an array that does not fit, a query without an element, and a unique index of a new kind are refused', async () => {

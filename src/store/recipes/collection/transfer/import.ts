@@ -18,6 +18,7 @@ import { EntryCodec } from '../entry-codec.ts';
 import { joinKey, keyAsText } from '../entry-key.ts';
 import { type EntryPut, type EntryWriter, plainWriter } from '../entry-writer.ts';
 import { ANY_JSON, findCollections, type IndexedCollection, readCollection } from '../indexes/catalog.ts';
+import { canHaveIndexes } from '../indexes/declarations.ts';
 import { AdoptedIndexes, IndexDefinitions } from '../indexes/definitions.ts';
 import { IndexedWriter } from '../indexes/writer.ts';
 import { EntryLineError, isSameJson, type ParsedEntryLine, toLineText } from './entry-line.ts';
@@ -238,11 +239,12 @@ export class EntryImport {
 
 async function writerFor(store: KeyValueStore, prefix: string, options: ImportOptions): Promise<EntryWriter> {
   try {
+    if (!canHaveIndexes(prefix)) return plainWriter(prefix);
     const { indexes, error } = await readCollection(store, prefix, { signal: options.signal });
     if (error !== null) throw error;
     // Also without indexes, because one may be added during the import.
     const codec = new EntryCodec(prefix, ANY_JSON);
-    return new IndexedWriter(codec, new IndexDefinitions(codec, new AdoptedIndexes(indexes), store));
+    return new IndexedWriter(store, codec, new IndexDefinitions(codec, new AdoptedIndexes(indexes), store));
   } catch (error) {
     const isHidden = error instanceof RefusedError && error.code === 'permissionDenied';
     if (isHidden && options.assumeUnindexed) return plainWriter(prefix);

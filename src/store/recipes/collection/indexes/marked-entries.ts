@@ -1,0 +1,87 @@
+/**
+ * Finds the entries in which this instance's schema fills in an indexed field, such as those that an older instance has
+ * written. Their rows cannot have that value, because rows encode what is stored.
+ *
+ * Every entry that lacks an indexed field has a marker, whoever wrote it, and each reader decides by its own schema what
+ * the markers mean. It tries the first entries of each shape. If the schema fills in none of them, the field is merely
+ * optional, and the reader never reads the markers of that shape again. So optional fields cost a lookup nothing.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { RawKeyValue } from '../../../client/kv/direct-reads.ts';
+import type { EntryCodec } from '../entry-codec.ts';
+import type { Reader } from '../snapshot.ts';
+import { fieldOf } from './field-paths.ts';
+import { type IndexLayout, REWRITE } from './layout.ts';
+
+/** Each lookup reads all of these entries. */
+const FILLED_ENTRIES_MAX = 1_000;
+const SAMPLE_SIZE = 32;
+
+export interface FilledEntry {
+  readonly entry: RawKeyValue;
+  /** The rows that the entry would have if it were stored as it reads. */
+  readonly rowKeys: readonly Uint8Array[];
+}
+
+/**
+ * @param index  with its stored definition
+ * @param unfilledShapes  the shapes in which the schema is known to fill in nothing. This adds to them
+ * @throws IndexError `indexNotReady` if there are too many
+ */
+export async function readFilledEntries(
+  reader: Reader,
+  codec: EntryCodec<unknown, unknown>,
+  index: IndexLayout,
+  unfilledShapes: Set<string>,
+): Promise<FilledEntry[]> {
+  const filled: FilledEntry[] = [];
+  let examined = 0;
+  const readShape = async (shape: string): Promise<void> => {
+    let [count, validCount, isFilled] = [0, 0, false];
+    for await (const markers of inBatches(reader.range({ prefix: index.markerPrefixOf(shape) }, { pageSize: 128 }))) {
+      for (const { entry, json, isStale } of await index.resolve(reader, markers)) {
+        if (isStale) continue;
+        const read = await codec.readListed(entry, () => {});
+        const rowKeys = read === null ? null : filledRowKeys(index, entry.key, json, read.value);
+        if (rowKeys !== null) filled.push({ entry, rowKeys });
+        count += 1;
+        validCount += Number(read !== null);
+        isFilled ||= rowKeys !== null;
+      }
+      if (!isFilled && count >= SAMPLE_SIZE) break;
+      if (isFilled && examined + count > FILLED_ENTRIES_MAX) throw tooManyError(index);
+    }
+    if (isFilled) examined += count;
+    else if (validCount > 0 || count >= SAMPLE_SIZE) unfilledShapes.add(shape);
+  };
+  for (const shape of index.definition.shapes ?? []) if (!unfilledShapes.has(shape)) await readShape(shape);
+  return filled;
+}
+
+/** Returns the rows of the schema's `output`, or null if the schema fills in nothing that affects the index. */
+export function filledRowKeys(
+  index: IndexLayout,
+  entryKey: Uint8Array,
+  json: unknown,
+  output: unknown,
+): Uint8Array[] | null {
+  const lacking = index.definition.fields.filter((field) => fieldOf(json, field) === undefined);
+  const [stored, read] = [json, output].map((value) => lacking.map((field) => index.encodedValues(value, field)));
+  if (isDeepStrictEqual(stored, read) || read?.some((values) => values?.length === 0)) return null;
+  return index.encodedRowKeys(entryKey, output);
+}
+
+function tooManyError(index: IndexLayout): Error {
+  const problem = `has more than ${FILLED_ENTRIES_MAX} entries that are stored without a field which the schema fills in`;
+  return index.error('indexNotReady', `${problem}: to store that field, call ${REWRITE} or ${index.buildCall}`);
+}
+
+async function* inBatches(markers: AsyncIterable<RawKeyValue>): AsyncGenerator<RawKeyValue[]> {
+  let batch: RawKeyValue[] = [];
+  for await (const marker of markers) {
+    if (batch.push(marker) < SAMPLE_SIZE) continue;
+    yield batch;
+    batch = [];
+  }
+  yield batch;
+}

@@ -1,0 +1,37 @@
+/**
+ * Groups the markers of an index by the names of the fields that their entries have. A schema fills in a field because of
+ * what else an entry has or lacks, so a few entries show what it does with all entries of their shape.
+ *
+ * A shape is part of the stored format: the first hexadecimal digits of the SHA-256 of the sorted names.
+ */
+import { createHash } from 'node:crypto';
+import { fieldOf, objectsAround } from './field-paths.ts';
+import type { StoredIndex } from './stored-index.ts';
+
+/** Names can come from data, and every call reads the definitions. */
+const SHAPES_MAX = 128;
+/** Stands for all shapes that did not fit. */
+const OTHER_SHAPES = 'other';
+const DIGITS = 10;
+
+/** Returns null if the entry has every indexed field, and so needs no marker. */
+export function shapeOf({ fields, shapes = [] }: StoredIndex, json: unknown): string | null {
+  if (fields.every((field) => fieldOf(json, field) !== undefined)) return null;
+  const names = new Set<string>();
+  for (const field of fields) {
+    // A default replaces a missing field, but not null.
+    for (const { start, object } of objectsAround(json, field))
+      for (const name of Object.keys(object)) names.add(`${object[name] === null ? '-' : '+'}${start}${name}`);
+  }
+  const text = JSON.stringify([...names].sort());
+  const shape = createHash('sha256').update(text).digest('hex').slice(0, DIGITS);
+  if (shapes.includes(shape)) return shape;
+  return shapes.length >= SHAPES_MAX || shapes.includes(OTHER_SHAPES) ? OTHER_SHAPES : shape;
+}
+
+/** Returns `definition` itself if it already lists the entry's shape, or if the entry needs no marker. */
+export function withShapeOf(definition: StoredIndex, json: unknown): StoredIndex {
+  const { shapes = [] } = definition;
+  const shape = shapeOf(definition, json);
+  return shape === null || shapes.includes(shape) ? definition : { ...definition, shapes: [...shapes, shape] };
+}

@@ -1,0 +1,81 @@
+/** Puts and deletes of a collection that declares no index. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { z } from 'zod';
+import { RefusedError } from '../../../client/kv/errors.ts';
+import { startMember } from './observed-store.fixture.ts';
+
+const { root, connect } = await startMember();
+const Item = z.object({ n: z.number() });
+const declared = root.collection('c/', Item, { indexes: { n: { fields: ['n'] } } });
+
+test('a put takes one request without a live index and two with one, also through a new collection object', async () => {
+  let requests = 0;
+  const store = connect(() => (requests += 1));
+  const secondPut = async (view = store) => {
+    await view.collection('c/', Item).put('k', { n: 1 });
+    requests = 0;
+    await view.collection('c/', Item).put('k', { n: 2 });
+    return requests;
+  };
+  assert.equal(await secondPut(), 1);
+  await declared.index('n').build();
+  assert.deepEqual([await secondPut(), await secondPut(store.namespace('t/'))], [2, 1]);
+  await declared.dropIndex('n');
+  assert.equal(await secondPut(), 1);
+  const later = root.collection('c/', Item, { indexes: { later: { fields: ['n'] } } }).index('later');
+  await later.build();
+  await store.collection('c/', Item).put('k', { n: 3 });
+  assert.equal(await later.count({ where: { n: 3 } }), 1);
+});
+
+test('unawaited writes of a key keep their order when they discover an index, or a dropped one', async () => {
+  for (const prepare of [() => declared.index('n').build(), () => declared.dropIndex('n')]) {
+    await prepare();
+    let requests = 0;
+    const slowed = Promise.withResolvers();
+    // The fourth request is the read of the first write.
+    const items = connect(() => ++requests === 4 && slowed.promise).collection('c/', Item);
+    const { revision } = await root.put('start', '');
+    const writes = [1, 2, 3].map((n) => items.put('k', { n }));
+    for (let step = 0; step < 5; step += 1) await root.put('step', '');
+    writes.push(items.put('k', { n: 4 }));
+    slowed.resolve();
+    await Promise.all(writes);
+    const seen = [];
+    for await (const { kv } of root.watch('c/k', { revision })) if (seen.push(kv.json().n) === 4) break;
+    assert.deepEqual(seen, [1, 2, 3, 4]);
+  }
+});
+
+const keysIn = (request) => [
+  request.key ?? [],
+  ...[...(request.compares ?? []), ...(request.success ?? [])].flatMap(keysIn),
+];
+const onlyEntries = () =>
+  connect((request) => {
+    if (keysIn(request).some((key) => String(Buffer.from(key)).startsWith('_coterie/')))
+      throw new RefusedError('permissionDenied', 'permission denied');
+  });
+const writesOf = (store, items) => [
+  () => items.put('k', { n: 1 }),
+  () => items.update('k', () => ({ n: 2 })),
+  () => store.transact((tx) => items.in(tx).put('k', { n: 3 })),
+  () => items.updateMany({ all: true }, () => ({ n: 4 })),
+  () => items.deleteMany({ all: true }),
+  () => items.delete('k'),
+];
+
+test('a role that may not read the definitions is told both remedies, and can write with indexes: false', async () => {
+  await root.put('c/k', '{"n":0}');
+  const store = onlyEntries();
+  const message = /^permission denied\. [^.]*'_coterie\/index\/c%2F\/': grant [^.]*\{ indexes: false \}$/;
+  for (const write of writesOf(store, store.collection('c/', Item)))
+    await assert.rejects(write, { code: 'permissionDenied', message });
+  for (const write of writesOf(store, store.collection('c/', Item, { indexes: false }))) await write();
+});
+
+test('a collection whose prefix cannot have indexes never looks for them', async () => {
+  const store = onlyEntries();
+  for (const write of writesOf(store, store.collection('', Item))) await write();
+});
