@@ -56,9 +56,7 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
           size.halve(batchLength());
           growth = CAUTIOUS_GROWTH;
         }
-        const batch = waiting.slice(0, size.items);
-        transaction.mayDropOptionalWrites = batch.length === 1;
-        return body(transaction, batch);
+        return body(transaction, waiting.slice(0, size.items));
       };
       try {
         const result = await retryOnConflict(store, run, { signal });

@@ -39,7 +39,7 @@ export interface BulkTarget extends QueryTarget {
   checkBounds(query: UncheckedQuery, options: CallOptions): Promise<void>;
   /** Yields the store's keys of the entries in the range, and possibly of others. */
   entryKeys(keys: Selection, options: CallOptions): AsyncIterable<Uint8Array>;
-  isInRange(entry: RawKeyValue, keys: Selection): boolean;
+  isInRange(entry: RawKeyValue, keys: Selection): boolean | Promise<boolean>;
 }
 
 /** What a batch does to one entry. A write without a put deletes it. */
@@ -116,7 +116,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
         );
       };
       try {
-        const encoded = await this.#writer.normalize(key, await this.#codec.updated(key, kv, changeValue, repair));
+        const encoded = await this.#codec.updated(key, kv, changeValue, repair);
         if (isSameJsonValue(encoded.text, kv.valueText)) return 'unchanged';
         return { put: { ...encoded, expiry: { lease: kv.lease } } };
       } catch (error) {
@@ -143,9 +143,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     const body = async (transaction: OpenTransaction, batch: readonly Uint8Array[]) => {
       const outcomes: { kv: KeyValue; outcome: Outcome }[] = [];
       let bytes = 0;
-      const { sharedKeys } = this.#writer;
-      const kvs = await transaction.getMany([...sharedKeys, ...withoutRepeats(batch)]);
-      for (const kv of kvs.slice(sharedKeys.length)) {
+      for (const kv of await this.#writer.readMany(transaction, withoutRepeats(batch))) {
         bytes += kv?.value.length ?? 0;
         if (kv === null) continue;
         const match = await this.#match(call, keys, kv);
@@ -180,7 +178,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
   }
 
   async #match(call: BulkCall, keys: Selection, kv: RawKeyValue): ReturnType<EntryTest> {
-    if (!this.#target.isInRange(kv, keys) || (await this.#codec.isLock(kv))) return false;
+    if (!(await this.#target.isInRange(kv, keys)) || (await this.#codec.isLock(kv))) return false;
     return await call.test(kv);
   }
 

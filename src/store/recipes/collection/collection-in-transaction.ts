@@ -158,7 +158,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const prepare = async (): Promise<EntryPut> => {
       const put = { ...(await this.#codec.encode(key, value)), expiry: { lease, ttlMs } };
       const fetched = entry === undefined ? null : this.#writer.read(transaction, key, put);
-      await Promise.all([fetched, this.#writer.prefetch(transaction, key, put.json, put.output)]);
+      await Promise.all([fetched, this.#writer.prefetch(transaction, key, put.json)]);
       return put;
     };
     return this.#write(prepare(), (put) => writeIf(this.#writer, transaction, key, put, entry));
