@@ -58,6 +58,7 @@ export {
   LeaseLostError,
   MemberError,
   type MemberErrorCode,
+  MigrationError,
   NonRetryableError,
   OutOfBoundsError,
   RefusedError,
@@ -116,6 +117,7 @@ export type {
   IndexQuery,
   IndexReader,
 } from '../store/recipes/collection/indexes/types.ts';
+export type { MigrateOptions, MigrationProblem } from '../store/recipes/collection/migration.ts';
 export type {
   EntryCountOptions,
   FilterOptions,

@@ -14,6 +14,7 @@ import type {
   JobError,
   LeaseLostError,
   MemberError,
+  MigrationError,
   NonRetryableError,
   OutOfBoundsError,
   RefusedError,
@@ -27,6 +28,7 @@ export type CoterieError<Code extends ErrorCode = ErrorCode> = Code extends unkn
         | AnswerGoneError
         | CertificateError
         | ClosedError
+        | MigrationError
         | ConditionFailedError
         | CronError
         | DirectoryError

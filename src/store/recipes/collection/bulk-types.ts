@@ -33,7 +33,6 @@ export interface BulkWriter<Input, Output, Query> {
   /**
    * Like `update` for each matching entry, except that the entry keeps its TTL or lease. Resolves with the number of
    * entries whose stored value has changed. Make `change` idempotent, so that an interrupted call can be repeated.
-   * An entry that `change` returns unchanged can still be rewritten, so use `filter` to leave entries alone.
    */
   updateMany(
     query: Query & BulkOptions & BulkFilterOptions<Output> & InvalidEntryOptions & Pick<UpdateOptions, 'repair'>,

@@ -112,7 +112,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
         const changed = await change(value as Output, key); // null only if the schema accepts that
         if (changed !== undefined) return changed;
         throw new InvalidArgumentError(
-          `the function of updateMany() must return the new value of '${kv.keyText}': got undefined. To leave an entry as it is, exclude it with the option "filter"`,
+          `the function of updateMany() must return the new value of '${kv.keyText}': got undefined. To leave an entry as it is, return the value that the function was given`,
         );
       };
       try {
@@ -149,7 +149,10 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
         const match = await this.#match(call, keys, kv);
         if (match === false) continue;
         if (match instanceof InvalidValueError && onInvalid === undefined) throw match;
-        outcomes.push({ kv, outcome: match === true ? await call.decide(this.#keyOf(kv), kv) : match });
+        outcomes.push({
+          kv,
+          outcome: match === true ? await call.decide(keyOfEntry(this.#codec.prefix, kv), kv) : match,
+        });
       }
       await this.#write(transaction, outcomes);
       return { outcomes, bytes };
@@ -184,19 +187,21 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
 
   async #write(transaction: OpenTransaction, outcomes: readonly { kv: KeyValue; outcome: Outcome }[]): Promise<void> {
     const writes = outcomes.flatMap(({ kv, outcome }) =>
-      outcome === 'unchanged' || outcome instanceof InvalidValueError ? [] : [{ key: this.#keyOf(kv), ...outcome }],
+      outcome === 'unchanged' || outcome instanceof InvalidValueError
+        ? []
+        : [{ key: keyOfEntry(this.#codec.prefix, kv), ...outcome }],
     );
     await this.#writer.writeMany(transaction, writes);
   }
 
-  #keyOf({ key, keyText }: KeyValue): string {
-    if (isSameKey(toKey(keyText), key)) return keyText.slice(this.#codec.prefix.length);
-    throw new InvalidValueError(keyText, [{ message: 'the key is not valid UTF-8: delete it with store.delete()' }]);
-  }
-
   #invalidEntry(kv: KeyValue): Entry<unknown> {
-    return { key: this.#keyOf(kv), value: jsonOrText(kv), revision: kv.modRevision };
+    return { key: keyOfEntry(this.#codec.prefix, kv), value: jsonOrText(kv), revision: kv.modRevision };
   }
+}
+
+export function keyOfEntry(prefix: string, { key, keyText }: KeyValue): string {
+  if (isSameKey(toKey(keyText), key)) return keyText.slice(prefix.length);
+  throw new InvalidValueError(keyText, [{ message: 'the key is not valid UTF-8: delete it with store.delete()' }]);
 }
 
 /** Other libraries take options such as a limit after the query. To ignore them would change more than was meant. */
@@ -207,13 +212,18 @@ function refuseExtraArgument({ name }: QueryCall, extra: unknown): void {
   );
 }
 
-/** A missing variable must not widen a delete, as `{ to: undefined }`, `{ filter: undefined }` or `{ prefix: '' }` would. */
-function requireExplicitSelection(call: string, query: UncheckedQuery & BulkOptions): void {
+/** A missing variable must not widen a bulk call, as `{ to: undefined }` or `{ filter: undefined }` would. */
+export function requireDefinedSelectors(call: string, query: UncheckedQuery): void {
   for (const name of [...SELECTORS, 'filter'] as const)
     if (name in query && (query[name] === undefined || query[name] === null))
       throw new InvalidArgumentError(
         `in ${call}(), "${name}" is ${query[name]}: give it a value, or leave it out to select without it`,
       );
+}
+
+/** Nor must an empty variable, as in `{ prefix: '' }`. */
+function requireExplicitSelection(call: string, query: UncheckedQuery & BulkOptions): void {
+  requireDefinedSelectors(call, query);
   const { all = false, from = '', to, prefix = '', where = {} } = query;
   const hasFields = isFields(where) && Object.keys(where).length > 0;
   if (all || from !== '' || to !== undefined || prefix !== '' || hasFields) return;

@@ -28,7 +28,13 @@ import {
 } from './queries.ts';
 import type { Bounds } from './query-range.ts';
 import { type ReadScope, transactionReader } from './snapshot.ts';
-import { type ConditionOptions, type EntryPutOptions, expectedEntry, type UpdateOptions } from './write-options.ts';
+import {
+  type ConditionOptions,
+  type EntryPutOptions,
+  expectedEntry,
+  expiryOfUpdate,
+  type UpdateOptions,
+} from './write-options.ts';
 
 type ListOptions<Output> = Bounds & PageOptions & FilterOptions<Output> & Pick<TransactionRangeOptions, 'pageSize'>;
 
@@ -86,6 +92,7 @@ const PUT_OPTIONS: OptionTypes<Omit<EntryPutOptions, 'signal'>> = {
 const UPDATE_OPTIONS: OptionTypes<Omit<UpdateOptions, 'signal'>> = {
   ttlMs: 'number',
   lease: 'custom',
+  keepTtl: 'boolean',
   repair: 'function',
 };
 const LIST = keyListCall('collection.in(tx).list', { pageSize: 'number' });
@@ -99,6 +106,7 @@ const orderInUpdate = new AsyncLocalStorage<UpdateOrder>();
 export class JoinedCollection<Input, Output, Indexes> implements CollectionInTransaction<Input, Output, Indexes> {
   readonly deleteMany: () => never = refuseBulkCall;
   readonly updateMany: () => never = refuseBulkCall;
+  readonly migrate: () => never = refuseBulkCall;
   readonly #transaction: OpenTransaction;
   readonly #codec: EntryCodec<Input, Output>;
   readonly #writer: EntryWriter;
@@ -179,7 +187,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   ): Promise<void> {
     requireFunction('the change of update()', change);
     checkOptions('collection.in(tx).update()', options, UPDATE_OPTIONS);
-    const { lease = 0n, ttlMs, repair } = options;
+    const { repair } = options;
+    const expiryOf = expiryOfUpdate(options);
     const transaction = this.#transaction;
     const key = entryKey(this.#codec.prefix, given, 'write');
     const read = () => this.#writer.read(transaction, key, null);
@@ -194,7 +203,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
       const inner: UpdateOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
       const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
       await inner.last;
-      await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
+      await this.#writer.write(transaction, key, { ...encoded, expiry: expiryOf(transaction, kv) });
     });
   }
 
@@ -235,6 +244,6 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
 
 function refuseBulkCall(): never {
   throw new InvalidArgumentError(
-    'deleteMany() and updateMany() cannot be part of a transaction: call them after it, or list the entries and change each one',
+    'deleteMany(), updateMany() and migrate() cannot be part of a transaction: call them after it, or list the entries and change each one',
   );
 }

@@ -1,127 +1,167 @@
-/** One run of the function of an `update` or `updateMany` on a stored entry, and what that function has changed. */
-import { toJson } from '../../client/kv/json-value.ts';
-import type { StandardSchema } from '../standard-schema.ts';
-import { ElementOrigins } from './element-origins.ts';
-import { ExactNumbers } from './exact-numbers.ts';
-import { findReplacedParts, type ReplacedParts, withReplacedParts } from './fallbacks.ts';
-import { asJson, equalsJson, isFields, ownField } from './json-parts.ts';
-import { mergeUpdate } from './merge-update.ts';
-import type { MergeHooks } from './three-way-merge.ts';
-import { type Parse, tryParse } from './try-parse.ts';
+/**
+ * An update writes its function's result as a put would, but leaves alone what the function has left alone.
+ *
+ *   1. Compare what is stored with what the schema shows (`stored-parts.ts`). Most often they are equal.
+ *   2. Run the function, and put the stored form back into the parts that it has not changed (`three-way-merge.ts`).
+ *   3. Read the result through the schema, and give up each stored part that now has an effect which the function has not seen.
+ *   4. Store the schema's output around the parts that remain (`stored-form.ts`).
+ *
+ * That stores defaults, and replaces renamed fields. If those would not read back, and the function has left them alone, a
+ * second attempt keeps them as they are stored.
+ */
+import { InvalidValueError } from '../../client/kv/errors.ts';
+import { sourcesOf } from './element-matching.ts';
+import { parseExactly } from './exact-numbers.ts';
+import {
+  differences,
+  equalsJson,
+  isFields,
+  isSame,
+  ownField,
+  type Path,
+  partAt,
+  patternOf,
+  snapshot,
+  withoutFields,
+  withPart,
+} from './json-parts.ts';
+import { tryRead } from './schema-trial.ts';
+import { isUnknown, Kept } from './stored-form.ts';
+import { allParts, classify, fieldsInUse, findLossyRename, type StoredPart, storedParts } from './stored-parts.ts';
+import { isUntouched, ThreeWayMerge, UnclearUpdate } from './three-way-merge.ts';
+import type { EncodedValue, ValueEncoder } from './value-encoder.ts';
 
-export class EntryUpdate<Output = unknown> {
-  /** The JSON from which the update starts. Neither the schema nor the function gets this copy. */
-  readonly json: unknown;
-  /** The JSON that is stored. It differs from `json` after a repair. */
-  readonly stored: unknown;
-  /** The function's argument as JSON, before the function could change it. */
-  readonly seen: unknown;
-  readonly #text: string;
-  readonly #value: Output;
-  readonly #numbers: ExactNumbers | null;
-  #returned: unknown;
-  /** The arrays and objects of `json` for which the function has seen a fallback. */
-  #replacedParts: ReplacedParts | null = null;
-  /** The latest value that the merge has passed through the schema. */
-  #latestTrial: { readonly text: string; readonly value: unknown } | null = null;
+const UNCLEAR =
+  'the entry has stored values that this schema does not show, and the update could lose or misplace them';
+const UNCLEAR_ADVICE =
+  'Change an array element as in { ...element }, or update the entry with the newest schema. To discard those values, use put() or migrate()';
 
-  /**
-   * @param value  the schema's output for `text`
-   * @param unrepaired  what is stored, if `text` is the result of a repair
-   */
-  constructor(text: string, value: Output, unrepaired?: unknown) {
-    this.#text = text;
-    this.#value = value;
-    this.#numbers = ExactNumbers.of(text);
-    this.json = this.#numbers?.json ?? JSON.parse(text);
-    this.stored = unrepaired === undefined ? this.json : unrepaired;
-    this.seen = equalsJson(this.json, value) ? this.json : asJson(value);
-  }
+/** @param output  what the schema makes of `text` */
+export async function updateEntry(
+  encoder: ValueEncoder,
+  text: string,
+  output: unknown,
+  change: (value: unknown) => Promise<unknown>,
+): Promise<EncodedValue> {
+  const { forms } = encoder;
+  const [json, exact] = [JSON.parse(text), parseExactly(text)];
+  const computed = await forms.computedFields(json, output);
+  if (exact === null && computed.size === 0 && (equalsJson(json, output) || equalsJson(json, snapshot(output))))
+    return await encoder.encode(await encoder.validate(await change(output)));
 
-  /** Runs the function, and returns what to store. */
-  async run(
-    change: (value: Output) => unknown,
-    schema: StandardSchema<unknown, Output>,
-    hooks: MergeHooks,
-  ): Promise<unknown> {
-    const runChange = async (constants?: ReadonlySet<unknown>): Promise<unknown> => {
-      this.#numbers?.follow(this.#value, constants);
-      this.#returned = await change(this.#value);
-      return this.#returned;
-    };
-    // The function sees all that is stored, so there is nothing to merge.
-    if (equalsJson(this.json, this.seen)) return await runChange();
-    // The function may mutate its argument, so parse a second copy.
-    const validation = schema['~standard'].validate(JSON.parse(this.#text));
-    const second = await validation;
-    if (second.issues !== undefined) return await runChange();
-    const origins = new ElementOrigins(this.json, this.#value, second.value);
-
-    const parse: Parse = async (json) => schema['~standard'].validate(json);
-    // Zod abandons the promise of its synchronous attempt, so an error in an asynchronous step would end the process.
-    const parseInvalid = 'then' in validation ? null : parse;
-    this.#replacedParts = await findReplacedParts(parseInvalid, this.json, this.#value, origins.constants);
-    const mergeSchema = {
-      replacedParts: this.#replacedParts,
-      parseStored: () => parse(JSON.parse(this.#text)),
-      readBack: (value: unknown) => this.#readBack(parse, value),
-    };
-    return await mergeUpdate(this.json, origins, () => runChange(origins.constants), mergeSchema, hooks);
-  }
-
-  /** Returns a value for `JSON.stringify`, with the stored digits of the numbers that the function has kept. */
-  withDigits(merged: unknown): unknown {
-    try {
-      return this.#numbers?.restore(merged, this.#returned) ?? merged;
-    } catch (error) {
-      // The value may contain itself. Serializing it explains that better than a stack overflow does.
-      toJson(merged, 'a value');
-      throw error;
-    }
-  }
-
-  /** Returns `filled`, a copy of the result of `run` with defaults, without those that were taken from a fallback. */
-  withoutFallbacks(filled: unknown, merged: unknown): unknown {
-    return this.#replacedParts?.size ? withReplacedParts(filled, merged, this.#replacedParts) : filled;
-  }
-
-  /** Returns the path of the object around a field that the schema has replaced with a fallback, or else `field`. */
-  fallbackAround(field: string): string {
-    const names = field.split('.');
-    const paths = names.map((_, at) => names.slice(0, at + 1));
-    return paths.find((path) => this.#replacedParts?.has(path.reduce(ownField, this.json)))?.join('.') ?? field;
-  }
-
-  /** Returns the schema's output for `text`, if the merge has already computed it, or else null. */
-  knownOutput(text: string): { readonly value: unknown } | null {
-    return this.#latestTrial?.text === text ? this.#latestTrial : null;
-  }
-
-  /** Returns the function's result as JSON. */
-  returned(): unknown {
-    return asJson(this.#returned);
-  }
-
-  /** Whether the function has returned its argument, or an equal value. It may leave out fields that are not stored. */
-  isUnchanged(): boolean {
-    return this.seen !== undefined && isUnchanged(this.json, this.seen, this.returned());
-  }
-
-  async #readBack(parse: Parse, value: unknown): Promise<{ readonly value: unknown } | null> {
-    let text = '';
-    const result = await tryParse(parse, value, () => {
-      text = JSON.stringify(this.withDigits(value));
-      return text;
-    });
-    this.#latestTrial = result && { text, value: result.value };
-    return result;
+  const root = storedParts(json, exact, output, computed);
+  await classify(forms.parse, root);
+  const merge = new ThreeWayMerge(root, exact);
+  const returned = await change(merge.argument);
+  if (isUntouched(root, returned)) return { text, json, output };
+  const changed = differences(root.seen, snapshot(returned));
+  const update = new EntryUpdate(encoder, root, merge, computed, changed);
+  try {
+    const lossy = await findLossyRename(forms.parse, root);
+    if (lossy !== undefined) throw unclear(encoder, lossy.path);
+    return await update.attempt(returned, true);
+  } catch (error) {
+    const changesOnlyStoredParts = changed.every((path) => isSame(partAt(json, path), partAt(root.seen, path)));
+    if (!(error instanceof InvalidValueError) || (!changesOnlyStoredParts && update.hasRenames)) throw error;
+    return await update.attempt(returned, false);
   }
 }
 
-function isUnchanged(stored: unknown, seen: unknown, returned: unknown): boolean {
-  if (stored === undefined && returned === undefined) return true;
-  if (!isFields(seen) || !isFields(returned)) return equalsJson(seen, returned);
-  return Object.keys({ ...seen, ...returned }).every((name) =>
-    isUnchanged(ownField(stored, name), ownField(seen, name), ownField(returned, name)),
-  );
+export function unclear({ key }: ValueEncoder, path: Path): InvalidValueError {
+  return new InvalidValueError(key, [{ path, message: UNCLEAR }], UNCLEAR_ADVICE);
+}
+
+/** A `Kept` part of a merged value, and what the schema now makes of it. */
+interface KeptPart {
+  readonly path: Path;
+  readonly kept: Kept;
+  readonly output: unknown;
+  readonly isInChangedFallback: boolean;
+}
+
+class EntryUpdate {
+  readonly #encoder: ValueEncoder;
+  readonly #root: StoredPart;
+  readonly #merge: ThreeWayMerge;
+  readonly #computed: ReadonlySet<string>;
+  /** Where the function's result differs from its argument. */
+  readonly #changed: readonly Path[];
+
+  constructor(
+    encoder: ValueEncoder,
+    root: StoredPart,
+    merge: ThreeWayMerge,
+    computed: ReadonlySet<string>,
+    changed: readonly Path[],
+  ) {
+    this.#encoder = encoder;
+    this.#root = root;
+    this.#merge = merge;
+    this.#computed = computed;
+    this.#changed = changed;
+  }
+
+  get hasRenames(): boolean {
+    return allParts(this.#root).some(({ type }) => type === 'renamed');
+  }
+
+  async attempt(returned: unknown, storesAdded: boolean): Promise<EncodedValue> {
+    const encoder = this.#encoder;
+    try {
+      const merged = this.#merge.merge(returned, { storesAdded, isIndexed: encoder.isIndexed });
+      const validated = await encoder.validate(merged);
+      const parts = this.#keptParts(merged, validated.json, validated.output, [], false);
+      const givenUp = new Set(await this.#altered(parts));
+      if (storesAdded || !this.hasRenames)
+        for (const part of await this.#inUse(parts, validated.json)) givenUp.add(part);
+      if (givenUp.size === 0) return await encoder.encode(validated);
+      for (const { path, isInChangedFallback } of givenUp) if (isInChangedFallback) throw new UnclearUpdate(path);
+      const corrected = givenUp.values().reduce((value, { path, kept }) => withPart(value, path, kept.seen), merged);
+      return await encoder.encode(await encoder.validate(corrected));
+    } catch (error) {
+      throw error instanceof UnclearUpdate ? unclear(encoder, error.path) : error;
+    }
+  }
+
+  /** @throws UnclearUpdate if a fallback still hides a change that the function has made to it */
+  #keptParts(merged: unknown, json: unknown, output: unknown, path: Path, isInFallback: boolean): KeptPart[] {
+    if (merged instanceof Kept) return [{ path, kept: merged, output, isInChangedFallback: isInFallback }];
+    if (Array.isArray(merged) && Array.isArray(json) && Array.isArray(output))
+      return sourcesOf(json, output).flatMap((source, at) =>
+        source === undefined
+          ? []
+          : this.#keptParts(merged[source], json[source], output[at], [...path, source], isInFallback),
+      );
+    if (!isFields(merged) || !isFields(output)) return [];
+    const fallback = this.#merge.changedFallbacks.get(merged);
+    if (fallback !== undefined && isSame(fallback.seen, output)) throw new UnclearUpdate(path);
+    const isInside = isInFallback || fallback !== undefined;
+    return Object.entries(merged).flatMap(([name, part]) =>
+      this.#keptParts(part, ownField(json, name), ownField(output, name), [...path, name], isInside),
+    );
+  }
+
+  /** Returns the parts that no longer read as the function has seen them, as when it has raised their limit. */
+  async #altered(parts: readonly KeptPart[]): Promise<KeptPart[]> {
+    const varying = new Set(this.#computed.values().map((key) => patternOf(JSON.parse(key))));
+    const isAltered = ({ path, kept, output }: KeptPart): boolean =>
+      !isUnknown(kept) &&
+      output !== undefined &&
+      differences(kept.seen, snapshot(output), (inner) => varying.has(patternOf(inner)), path).length > 0;
+    if (!parts.some(isAltered)) return [];
+    const again = await tryRead(this.#encoder.forms.parse, this.#root.json);
+    for (const path of differences(this.#root.seen, snapshot(again.output))) varying.add(patternOf(path));
+    return parts.filter(isAltered);
+  }
+
+  /**
+   * Returns the fields that seemed unknown only because another field took precedence, such as an old name beside the new
+   * one. They must not outlast a change of that field.
+   */
+  async #inUse(parts: readonly KeptPart[], json: unknown): Promise<KeptPart[]> {
+    const { parse } = this.#encoder.forms;
+    const unknown = parts.filter(({ kept }) => isUnknown(kept) && kept.offered === undefined);
+    const withoutChanges = withoutFields(json, this.#changed);
+    return [...(await fieldsInUse(parse, json, unknown)), ...(await fieldsInUse(parse, withoutChanges, unknown))];
+  }
 }

@@ -1,182 +1,212 @@
 /**
- * Compares a value with what its schema makes of it, to find the fields that the schema fills in or strips.
+ * What a write stores: the schema's output, without its computed fields, provided that the schema reads it back the same.
  *
- * For that it also runs the schema on trial values. These are never stored, and can be invalid, such as `false`
- * in place of an array.
+ * A part that the schema decodes into another type, such as a bigint or a `Set`, is stored as it was given if its output
+ * does not read back. That never applies to a string or an object, which could be the hash of what was given.
  */
-import { isDeepStrictEqual } from 'node:util';
-import { equalsJson, isFields } from './json-parts.ts';
-import { type Parse, tryParse } from './try-parse.ts';
+import { toLossyJson } from '../../client/kv/json-value.ts';
+import type { StandardSchema } from '../standard-schema.ts';
+import { ComputedFields } from './computed-fields.ts';
+import { sourcesOf } from './element-matching.ts';
+import {
+  differences,
+  equalsJson,
+  hasToJson,
+  isFields,
+  isSame,
+  keyOf,
+  ownField,
+  type Path,
+  partAt,
+  showsFields,
+} from './json-parts.ts';
+import { type Parse, tryRead } from './schema-trial.ts';
 
-/** Each candidate costs one run of the schema. */
-const STRIPPED_CANDIDATES_MAX = 8;
-/** So does each probe. More new names than this come from the data, as when a schema renames the keys of a record. */
-const PROBES_MAX = 64;
-/** Bounds what a store remembers of a schema, because paths too can come from the data. */
-const REMEMBERED_PATHS_MAX = 256;
+/** A stored part that a write leaves alone. */
+export class Kept {
+  /** JSON, in which a number can be raw JSON. */
+  readonly stored: unknown;
+  /** What the schema shows of the part, or undefined for a field that it does not know. */
+  readonly seen: unknown;
+  /** A new value for such a field. It replaces the stored one only if the schema takes it. */
+  readonly offered: unknown;
 
-export type Path = readonly (string | number)[];
+  constructor(stored: unknown, seen: unknown, offered?: unknown) {
+    this.stored = stored;
+    this.seen = seen;
+    this.offered = offered;
+  }
 
-/** Fills in a schema's defaults. It remembers what its trial runs have shown, so that later writes need fewer. */
-export class SchemaDefaults {
-  readonly #parse: Parse;
-  /** The latest default of each field that the schema looks for, by `fieldName`. */
-  readonly #defaults = new Map<string, unknown>();
-  /** The fields that the schema has changed in the same way in two runs, by `fieldName` and their stored type. */
-  readonly #repeatable = new Set<string>();
+  /** Whether the stored part stays, if the schema has this output for it. The schema can strip a part that it once showed. */
+  staysBeside(output: unknown): boolean {
+    if (this.seen !== undefined) return output !== undefined;
+    return this.offered === undefined || output === undefined;
+  }
 
-  constructor(parse: Parse) {
-    this.#parse = parse;
+  toJSON(): unknown {
+    const part = this.offered === undefined ? this.stored : this.offered;
+    return hasToJson(part) ? part.toJSON() : part;
+  }
+}
+
+export function isUnknown(part: unknown): boolean {
+  return part instanceof Kept && part.seen === undefined;
+}
+
+/** A value that has passed the schema. */
+export interface ValidatedValue {
+  /** The value of the write, which can contain `Kept` parts. */
+  readonly given: unknown;
+  /** `given` as JSON. */
+  readonly json: unknown;
+  readonly output: unknown;
+}
+
+/** What to store, or the path of a part that would not read back. */
+export type StoredForm = { readonly value: unknown } | { readonly unreadable: Path };
+
+export class StoredForms {
+  readonly parse: Parse;
+  readonly #computed: ComputedFields;
+
+  constructor(schema: StandardSchema<unknown, unknown>) {
+    this.parse = async (json) => schema['~standard'].validate(json);
+    this.#computed = new ComputedFields(this.parse);
+  }
+
+  /** Returns the paths of the computed fields of `output`, by `keyOf`. */
+  computedFields(json: unknown, output: unknown): Promise<ReadonlySet<string>> {
+    return this.#computed.find(json, output, async () => {
+      const { value } = new Draft({ given: json, json, output }, new Set(), () => true);
+      return (await tryRead(this.parse, value)).type === 'accepted' ? JSON.parse(JSON.stringify(value)) : json;
+    });
+  }
+
+  /** @param isIndexed  whether to store a field even if it is computed */
+  async of(validated: ValidatedValue, isIndexed: (path: Path) => boolean): Promise<StoredForm> {
+    const { given, json, output } = validated;
+    const computed = await this.computedFields(json, output);
+    if (computed.size === 0 && equalsJson(json, output)) return { value: given };
+
+    const omitted = new Set([...computed].filter((key) => !isIndexed(JSON.parse(key))));
+    const asGiven = new Set<string>();
+    for (;;) {
+      const draft = new Draft(validated, omitted, (path) => asGiven.has(keyOf(path)));
+      if (equalsJson(json, draft.value) && !draft.omitsDefault) return { value: given };
+      const trial = await tryRead(this.parse, draft.value);
+      const isIgnored = (path: Path): boolean => computed.has(keyOf(path)) || draft.kept.has(keyOf(path));
+      const wrong = trial.type === 'accepted' ? differences(output, trial.output, isIgnored) : pathsOf(trial);
+      const [unreadable] = wrong;
+      if (unreadable === undefined) {
+        if (!(await this.#needsOmitted(validated, draft, trial.output, omitted))) return { value: draft.value };
+      } else if (draft.decoded.length > 0) {
+        for (const path of related(draft.decoded, wrong)) asGiven.add(keyOf(path));
+      } else {
+        return { unreadable };
+      }
+    }
   }
 
   /**
-   * Returns `json` with the fields that the schema fills in, at any depth, or undefined if the schema would read that
-   * differently. No field of `json` changes.
+   * A field can be computed in one value and given in another of the same shape, as in two members of a union. So if a
+   * given field reads back only when it is stored, this removes it from `omitted`, and returns true.
    */
-  async fill(json: unknown, output: unknown): Promise<unknown> {
-    const added = new Map<Path, unknown>();
-    const complete = filled(json, output, (path, value) => {
-      added.set(path, value);
-      return value;
-    });
-    if (added.size === 0) return (await this.#isRepeatable(json, output)) ? json : undefined;
-    const areKnown = added.entries().every(([path, value]) => equalsJson(this.#defaults.get(fieldName(path)), value));
-    if (areKnown && (await parsesTo(this.#parse, complete, output))) return complete;
-    const read = await fieldsRead(this.#parse, json);
-    if (this.#defaults.size > REMEMBERED_PATHS_MAX) this.#defaults.clear();
-    for (const [path, value] of added) if (read.has(JSON.stringify(path))) this.#defaults.set(fieldName(path), value);
-    const result = await withDefaults(this.#parse, json, output, [...added.keys()], read);
-    return (await parsesTo(this.#parse, result, output)) ? result : undefined;
-  }
-
-  /** Only a warning depends on this, so one trial for each changed field is enough. */
-  async #isRepeatable(json: unknown, output: unknown): Promise<boolean> {
-    const untried = changedFields(json, output, []).filter((field) => !this.#repeatable.has(field));
-    if (untried.length > 0 && !(await parsesTo(this.#parse, json, output))) return false;
-    if (this.#repeatable.size > REMEMBERED_PATHS_MAX) this.#repeatable.clear();
-    for (const field of untried) this.#repeatable.add(field);
-    return true;
+  async #needsOmitted(
+    { json, output }: ValidatedValue,
+    draft: Draft,
+    readBack: unknown,
+    omitted: Set<string>,
+  ): Promise<boolean> {
+    const isRight = (read: unknown, path: Path): boolean => isSame(partAt(read, path), partAt(output, path));
+    const lost = draft.omittedInputs.filter((path) => !isRight(readBack, path));
+    if (lost.length === 0) return false;
+    const again = await tryRead(this.parse, json);
+    const needed = lost.filter((path) => isRight(again.output, path));
+    for (const path of needed) omitted.delete(keyOf(path));
+    return needed.length > 0;
   }
 }
 
-/** The same for all elements of an array. */
-export function fieldName(path: Path): string {
-  return JSON.stringify(path.map((part) => (typeof part === 'number' ? 0 : part)));
+function pathsOf(trial: { readonly type: string; readonly paths?: readonly Path[] }): readonly Path[] {
+  return trial.paths?.length ? trial.paths : [[]];
 }
 
-function changedFields(json: unknown, output: unknown, path: Path): string[] {
-  if (json === output) return [];
-  if (Array.isArray(json) && Array.isArray(output) && json.length === output.length)
-    return json.flatMap((element, at) => changedFields(element, output[at], [...path, at]));
-  if (!isFields(json) || !isFields(output)) return [`${fieldName(path)} ${typeof json}`];
-  return Object.keys(json).flatMap((name) => changedFields(json[name], output[name], [...path, name]));
+/** Returns the `parts` that lie at, around or below one of the `wrong` paths, or all if there is none. */
+function related(parts: readonly Path[], wrong: readonly Path[]): readonly Path[] {
+  const keysAround = (path: Path): string[] => [keyOf([]), ...path.map((_, at) => keyOf(path.slice(0, at + 1)))];
+  const [exact, around] = [new Set(wrong.map(keyOf)), new Set(wrong.flatMap(keysAround))];
+  const found = parts.filter((path) => around.has(keyOf(path)) || keysAround(path).some((key) => exact.has(key)));
+  return found.length > 0 ? found : parts;
 }
 
-/**
- * Returns `json` with the `added` fields of `output`. A field that the schema computes without reading it is no default,
- * and is left out: it may be large, or a decrypted secret.
- * @param read  the result of `fieldsRead`
- */
-async function withDefaults(
-  parse: Parse,
-  json: unknown,
-  output: unknown,
-  added: readonly Path[],
-  read: ReadonlySet<string>,
-): Promise<unknown> {
-  // A schema can also take a field without asking for it, as in `{ id: newId(), ...value }`. One probe tests all such
-  // fields of one depth and name, because an array or a record may have many.
-  const groupOf = (path: Path): string | null =>
-    read.has(JSON.stringify(path)) ? null : `${path.length} ${path.at(-1)}`;
-  const computed = new Set(added.map(groupOf));
-  computed.delete(null);
-  for (const probed of computed.size > PROBES_MAX ? [] : computed) {
-    const probe = filled(json, output, (path, value) => (groupOf(path) === probed ? anotherValue(value) : value));
-    if (!(await parsesTo(parse, probe, output))) computed.delete(probed);
+/** One candidate for the stored value. All its paths are those of the output. */
+class Draft {
+  readonly value: unknown;
+  /** The decoded parts of which it has the output, and could have what was given. */
+  readonly decoded: Path[] = [];
+  readonly kept: Set<string> = new Set();
+  /** The computed fields that were given. */
+  readonly omittedInputs: Path[] = [];
+  omitsDefault = false;
+  readonly #omitted: ReadonlySet<string>;
+  readonly #isStoredAsGiven: (path: Path) => boolean;
+
+  constructor(
+    { given, json, output }: ValidatedValue,
+    omitted: ReadonlySet<string>,
+    isStoredAsGiven: (path: Path) => boolean,
+  ) {
+    this.#omitted = omitted;
+    this.#isStoredAsGiven = isStoredAsGiven;
+    this.value = this.#part(given, json, output, []);
   }
-  return filled(json, output, (path, value) => (computed.has(groupOf(path)) ? undefined : value));
-}
 
-/** Returns the paths, as JSON arrays, of the fields that the schema looks for in `json`, whether or not it finds them. */
-export async function fieldsRead(parse: Parse, json: unknown): Promise<ReadonlySet<string>> {
-  const paths = new Set<string>();
-  const observed = (part: unknown, path: Path): unknown => {
-    if (Array.isArray(part)) return part.map((element, at) => observed(element, [...path, at]));
-    if (!isFields(part)) return part;
-    const has = (copy: object, name: PropertyKey): boolean => {
-      if (typeof name === 'string' && (Object.hasOwn(copy, name) || !(name in copy)))
-        paths.add(JSON.stringify([...path, name]));
-      return name in copy;
-    };
-    const fields = Object.entries(part).map(([name, field]) => [name, observed(field, [...path, name])]);
-    return new Proxy(Object.fromEntries(fields), {
-      has,
-      get: (copy, name) => (has(copy, name) ? copy[name] : undefined),
-    });
-  };
-  await parse(observed(json, [])).catch(() => {}); // `structuredClone` refuses a proxy
-  return paths;
-}
-
-/** Copies `json`, and adds what `fill` returns for each field that only `output` has. */
-function filled(
-  json: unknown,
-  output: unknown,
-  fill: (path: Path, value: unknown) => unknown,
-  path: Path = [],
-): unknown {
-  if (Array.isArray(json) && Array.isArray(output) && json.length === output.length)
-    return json.map((element, at) => filled(element, output[at], fill, [...path, at]));
-  if (!isFields(json) || !isFields(output)) return json;
-  const given = Object.entries(json).map(([name, part]) => [name, filled(part, output[name], fill, [...path, name])]);
-  const added = Object.entries(output).filter(([name, part]) => part !== undefined && !Object.hasOwn(json, name));
-  return Object.fromEntries([...given, ...added.map(([name, part]) => [name, fill([...path, name], part)])]);
-}
-
-export function anotherValue(value: unknown): unknown {
-  if (typeof value === 'number') return value + 1;
-  return typeof value === 'string' ? `${value}?` : !value;
-}
-
-export async function parsesTo(parse: Parse, json: unknown, output: unknown): Promise<boolean> {
-  return isDeepStrictEqual(await tryParse(parse, json), { value: output });
-}
-
-/**
- * Returns the path of a field that the schema ignores, or null. A field that the schema renames is not ignored.
- * @param earlier  the stored value that an update started from, whose unknown fields are kept on purpose
- */
-export async function strippedField(
-  parse: Parse,
-  json: unknown,
-  output: unknown,
-  earlier: unknown,
-): Promise<string | null> {
-  const missing = new Map(missingFields(json, output, 'value'));
-  if (missing.size === 0) return null;
-  // Only names are compared, because an update can move an element with its unknown fields.
-  const earlierText = JSON.stringify(earlier ?? null);
-  const candidates = [...missing].filter(([, { name }]) => !earlierText.includes(`${JSON.stringify(name)}:`));
-  for (const [path, { parent, name }] of candidates.slice(0, STRIPPED_CANDIDATES_MAX)) {
-    const without = JSON.stringify(json, function (this: unknown, key: string, part: unknown) {
-      return this === parent && key === name ? undefined : part;
-    });
-    if (await parsesTo(parse, JSON.parse(without), output)) return path;
-  }
-  return null;
-}
-
-function* missingFields(
-  json: unknown,
-  output: unknown,
-  path: string,
-): Generator<[path: string, field: { readonly parent: object; readonly name: string }]> {
-  if (Array.isArray(json) && Array.isArray(output)) {
-    for (const [at, element] of json.entries()) yield* missingFields(element, output[at], `${path}[]`);
-  } else if (isFields(json) && isFields(output)) {
-    for (const [name, part] of Object.entries(json)) {
-      if (Object.hasOwn(output, name)) yield* missingFields(part, output[name], `${path}.${name}`);
-      else yield [`${path}.${name}`, { parent: json, name }];
+  #part(given: unknown, input: unknown, output: unknown, path: Path): unknown {
+    if (given instanceof Kept && given.staysBeside(output)) {
+      this.kept.add(keyOf(path));
+      return given.stored;
     }
+    if (this.#omitted.size > 0 && this.#omitted.has(keyOf(path))) {
+      if (input !== undefined) this.omittedInputs.push(path);
+      return undefined;
+    }
+    if (isDecoded(input, output)) {
+      if ((output !== undefined && !hasJsonForm(output)) || this.#isStoredAsGiven(path)) {
+        this.omitsDefault ||= input === undefined;
+        return input === undefined ? undefined : given;
+      }
+      this.decoded.push(path);
+    }
+    if (Array.isArray(output)) {
+      return sourcesOf(Array.isArray(input) ? input : [], output).map((source, at) => {
+        const [element, json] = [given, input].map((all) => (source === undefined ? undefined : Object(all)[source]));
+        return this.#part(element ?? json, json, output[at], [...path, at]);
+      });
+    }
+    if (!showsFields(output)) return hasToJson(output) ? output.toJSON() : output;
+    const isWanted = (name: string): boolean => Object.hasOwn(output, name) || isUnknown(ownField(given, name));
+    const names = Object.keys({ ...(isFields(given) && given), ...output }).filter(isWanted);
+    const fields = names.map((name) => {
+      const json = ownField(input, name);
+      return [name, this.#part(ownField(given, name) ?? json, json, ownField(output, name), [...path, name])];
+    });
+    return Object.fromEntries(fields.filter(([, part]) => part !== undefined));
   }
+}
+
+/** Whether the schema has turned a part into null, a boolean, a number, an array, or a type that JSON lacks. */
+function isDecoded(input: unknown, output: unknown): boolean {
+  // Only an empty value counts, as in `nickname ?? undefined`. Otherwise the schema means to remove the value.
+  if (output === undefined) return input !== undefined && !input;
+  if (typeof output === 'string' || showsFields(output)) return false;
+  // Such a default is probably the current time, which would seem to read back within the same millisecond.
+  if (input === undefined && output instanceof Date) return false;
+  if (Array.isArray(output)) return !Array.isArray(input);
+  if (output === null) return input !== null;
+  return typeof output === 'object' || typeof output !== typeof input || !hasJsonForm(output);
+}
+
+function hasJsonForm(output: unknown): boolean {
+  if (Array.isArray(output) || output === null || typeof output === 'boolean') return true;
+  return Number.isFinite(output) || (hasToJson(output) && toLossyJson(output, 'a value').damage === null);
 }

@@ -1,127 +1,211 @@
 /**
- * Merges three versions of an entry, part by part: `stored` is its JSON, `before` is the schema's output for that, and
- * `after` is the result of the change. It never runs the schema. `merge-update.ts` has the rules, and chooses what to keep.
+ * Merges three versions of an entry: what is stored, what the function of an update has seen, and what it has returned.
+ * A part that the function has left alone becomes `Kept`. The merge never runs the schema.
+ *
+ * The function can move, copy and mutate the elements of an array. An element of its result comes from the one that it is,
+ * that it spreads, that it equals, or whose `id` it has. If that leaves open where a hidden value belongs, the merge fails.
  */
-import { earlierPositions, isSelectionOf, sourcesOf } from './element-matching.ts';
-import type { ElementOrigins, Origin } from './element-origins.ts';
-import { isUntouched, type ReplacedParts } from './fallbacks.ts';
+import { LOSSLESS_JSON } from '../../client/kv/json-value.ts';
+import type { ExactJson } from './exact-numbers.ts';
 import {
-  asArray,
-  contradicts,
+  equalsJson,
   type Fields,
-  hasUnknown,
   isFields,
-  isPrimitive,
-  isSame,
-  isUnsafeInteger,
+  isInstance,
+  mapFields,
+  ownField,
+  type Path,
+  showsFields,
+  snapshot,
 } from './json-parts.ts';
+import { Kept } from './stored-form.ts';
+import { allParts, contains, type StoredPart } from './stored-parts.ts';
 
-export interface MergeHooks {
-  /** The schema turns its own output into a different value of the same type. */
-  onRepeatedTransform(): void;
-  /** An array element had unknown fields, and the result has a new element that may be a copy of it. */
-  onUnmatchedElement(): void;
+/** Marks an object with its `StoredPart`. Spreading the object copies the mark, and JSON omits it. */
+const ORIGIN = Symbol('origin');
+
+/** The update would lose a stored value that the function cannot see, or could attach it to the wrong part. */
+export class UnclearUpdate extends Error {
+  readonly path: Path;
+
+  constructor(path: Path) {
+    super('the update is unclear');
+    this.path = path;
+  }
 }
 
-/** What a merge takes from the stored value. */
-export interface Kept {
-  /** Whether to keep a field with this name that the change never saw. */
-  field(name: string): boolean;
-  /** Whether to keep a value that the schema has replaced. The path omits the positions in arrays. */
-  replaced(path: string): boolean;
+export interface MergeOptions {
+  /** Whether to store defaults, and to replace renamed fields, also where the function has left them alone. */
+  readonly storesAdded: boolean;
+  /** Whether a computed field must be computed again, even if it is stored. */
+  isIndexed(path: Path): boolean;
 }
 
-export const KEEP_ALL: Kept = { field: () => true, replaced: () => true };
-const NO_ORIGIN: Origin = { stored: undefined, before: undefined };
+export class ThreeWayMerge {
+  /** The function's argument: a copy of the schema's output, which can be frozen, or contain the schema's own objects. */
+  readonly argument: unknown;
+  /** The objects of a result that change a fallback, with that fallback. */
+  readonly changedFallbacks: Map<unknown, StoredPart> = new Map();
+  readonly #root: StoredPart;
+  readonly #spellings: ExactJson['spellings'] | undefined;
+  /** By the objects and arrays of `argument`. */
+  readonly #origins = new Map<unknown, StoredPart>();
+  /** The arrays with hidden elements that the function has not looked at. */
+  readonly #unread = new Set<StoredPart>();
+  #options: MergeOptions = { storesAdded: true, isIndexed: () => false };
 
-interface MergeContext {
-  readonly origins: ElementOrigins;
-  readonly replacedParts: ReplacedParts;
-  /** Whether the schema's output can be stored as it is. If so, defaults and converted shapes are written. */
-  readonly isIdempotent: boolean;
-  readonly hooks: MergeHooks;
-}
-
-/** Returns `after`, with the stored parts that `kept` allows. */
-export function threeWayMerge(origin: Origin, after: unknown, kept: Kept, context: MergeContext): unknown {
-  return new Merge(kept, context).of(origin, after, '');
-}
-
-class Merge {
-  readonly #kept: Kept;
-  readonly #context: MergeContext;
-
-  constructor(kept: Kept, context: MergeContext) {
-    this.#kept = kept;
-    this.#context = context;
+  constructor(root: StoredPart, exact: ExactJson | null) {
+    this.#root = root;
+    this.#spellings = exact?.spellings;
+    this.argument = this.#copy(root, false);
   }
 
-  of(here: Origin, after: unknown, path: string): unknown {
-    const { origins, replacedParts, isIdempotent } = this.#context;
-    // An element may have come from another array.
-    const origin = origins.of(after) ?? here;
-    const { stored, before } = origin;
-    if (!isIdempotent && isSame(before, after)) return stored;
-    const fallback = replacedParts.get(stored);
-    const isLeftAlone = fallback
-      ? isUntouched(fallback, after)
-      : isReplacedPrimitive(origin) && Object.is(before, after);
-    if (isLeftAlone && this.#kept.replaced(path)) return stored;
-    if (fallback && contradicts(before, stored)) return this.#changedFallback(origin, after, path);
-    return this.#parts(origin, after, path);
+  /** @throws UnclearUpdate */
+  merge(returned: unknown, options: MergeOptions = this.#options): unknown {
+    this.#options = options;
+    return this.#part(this.#root, returned, false);
   }
 
-  /**
-   * A changed fallback takes nothing from the stored part. But a valid part can equal its fallback through the fallbacks
-   * of its own fields. That is so if the schema accepts the change together with all the values that these hide.
-   */
-  #changedFallback(origin: Origin, after: unknown, path: string): unknown {
-    if (isSame(origin.before, after)) return after;
-    const merged = new Merge(KEEP_ALL, this.#context).#parts(origin, after, path);
-    if (contradicts(after, merged) && this.#kept.replaced(`${path}.*`)) return merged;
-    // Elements that have come from another array still keep their stored form.
-    return Array.isArray(after) ? this.#parts(NO_ORIGIN, after, path) : after;
+  #copy(part: StoredPart, isElement: boolean): unknown {
+    const { output, parts } = part;
+    if (parts === null) return output;
+    const copy = shallowCopy(Object(output));
+    for (const [step, inner] of parts)
+      if (inner.parts !== null) Reflect.set(copy, step, this.#copy(inner, Array.isArray(output)));
+    this.#origins.set(copy, part);
+    if (hidesElements(part)) {
+      this.#unread.add(part);
+      const get = (prototype: object, name: PropertyKey): unknown => {
+        this.#unread.delete(part);
+        return Reflect.get(prototype, name);
+      };
+      Object.setPrototypeOf(copy, new Proxy(Array.prototype, { get }));
+    }
+    // A mark shows in `console.log` and `deepEqual`, so only the objects that need one get it.
+    const needsMark = (isElement && !contains(part.seen, part.stored)) || part.type === 'fallback';
+    if (isFields(copy) && (needsMark || parts.values().some(hidesElements))) Reflect.set(copy, ORIGIN, part);
+    return copy;
   }
 
-  #parts({ stored, before }: Origin, after: unknown, path: string): unknown {
-    if (isFields(stored) && isFields(before) && isFields(after)) return this.#fields(stored, before, after, path);
-    return Array.isArray(after) ? this.#elements(asArray(stored), asArray(before), after, `${path}[]`) : after;
+  /** @param isInKnownObject  whether the part is a field of an object that the function has spread or mutated */
+  #part(here: StoredPart | undefined, after: unknown, isInKnownObject: boolean): unknown {
+    const followed = this.#originOf(after);
+    const origin = followed ?? here;
+    if (origin === undefined) return this.#added(after);
+    const { type, json, stored, seen, parts, path } = origin;
+    if (parts !== null && type === 'shown' && this.#options.storesAdded && !isRearranged(origin))
+      return this.#container(origin, after);
+    if (type === 'fallback' && parts !== null && followed === undefined) {
+      // A new array or object may be meant to clear what is hidden, or may be a copy.
+      if (isInKnownObject && this.#unread.has(origin)) return this.#added(after);
+      if (hidesElements(origin) || isUntouched(origin, after)) throw new UnclearUpdate(path);
+    }
+    if (!isUntouched(origin, after)) return this.#container(origin, after);
+    if (type === 'computed' && this.#options.isIndexed(path)) return undefined;
+    if (json !== undefined) return type === 'shown' && equalsJson(stored, seen) ? stored : new Kept(stored, seen);
+    return type === 'shown' && this.#options.storesAdded ? this.#added(after) : undefined;
   }
 
-  #fields(stored: Fields, before: Fields, after: Fields, path: string): Fields {
-    const known = Object.entries(after).map(([name, part]) => {
-      const origin = Object.hasOwn(before, name) ? { stored: stored[name], before: before[name] } : NO_ORIGIN;
-      return [name, this.of(origin, part, `${path}.${name}`)];
+  #container(origin: StoredPart, after: unknown): unknown {
+    const { parts, type, json, path } = origin;
+    if (hidesElements(origin)) throw new UnclearUpdate(path);
+    if (parts !== null && Array.isArray(json) && Array.isArray(after)) return this.#elements(origin, parts, after);
+    if (parts === null || !isFields(json) || !showsFields(after)) return this.#added(after);
+    const merged = this.#fields(origin, parts, after);
+    if (type === 'fallback') this.changedFallbacks.set(merged, origin);
+    return merged;
+  }
+
+  /** A new part can contain parts that come from elsewhere, and long numbers from other fields. */
+  #added(after: unknown): unknown {
+    if (Array.isArray(after)) return after.map((element) => this.#part(undefined, element, false));
+    if (showsFields(after)) return mapFields(after, (field) => this.#part(undefined, field, false));
+    const [spelling, other] = (typeof after === 'number' && this.#spellings?.get(after)) || [];
+    if (other !== undefined) throw new UnclearUpdate([]);
+    return spelling === undefined ? after : new Kept(LOSSLESS_JSON.rawJSON(spelling), after);
+  }
+
+  #fields(origin: StoredPart, parts: ReadonlyMap<string | number, StoredPart>, after: Fields): Fields {
+    const isKnown = this.#originOf(after) === origin;
+    const fields = Object.keys({ ...Object(origin.json), ...after }).map((name) => {
+      const [part, field] = [parts.get(name), ownField(after, name)];
+      if (part?.type === 'unknown' || (part?.type === 'renamed' && !this.#options.storesAdded))
+        return [name, new Kept(part.stored, undefined, field)];
+      return [name, part?.type === 'renamed' || field === undefined ? field : this.#part(part, field, isKnown)];
     });
-    const unknown = Object.entries(stored).filter(
-      ([name]) => !Object.hasOwn(before, name) && !Object.hasOwn(after, name) && this.#kept.field(name),
+    return Object.fromEntries(fields.filter(([, field]) => field !== undefined));
+  }
+
+  #elements(array: StoredPart, parts: ReadonlyMap<string | number, StoredPart>, after: readonly unknown[]): unknown[] {
+    const origins = Array.from(after, (element) => this.#originOf(element));
+    const unused = new Set(parts.values()).difference(new Set(origins));
+    const matchBy = (textOf: (value: unknown) => string | undefined): void => {
+      const unmatched = [...origins.keys()].filter((at) => origins[at] === undefined);
+      const candidates = Map.groupBy(unused, ({ seen }) => textOf(seen));
+      for (const [text, positions] of Map.groupBy(unmatched, (at) => textOf(snapshot(after[at])))) {
+        const alike = (text !== undefined && candidates.get(text)) || [];
+        const inPlace = positions.map((at) => (after.length === parts.size ? parts.get(at) : undefined));
+        const haveStayed = inPlace.every(
+          (part) => part !== undefined && unused.has(part) && textOf(part.seen) === text,
+        );
+        if (alike.length > positions.length && !haveStayed && hideDifferentValues(alike))
+          throw new UnclearUpdate(array.path);
+        for (const [nth, at] of positions.entries())
+          origins[at] = alike.length > 0 && haveStayed ? inPlace[nth] : alike[nth];
+        for (const at of positions) unused.delete(origins[at] as StoredPart);
+      }
+    };
+    matchBy(contentsOf);
+    matchBy((value) => contentsOf(ownField(value, 'id')));
+    const mayBeRebuilt = after.some(
+      (element, at) => origins[at] === undefined && isFields(element) && ownField(element, 'id') === undefined,
     );
-    return Object.fromEntries([...known, ...unknown]);
+    if (mayBeRebuilt && unused.values().some((part) => isFields(part.seen) && hidesValues(part)))
+      throw new UnclearUpdate(array.path);
+    return Array.from(after, (element, at) => {
+      const origin = origins[at];
+      return this.#part(origin?.json === undefined ? undefined : origin, element, false);
+    });
   }
 
-  #elements(stored: unknown[], before: unknown[], after: unknown[], path: string): unknown[] {
-    // The schema has at most sorted or filtered these elements, so their positions say nothing about their sources.
-    if (isSelectionOf(stored, before))
-      return after.map((element) => this.of({ stored: element, before: element }, element, path));
-    const { origins, isIdempotent, hooks } = this.#context;
-    const sources = sourcesOf(stored, before);
-    const known = after.map((element) => {
-      const origin = origins.of(element);
-      return origin && before.indexOf(origin.before);
-    });
-    const positions = earlierPositions({ sources, before, after, known, isIdempotent });
-    const matched = new Set(positions);
-    const isDropped = (source: unknown, at: number): boolean => !matched.has(at) && hasUnknown(source, before[at]);
-    if (matched.has(undefined) && sources.some(isDropped)) hooks.onUnmatchedElement();
-    return after.map((element, index) => {
-      const at = positions[index];
-      const isNew = at === undefined || sources[at] === undefined;
-      return this.of(isNew ? NO_ORIGIN : { stored: sources[at], before: before[at] }, element, path);
-    });
+  #originOf(value: unknown): StoredPart | undefined {
+    return this.#origins.get(value) ?? (isFields(value) ? (value[ORIGIN] as StoredPart | undefined) : undefined);
   }
 }
 
-function isReplacedPrimitive({ stored, before }: Origin): boolean {
-  if (stored === before || !isPrimitive(stored) || !isPrimitive(before)) return false;
-  return typeof stored === typeof before || isUnsafeInteger(stored);
+export function isUntouched({ seen }: StoredPart, after: unknown): boolean {
+  return equalsJson(seen, snapshot(after));
+}
+
+/** An instance of a class is not copied, because it can have private state. */
+function shallowCopy(output: object): object {
+  if (Array.isArray(output)) return [...output];
+  return isInstance(output) ? output : { ...output };
+}
+
+function hidesElements({ type, json, parts }: StoredPart): boolean {
+  return type === 'fallback' && parts !== null && Array.isArray(json);
+}
+
+function hidesValues(part: StoredPart): boolean {
+  return allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback');
+}
+
+function hideDifferentValues(parts: readonly StoredPart[]): boolean {
+  const isHiding = parts.some((part) => hidesValues(part) || !equalsJson(part.json, part.stored));
+  return isHiding && new Set(parts.map(({ stored }) => JSON.stringify(stored))).size > 1;
+}
+
+/** Whether the schema has sorted an array, or has removed its duplicates. */
+function isRearranged({ json, parts }: StoredPart): boolean {
+  if (!Array.isArray(json) || parts === null || parts.values().some((part) => part.json === undefined)) return false;
+  return json.length !== parts.size || parts.entries().some(([at, { path }]) => path.at(-1) !== at);
+}
+
+/** Serializes a snapshot, whatever the order of its fields. */
+function contentsOf(value: unknown): string | undefined {
+  return JSON.stringify(value, (_, part) => {
+    if (typeof part === 'bigint') return `${part}n`;
+    return isFields(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part;
+  });
 }

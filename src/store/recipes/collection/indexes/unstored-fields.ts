@@ -4,7 +4,7 @@
  */
 import { LOSSLESS_JSON } from '../../../client/kv/json-value.ts';
 import type { EncodedValue } from '../entry-codec.ts';
-import { type Parse, tryParse } from '../try-parse.ts';
+import { type Parse, tryParse } from '../schema-trial.ts';
 import { fieldOf, withField } from './field-paths.ts';
 import type { IndexLayout } from './layout.ts';
 

@@ -1,0 +1,199 @@
+/**
+ * Finds the fields that a schema computes: it fills them in, and ignores any value that it is given for them. A default
+ * is filled in too, but gives way to a given value. A fallback ignores most values, but is the same for every entry.
+ *
+ * Each field costs a few trial runs, so the answer is remembered for each object's place and set of field names.
+ */
+import { sourcesOf } from './element-matching.ts';
+import {
+  type Fields,
+  isFields,
+  isSame,
+  keyOf,
+  leavesOf,
+  ownField,
+  type Path,
+  partAt,
+  showsFields,
+  withPart,
+} from './json-parts.ts';
+import { anotherValue, type Parse, TRIALS_MAX, type Trial, tryRead } from './schema-trial.ts';
+
+/** Bounds what is remembered of a schema, because the names of fields can come from data. */
+const SHAPES_MAX = 1_024;
+
+/** An object in a schema's output. */
+interface OutputObject {
+  readonly path: Path;
+  /** The path without what comes from data: the positions in arrays, and the keys of records. */
+  readonly place: string;
+  /** What the schema was given in this place. */
+  readonly input: unknown;
+  readonly output: Fields;
+}
+
+interface Shape {
+  /** Whether the names of the fields come from data. */
+  readonly isRecord: boolean;
+  readonly computed: readonly string[];
+}
+
+const RECORD: Shape = { isRecord: true, computed: [] };
+const UNEXAMINED: Shape = { isRecord: false, computed: [] };
+
+/** What trial runs have shown about one schema. It holds names of fields, and no values. */
+export class ComputedFields {
+  readonly #parse: Parse;
+  readonly #shapes = new Map<string, Shape>();
+  /** The shape that was last examined in each place. */
+  readonly #latest = new Map<string, Shape>();
+
+  constructor(parse: Parse) {
+    this.#parse = parse;
+  }
+
+  /**
+   * Returns the paths of the computed fields of `output`, by `keyOf`.
+   * @param trialValue  returns a valid value that reads as `output`, and has its shape as far as possible
+   */
+  async find(json: unknown, output: unknown, trialValue: () => Promise<unknown>): Promise<Set<string>> {
+    const computed = new Set<string>();
+    const objects: OutputObject[] = [];
+    let base: unknown;
+    let examined = 0;
+    addObjects(objects, json, output, [], '');
+    for (const object of objects) {
+      const { path, place, input } = object;
+      let shape = this.#known(object);
+      if (shape === undefined && examined < TRIALS_MAX) {
+        examined += 1;
+        base ??= await trialValue();
+        shape = this.#remember(object, await new ObjectTrials(this.#parse, base, object).examine());
+      }
+      shape ??= this.#latest.get(place) ?? UNEXAMINED;
+      for (const name of shape.computed) computed.add(keyOf([...path, name]));
+      for (const [name, part] of Object.entries(object.output)) {
+        if (typeof part !== 'object' || shape.computed.includes(name)) continue;
+        addObjects(objects, ownField(input, name), part, [...path, name], `${place}.${shape.isRecord ? '*' : name}`);
+      }
+    }
+    return computed;
+  }
+
+  #known(object: OutputObject): Shape | undefined {
+    const { place, input, output } = object;
+    const isGiven = (name: string): boolean => ownField(input, name) !== undefined;
+    if (this.#latest.get(place) === RECORD && Object.keys(output).every(isGiven)) return RECORD;
+    return this.#shapes.get(nameOf(object));
+  }
+
+  #remember(object: OutputObject, shape: Shape): Shape {
+    for (const cache of [this.#shapes, this.#latest]) if (cache.size === SHAPES_MAX) cache.clear();
+    if (Object.keys(object.output).length <= SHAPES_MAX && shape !== RECORD) this.#shapes.set(nameOf(object), shape);
+    this.#latest.set(object.place, shape);
+    return shape;
+  }
+}
+
+/** Adds `output` to `objects` if it is an object, or the objects in it if it is an array. */
+function addObjects(objects: OutputObject[], input: unknown, output: unknown, path: Path, place: string): void {
+  if (showsFields(output)) {
+    objects.push({ path, place, input, output });
+  } else if (Array.isArray(output) && output.some((element) => typeof element === 'object')) {
+    const given: readonly unknown[] = Array.isArray(input) ? input : [];
+    for (const [at, source] of sourcesOf(given, output).entries())
+      addObjects(objects, source === undefined ? undefined : given[source], output[at], [...path, at], `${place}[]`);
+  }
+}
+
+function nameOf({ place, input, output }: OutputObject): string {
+  let name = place;
+  for (const field of Object.keys(output)) name += (ownField(input, field) === undefined ? '\0' : '\x01') + field;
+  return name;
+}
+
+/** Runs the schema on a valid value in which one object is replaced. */
+class ObjectTrials {
+  readonly #parse: Parse;
+  readonly #base: unknown;
+  readonly #object: OutputObject;
+  /** The object as `#base` has it. */
+  readonly #fields: Fields;
+
+  constructor(parse: Parse, base: unknown, object: OutputObject) {
+    this.#parse = parse;
+    this.#base = base;
+    this.#object = object;
+    const fields = partAt(base, object.path);
+    this.#fields = isFields(fields) ? fields : {};
+  }
+
+  async examine(): Promise<Shape> {
+    const { input, output } = this.#object;
+    const names = Object.keys(output);
+    if ((await this.#namesRead({})).size === 0) {
+      const emptied = await this.#run({});
+      if (names.length > TRIALS_MAX || (emptied.type === 'accepted' && isSame(emptied.output, {}))) return RECORD;
+    }
+    const isAdded = (name: string): number => Number(ownField(input, name) === undefined);
+    const computed: string[] = [];
+    for (const name of names.toSorted((a, b) => isAdded(a) - isAdded(b)).slice(-TRIALS_MAX))
+      if (await this.#isComputed(name)) computed.push(name);
+    return { isRecord: names.length > TRIALS_MAX, computed };
+  }
+
+  async #isComputed(name: string): Promise<boolean> {
+    const { input, output } = this.#object;
+    const { [name]: _, ...others } = this.#fields;
+    const read = async (fields: Fields): Promise<unknown> => ownField((await this.#run(fields)).output, name);
+    if ((await read(others)) === undefined) return false;
+
+    const isLookedFor = (await this.#namesRead(others)).has(name);
+    const [complete, changed] = [output[name], anotherValue(output[name])].map((part) => ({ ...others, [name]: part }));
+    for (const fields of [complete, changed] as Fields[]) {
+      const before = await read(fields);
+      // A strict schema refuses its computed fields. Any other refusal shows that the schema checks this field.
+      if (before === undefined) return fields === complete && !isLookedFor;
+      // The second read with the field rules out a value that changes by itself, such as the current time.
+      if (!isSame(before, await read(others)) && isSame(before, await read(fields))) return false;
+    }
+
+    // The schema ignores the value, which it also does for a fallback.
+    if (!isLookedFor && ownField(input, name) === undefined) return true;
+    if (!(await this.#namesRead(changed as Fields)).has(name)) return true;
+    for (const leaf of leavesOf(others, []).slice(0, TRIALS_MAX)) {
+      const trial = await this.#run(withPart(others, leaf, anotherValue(partAt(others, leaf))));
+      if (trial.type === 'threw' && !isLookedFor) return true; // as a decryption does
+      if (trial.type === 'accepted' && !isSame(ownField(trial.output, name), output[name])) return true;
+    }
+    return false;
+  }
+
+  /** The output of an accepted trial is that for the object alone. */
+  async #run(fields: unknown): Promise<Trial> {
+    const { path } = this.#object;
+    const trial = await tryRead(this.#parse, withPart(this.#base, path, fields));
+    return trial.type === 'accepted' ? { ...trial, output: partAt(trial.output, path) } : trial;
+  }
+
+  /** Returns the names that the schema reads from the object, whether or not the object has them. */
+  async #namesRead(fields: Fields): Promise<ReadonlySet<string>> {
+    const { path } = this.#object;
+    const names = new Set<string>();
+    const noting =
+      <Result>(trap: (target: object, name: string | symbol) => Result) =>
+      (target: object, name: string | symbol): Result => {
+        if (typeof name === 'string' && !(name in Object.prototype) && name !== 'then') names.add(name);
+        return trap(target, name);
+      };
+    const handler = {
+      get: noting(Reflect.get),
+      has: noting(Reflect.has),
+      getOwnPropertyDescriptor: noting(Reflect.getOwnPropertyDescriptor),
+    };
+    const observing: Parse = (json) =>
+      this.#parse(withPart(json, path, new Proxy(Object(partAt(json, path)), handler)));
+    await tryRead(observing, withPart(this.#base, path, fields));
+    return names;
+  }
+}

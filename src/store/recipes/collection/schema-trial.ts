@@ -1,0 +1,61 @@
+/**
+ * Trial runs of a schema. A Standard Schema can only be run, so that is the one way to learn what it does with a part.
+ * Trial values are never stored, and can be invalid.
+ */
+import { isStackOverflow } from '../../../kernel/data/nesting.ts';
+import type { SchemaResult } from '../standard-schema.ts';
+import { differences, keyOf, type Path } from './json-parts.ts';
+
+export type Parse = (json: unknown) => Promise<SchemaResult<unknown>>;
+
+/** Bounds the trial runs for one question about a value, whose names and sizes can come from data. */
+export const TRIALS_MAX = 64;
+
+export type Trial =
+  | { readonly type: 'accepted'; readonly output: unknown }
+  | { readonly type: 'rejected'; readonly output?: undefined; readonly paths: readonly Path[] }
+  | { readonly type: 'threw'; readonly output?: undefined };
+
+/** Returns what a reader would get if `value` were stored. */
+export async function tryRead(parse: Parse, value: unknown): Promise<Trial> {
+  try {
+    const result = await parse(JSON.parse(JSON.stringify(value)));
+    if (result.issues === undefined) return { type: 'accepted', output: result.value };
+    const paths = Array.from(result.issues, ({ path = [] }) => Array.from(path, stepOf));
+    return { type: 'rejected', paths };
+  } catch (error) {
+    if (isStackOverflow(error)) throw error;
+    return { type: 'threw' };
+  }
+}
+
+function stepOf(segment: PropertyKey | { readonly key: PropertyKey }): string | number {
+  const key = typeof segment === 'object' ? segment.key : segment;
+  return typeof key === 'number' ? key : String(key);
+}
+
+/** Whether two values read the same, apart from what changes with each read, such as a generated default. */
+export async function readAlike(parse: Parse, a: unknown, b: unknown): Promise<boolean> {
+  const [first, other] = [await tryRead(parse, a), await tryRead(parse, b)];
+  if (first.type !== other.type) return false;
+  const differing = differences(first.output, other.output);
+  if (differing.length === 0) return true;
+  // Reading `a` before and after `b` also finds the current time, which changes only now and then.
+  const generated = new Set(differences(first.output, (await tryRead(parse, a)).output).map(keyOf));
+  return differing.every((path) => generated.has(keyOf(path)));
+}
+
+/** Returns a different value that a schema is likely to accept in the same place, if the value is a primitive. */
+export function anotherValue(value: unknown): unknown {
+  if (typeof value === 'number') return 2 * Math.abs(value) + 7;
+  if (typeof value !== 'string') return !value;
+  // Repeating a character keeps the length, the alphabet, and a prefix or padding.
+  const middle = Math.floor(value.length / 2);
+  const other = [...value.slice(middle), ...value.slice(0, middle)].find((each) => each !== value[middle]);
+  return other === undefined ? `${value}1` : value.slice(0, middle) + other + value.slice(middle + 1);
+}
+
+export async function tryParse(parse: Parse, value: unknown): Promise<{ readonly value: unknown } | null> {
+  const trial = await tryRead(parse, value);
+  return trial.type === 'accepted' ? { value: trial.output } : null;
+}

@@ -1,0 +1,88 @@
+/** Validates the value of one write, and turns it into the text to store. */
+import { isDeepStrictEqual } from 'node:util';
+import { InvalidValueError, type SchemaIssue } from '../../client/kv/errors.ts';
+import { toLossyJson } from '../../client/kv/json-value.ts';
+import { explainOverflow } from './deep-values.ts';
+import type { Path } from './json-parts.ts';
+import type { StoredForms, ValidatedValue } from './stored-form.ts';
+
+export interface ParsedValue {
+  readonly json: unknown;
+  /** What the schema makes of `json`. */
+  readonly output: unknown;
+}
+
+/** A value that is ready to be stored. */
+export interface EncodedValue extends ParsedValue {
+  /** `json`, serialized. */
+  readonly text: string;
+}
+
+type ValidatedText = ValidatedValue & EncodedValue;
+
+const JSON_ADVICE =
+  'Values are stored as JSON, where a Date is a string, and the schema must accept that form: in Zod, replace z.date() with z.union([z.date(), z.iso.datetime({ offset: true })]).pipe(z.coerce.date())';
+/** How Zod, Valibot and ArkType refuse a string in place of a `Date`. */
+const EXPECTED_DATE = /expected date, received string|Expected Date but received "|must be a Date \(was (a )?string/i;
+const UNREADABLE = "a write stores the schema's output, but the schema would reject that output or change it again";
+const UNREADABLE_ADVICE =
+  'Hash, encrypt or convert the value before the write, and let the schema accept what is stored';
+
+export class ValueEncoder {
+  /** With the collection's prefix. */
+  readonly key: string;
+  readonly forms: StoredForms;
+  readonly #indexedFields: readonly string[];
+
+  constructor(key: string, forms: StoredForms, indexedFields: readonly string[]) {
+    this.key = key;
+    this.forms = forms;
+    this.#indexedFields = indexedFields;
+  }
+
+  /** Whether a field is indexed, or contains an indexed one. */
+  readonly isIndexed = (path: Path): boolean =>
+    this.#indexedFields.some((field) => `${field}.`.startsWith(`${path.join('.')}.`));
+
+  async validate(given: unknown): Promise<ValidatedText> {
+    const { parse } = this.forms;
+    const { text, damage } = toLossyJson(given, 'a value');
+    try {
+      const result = await parse(JSON.parse(text));
+      if (result.issues !== undefined) {
+        const asGiven = await parse(given).catch(() => null);
+        throw invalidValue(this.key, result.issues, asGiven !== null && asGiven.issues === undefined);
+      }
+      if (damage !== null) {
+        // Serializing to JSON would alter part of the value, such as a Map. Allow that only if the schema produces the
+        // same result from the JSON round trip as from the original value.
+        const asGiven = await parse(given);
+        if (asGiven.issues !== undefined || !isDeepStrictEqual(asGiven.value, result.value)) throw damage;
+      }
+      // The schema may have changed its own copy.
+      return { given, text, json: JSON.parse(text), output: result.value };
+    } catch (error) {
+      throw explainOverflow(error, this.key, text);
+    }
+  }
+
+  async encode(validated: ValidatedText): Promise<EncodedValue> {
+    const { given, text, json, output } = validated;
+    try {
+      const form = await this.forms.of(validated, this.isIndexed);
+      if ('unreadable' in form)
+        throw new InvalidValueError(this.key, [{ path: form.unreadable, message: UNREADABLE }], UNREADABLE_ADVICE);
+      if (form.value === given) return { text, json, output };
+      const stored = JSON.stringify(form.value);
+      return { text: stored, json: JSON.parse(stored), output };
+    } catch (error) {
+      throw explainOverflow(error, this.key, text);
+    }
+  }
+}
+
+/** @param wasValidAsGiven  whether the value passed the schema before it was converted to JSON */
+export function invalidValue(key: string, issues: readonly SchemaIssue[], wasValidAsGiven: boolean): InvalidValueError {
+  const isDueToJson = wasValidAsGiven || issues.some(({ message }) => EXPECTED_DATE.test(message));
+  return new InvalidValueError(key, issues, isDueToJson ? JSON_ADVICE : undefined);
+}
