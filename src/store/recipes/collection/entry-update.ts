@@ -28,7 +28,7 @@ import {
 import { tryRead } from './schema-trial.ts';
 import { isUnknown, Kept } from './stored-form.ts';
 import { allParts, classify, fieldsInUse, findLossyRename, type StoredPart, storedParts } from './stored-parts.ts';
-import { isUntouched, ThreeWayMerge, UnclearUpdate } from './three-way-merge.ts';
+import { ThreeWayMerge, UnclearUpdate } from './three-way-merge.ts';
 import type { EncodedValue, ValueEncoder } from './value-encoder.ts';
 
 const UNCLEAR =
@@ -51,19 +51,25 @@ export async function updateEntry(
 
   const root = storedParts(json, exact, output, computed);
   await classify(forms.parse, root);
+  const renamed = allParts(root).find(({ type }) => type === 'renamed');
+  const canRename =
+    renamed === undefined ||
+    ((await findLossyRename(forms.parse, root)) === undefined &&
+      'value' in (await forms.of({ given: json, json, output }, encoder.isIndexed)));
+
   const merge = new ThreeWayMerge(root, exact);
   const returned = await change(merge.argument);
-  if (isUntouched(root, returned)) return { text, json, output };
+  if (merge.isUntouched(root, returned)) return { text, json, output };
   const changed = differences(root.seen, snapshot(returned));
   const update = new EntryUpdate(encoder, root, merge, computed, changed);
+  // An old name must not stay behind if the function has changed the value that it had.
+  const canKeep = renamed === undefined || changed.every((path) => isSame(partAt(json, path), partAt(root.seen, path)));
   try {
-    const lossy = await findLossyRename(forms.parse, root);
-    if (lossy !== undefined) throw unclear(encoder, lossy.path);
-    return await update.attempt(returned, true);
+    if (!canRename) throw unclear(encoder, renamed.path);
+    return await update.attempt(returned, { storesAdded: true, keepsOldNames: false });
   } catch (error) {
-    const changesOnlyStoredParts = changed.every((path) => isSame(partAt(json, path), partAt(root.seen, path)));
-    if (!(error instanceof InvalidValueError) || (!changesOnlyStoredParts && update.hasRenames)) throw error;
-    return await update.attempt(returned, false);
+    if (!canKeep) throw error;
+    return await update.attempt(returned, { storesAdded: false, keepsOldNames: renamed !== undefined });
   }
 }
 
@@ -101,19 +107,17 @@ class EntryUpdate {
     this.#changed = changed;
   }
 
-  get hasRenames(): boolean {
-    return allParts(this.#root).some(({ type }) => type === 'renamed');
-  }
-
-  async attempt(returned: unknown, storesAdded: boolean): Promise<EncodedValue> {
+  async attempt(
+    returned: unknown,
+    { storesAdded, keepsOldNames }: { storesAdded: boolean; keepsOldNames: boolean },
+  ): Promise<EncodedValue> {
     const encoder = this.#encoder;
     try {
       const merged = this.#merge.merge(returned, { storesAdded, isIndexed: encoder.isIndexed });
       const validated = await encoder.validate(merged);
       const parts = this.#keptParts(merged, validated.json, validated.output, [], false);
       const givenUp = new Set(await this.#altered(parts));
-      if (storesAdded || !this.hasRenames)
-        for (const part of await this.#inUse(parts, validated.json)) givenUp.add(part);
+      if (!keepsOldNames) for (const part of await this.#inUse(parts, validated.json)) givenUp.add(part);
       if (givenUp.size === 0) return await encoder.encode(validated);
       for (const { path, isInChangedFallback } of givenUp) if (isInChangedFallback) throw new UnclearUpdate(path);
       const corrected = givenUp.values().reduce((value, { path, kept }) => withPart(value, path, kept.seen), merged);

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { z } from 'zod';
 import { open } from '../../../exports/coterie.ts';
-import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 
 const store = await open(':memory:');
 after(() => store.close());
@@ -10,6 +9,7 @@ after(() => store.close());
 const Status = z.enum(['due', 'paid']);
 const Card = z.object({ kind: z.literal('card'), last4: z.string() }).catch({ kind: 'card', last4: '' });
 const WALLET = { kind: 'wallet', address: 'x' };
+const UNCLEAR = { code: 'invalidValue', message: /does not show/ };
 const viewed = (value) => ({ ...value, views: 1 });
 const update = (change) => (collection) => collection.update('k', change);
 const updateField = (change) => update((value) => ({ ...value, a: change(value.a) }));
@@ -48,7 +48,7 @@ test('an update keeps an array or an object for which its schema has only a fall
   await assertKept(z.array(Card), [WALLET, { kind: 'card', last4: '1234' }, { kind: 'cash' }]);
 });
 
-test('what a fallback hides moves with its element, and is replaced if the function changes the fallback', async () => {
+test('what a fallback hides moves with its element, and an addition to the fallback is refused', async () => {
   const lines = z.array(z.object({ id: z.number(), tags: z.array(Status).catch(() => []) }));
   const stored = [1, 2].map((id) => ({ id, tags: [`new ${id}`] }));
   const reverse = update((value) => ({ ...value, a: value.a.toReversed() }));
@@ -57,11 +57,10 @@ test('what a fallback hides moves with its element, and is replaced if the funct
     value.a.push('paid');
     return value;
   });
-  assert.deepEqual(await afterCall(z.array(Status).catch([]), ['refunded'], push), ['paid']);
+  await assert.rejects(afterCall(z.array(Status).catch([]), ['refunded'], push), UNCLEAR);
 });
 
-test('an update keeps a value whose fallback differs with each read, or with the time', async (t) => {
-  collectWarnings(t);
+test('an update keeps a value whose fallback differs with each read, or with the time', async () => {
   for (const readsPerTick of [1, 2, 3, 4, 5, 7]) {
     let reads = 0;
     const now = () => Math.floor(reads++ / readsPerTick);
@@ -82,30 +81,53 @@ test('a value that the schema caps does not come back when the cap is raised', a
   assert.deepEqual(await afterCall(capped, { n: 12, max: 9, unit: 'kg' }, raise), { n: 9, max: 20, unit: 'kg' });
 });
 
-test('a rewrite stores the whole fallback that has an indexed field', async () => {
-  const rewrite = (collection) => collection.updateMany({ all: true }, (same) => same);
-  assert.deepEqual(await afterCall(Card, WALLET, rewrite), WALLET);
-  for (const field of ['a.kind', 'a.last4'])
-    assert.deepEqual(await afterCall(Card, WALLET, rewrite, { fields: [field] }), { kind: 'card', last4: '' });
+test('updateMany and migrate keep what a fallback hides, unless the function of migrate replaces it', async () => {
+  const updateAll = (collection) => collection.updateMany({ all: true }, (same) => same);
+  const migrate = (collection) => collection.migrate(viewed);
+  for (const [field, a] of [
+    [Card, WALLET],
+    [Status.catch('due'), 'refunded'],
+    [z.array(Status).catch([]), ['refunded']],
+  ]) {
+    for (const call of [updateAll, migrate]) assert.deepEqual(await afterCall(field, a, call), a);
+    const replace = (collection) => collection.migrate((stored) => ({ ...stored, a: field.parse(stored.a) }));
+    assert.deepEqual(await afterCall(field, a, replace), field.parse(a));
+  }
 });
 
-test('an update stores defaults and converted shapes, also in a part that has a fallback', async () => {
-  const distinct = z.array(z.string()).transform((all) => [...new Set(all)]);
-  assert.deepEqual(await afterCall(distinct.catch([]), ['x', 'x'], update(viewed)), ['x']);
+test('an update stores defaults and keeps converted values, also in a part that has a fallback', async () => {
+  await assertKept(
+    z
+      .array(z.string())
+      .transform((all) => [...new Set(all)])
+      .catch([]),
+    ['x', 'x'],
+  );
   const sized = z.object({ size: z.coerce.number(), unit: z.string().default('cm') }).catch({ size: 0, unit: 'cm' });
-  assert.deepEqual(await afterCall(sized, { size: '5' }, update(viewed)), { size: 5, unit: 'cm' });
+  assert.deepEqual(await afterCall(sized, { size: '5' }, update(viewed)), { size: '5', unit: 'cm' });
   assert.deepEqual(await afterCall(sized, { size: 0 }, update(viewed)), { size: 0, unit: 'cm' });
 });
 
-test('the elements of an array that the schema converts and sorts are not taken for fallbacks', async () => {
-  const sorted = z.array(z.coerce.number()).transform((all) => all.toSorted());
-  const field = z.object({ sorted, id: z.number().default(Math.random) });
-  assert.deepEqual((await afterCall(field, { sorted: [2, '1'] }, update(viewed))).sorted, [1, 2]);
+test('the right element is removed from an array that the schema converts and sorts', async () => {
+  const days = z
+    .array(z.iso.date().transform((day) => new Date(day)))
+    .transform((all) => all.toSorted((a, b) => a - b));
+  const numbers = z.array(z.coerce.number()).transform((all) => all.toSorted());
+  await assertChanges(numbers, ['2', '1'], [[(all) => all.slice(1), ['2']]]);
+  const removed = afterCall(
+    days,
+    ['2027-01-02', '2027-01-01'],
+    updateField((all) => all.slice(1)),
+  );
+  await assert.rejects(removed, { code: 'invalidValue' });
 });
 
 async function assertChanges(field, stored, cases) {
-  for (const [change, expected] of cases)
-    assert.deepEqual(await afterCall(field, stored, updateField(change)), expected, String(change));
+  for (const [change, expected] of cases) {
+    const result = afterCall(field, stored, updateField(change));
+    if (expected === UNCLEAR) await assert.rejects(result, UNCLEAR, String(change));
+    else assert.deepEqual(await result, expected, String(change));
+  }
 }
 
 test('a hidden value does not move to an equal element', async () => {
@@ -113,7 +135,7 @@ test('a hidden value does not move to an equal element', async () => {
   await assertChanges(z.array(Status.catch('due')), stored, [
     [(all) => all.with(0, 'paid'), ['paid', 'due']],
     [(all) => all.with(1, 'paid'), ['refunded', 'paid']],
-    [(all) => all.slice(1), ['due']],
+    [(all) => all.slice(1), UNCLEAR],
     [(all) => ['paid', ...all], ['paid', ...stored]],
     [structuredClone, stored],
   ]);
@@ -126,31 +148,32 @@ test('a hidden value does not move to an object that shows the same strings', as
     const stored = [refunded(1), due(cents)];
     await assertChanges(lines, stored, [
       [(all) => all.slice(1).map((line) => ({ ...line, cents: 9 })), [due(9)]],
-      [(all) => [all[1], due(7)], [due(cents), due(7)]],
+      [(all) => [all[1], due(7)], UNCLEAR],
       [(all) => all.map((line) => ({ ...line, cents: 9 })), [refunded(9), due(9)]],
       [structuredClone, stored],
     ]);
   }
-  await assertChanges(lines, [refunded(1)], [[([{ status }]) => [{ status, cents: 9 }], [refunded(9)]]]);
+  await assertChanges(lines, [refunded(1)], [[([{ status }]) => [{ status, cents: 9 }], UNCLEAR]]);
 });
 
-test('an asynchronous schema gets no meaningless value, and its constant fallbacks are found', async () => {
+test('an asynchronous step may throw for a trial value, and fallbacks are still found', async () => {
   const named = z.preprocess(async (all) => all.map((name) => name.name ?? name), z.array(z.string()));
   const constant = { kind: 'card', last4: '' }; // Zod copies a fallback unless it comes from a function
   const field = z.object({ named, card: Card.unwrap().catch(() => constant) });
   const result = await afterCall(field, { named: [{ name: 'x' }], card: WALLET }, update(viewed));
-  assert.deepEqual(result, { named: ['x'], card: WALLET });
+  assert.deepEqual(result, { named: [{ name: 'x' }], card: WALLET });
   await new Promise(setImmediate); // An unhandled rejection fails the test.
 });
 
-test('a changed fallback is stored without what it hid, and the other fields stay', async () => {
+test('a change of a fallback is refused, and a new element beside one is not', async () => {
   const field = z.object({ status: Status.catch('due'), id: z.coerce.string(), cards: z.array(Card), card: Card });
   const card = { kind: 'card', last4: '1234' };
   for (const hidden of [WALLET, { ...WALLET, last4: '9' }]) {
     const stored = { status: 'refunded', id: 2 ** 60, cards: [hidden, hidden], card: hidden };
     await assertChanges(field, stored, [
-      [(old) => ({ ...old, card }), { ...stored, card }],
-      [(old) => ({ ...old, cards: old.cards.with(0, card) }), { ...stored, cards: [card, hidden] }],
+      [(old) => ({ ...old, card: { ...old.card, last4: '1234' } }), UNCLEAR],
+      [(old) => ({ ...old, cards: [...old.cards.slice(1), card] }), UNCLEAR],
+      [(old) => ({ ...old, cards: [card, ...old.cards] }), { ...stored, cards: [card, hidden, hidden] }],
     ]);
   }
 });
@@ -161,7 +184,7 @@ test('a valid object that only looks like its fallback is merged', async () => {
     await assertChanges(field, { status, note: 'x' }, [[(old) => ({ ...old, n: 1 }), { status, n: 1, note: 'x' }]]);
 });
 
-test('a new array or object that equals the fallback replaces what is stored', async () => {
+test('a new array replaces what a fallback hides, and one that may be a copy of the fallback is refused', async () => {
   for (const roles of [[], ['guest'], ['guest', 'guest']]) {
     const revoke = (value) => ({ ...value, a: [...roles] });
     for (const fallback of [roles, () => [...roles]]) {
@@ -170,15 +193,22 @@ test('a new array or object that equals the fallback replaces what is stored', a
         assert.deepEqual(await afterCall(field, ['admin', 'billing'], call), roles);
     }
   }
-  await assertChanges(Card, WALLET, [[structuredClone, { kind: 'card', last4: '' }]]);
+  await assertChanges(Card, WALLET, [[structuredClone, UNCLEAR]]);
+  const copies = [(all) => [...all], (all) => all.filter((role) => role !== 'paid'), (all) => all.toSorted()];
+  await assertChanges(
+    z.array(Status).catch([]),
+    ['paid', 'refunded'],
+    copies.map((copy) => [copy, UNCLEAR]),
+  );
+  await assert.rejects(afterCall(z.array(Status).catch([]), ['refunded'], update(structuredClone)), UNCLEAR);
 });
 
-test('the function gets a constant fallback itself, without a mark', async () => {
+test('the function gets a copy of a constant fallback', async () => {
   const unknown = { kind: 'unknown' };
   const text = '[{"kind":"wallet","id":9007199254740993},{"kind":"cash"}]';
   await store.put('constants/k', text);
   await store.collection('constants/', z.array(Card.unwrap().catch(() => unknown))).update('k', (cards) => {
-    for (const card of cards) assert.equal(card, unknown);
+    for (const card of cards) assert.notEqual(card, unknown);
     return cards;
   });
   assert.deepEqual(Reflect.ownKeys(unknown), ['kind']);
@@ -190,7 +220,7 @@ test('the constant fallback of one member of a union is found after another memb
   const union = z.union([member('ids', z.array(z.coerce.string())), member('states', z.array(Status).catch([]))]);
   const states = { type: 'states', list: ['refunded'] };
   const result = await afterCall(z.array(union), [{ type: 'ids', list: [1] }, states], update(viewed));
-  assert.deepEqual(result, [{ type: 'ids', list: ['1'] }, states]);
+  assert.deepEqual(result, [{ type: 'ids', list: [1] }, states]);
 });
 
 test('many converted parts do not use up the trials that a later fallback needs', async () => {

@@ -134,7 +134,10 @@ function perform(users, call, lease) {
   const calls = {
     put: () => users.put(key, value, expiry),
     putIfAbsent: () => users.put(key, value, { ...expiry, ifAbsent: true }),
-    update: () => users.update(key, (old) => Object.assign(old ?? { ...value }, call.patch), expiry).then(() => true),
+    update: () =>
+      users
+        .update(key, (old) => Object.assign(old ?? { ...value }, call.patch), { ...expiry, keepTtl: false })
+        .then(() => true),
     delete: () => users.delete(key),
     get: async () => (await users.get(key))?.value ?? null,
     getMany: async () => (await users.getMany([key, 'b', key])).map((entry) => entry?.value ?? null),

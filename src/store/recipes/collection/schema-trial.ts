@@ -3,10 +3,28 @@
  * Trial values are never stored, and can be invalid.
  */
 import { isStackOverflow } from '../../../kernel/data/nesting.ts';
-import type { SchemaResult } from '../standard-schema.ts';
+import type { SchemaIssue } from '../../client/kv/errors.ts';
+import type { SchemaResult, StandardSchema } from '../standard-schema.ts';
 import { differences, keyOf, type Path } from './json-parts.ts';
 
 export type Parse = (json: unknown) => Promise<SchemaResult<unknown>>;
+
+interface ZodSchema {
+  safeParseAsync(json: unknown): Promise<{ data?: unknown; error?: { issues: readonly SchemaIssue[] } }>;
+}
+
+/**
+ * Returns the function for trial runs. Zod's `validate` first tries a synchronous run, and abandons the promises of that run.
+ * An asynchronous step that throws for a trial value would then end the process with an unhandled rejection.
+ */
+export function trialParser(schema: StandardSchema<unknown, unknown> & Partial<ZodSchema>): Parse {
+  return async (json) => {
+    if (schema['~standard'].vendor !== 'zod' || schema.safeParseAsync === undefined)
+      return await schema['~standard'].validate(json);
+    const { data, error } = await schema.safeParseAsync(json);
+    return error === undefined ? { value: data } : { issues: error.issues };
+  };
+}
 
 /** Bounds the trial runs for one question about a value, whose names and sizes can come from data. */
 export const TRIALS_MAX = 64;

@@ -20,11 +20,11 @@ import {
   partAt,
   showsFields,
 } from './json-parts.ts';
-import { type Parse, tryRead } from './schema-trial.ts';
+import { type Parse, trialParser, tryRead } from './schema-trial.ts';
 
 /** A stored part that a write leaves alone. */
 export class Kept {
-  /** JSON, in which a number can be raw JSON. */
+  /** JSON, in which a number can be raw JSON, or undefined for a field that stays absent. */
   readonly stored: unknown;
   /** What the schema shows of the part, or undefined for a field that it does not know. */
   readonly seen: unknown;
@@ -66,11 +66,13 @@ export interface ValidatedValue {
 export type StoredForm = { readonly value: unknown } | { readonly unreadable: Path };
 
 export class StoredForms {
+  readonly schema: StandardSchema<unknown, unknown>;
   readonly parse: Parse;
   readonly #computed: ComputedFields;
 
   constructor(schema: StandardSchema<unknown, unknown>) {
-    this.parse = async (json) => schema['~standard'].validate(json);
+    this.schema = schema;
+    this.parse = trialParser(schema);
     this.#computed = new ComputedFields(this.parse);
   }
 
@@ -93,47 +95,40 @@ export class StoredForms {
     for (;;) {
       const draft = new Draft(validated, omitted, (path) => asGiven.has(keyOf(path)));
       if (equalsJson(json, draft.value) && !draft.omitsDefault) return { value: given };
-      const trial = await tryRead(this.parse, draft.value);
-      const isIgnored = (path: Path): boolean => computed.has(keyOf(path)) || draft.kept.has(keyOf(path));
-      const wrong = trial.type === 'accepted' ? differences(output, trial.output, isIgnored) : pathsOf(trial);
+      const wrong = await this.#misread(validated, draft, computed);
       const [unreadable] = wrong;
-      if (unreadable === undefined) {
-        if (!(await this.#needsOmitted(validated, draft, trial.output, omitted))) return { value: draft.value };
-      } else if (draft.decoded.length > 0) {
-        for (const path of related(draft.decoded, wrong)) asGiven.add(keyOf(path));
-      } else {
-        return { unreadable };
-      }
+      if (unreadable === undefined) return { value: draft.value };
+      // A field can be computed in one value and given in another of the same shape, as in two members of a union.
+      const needed = draft.omittedInputs.intersection(new Set(wrong.map(keyOf)));
+      if (draft.decoded.length > 0) for (const path of related(draft.decoded, wrong)) asGiven.add(keyOf(path));
+      else if (needed.size > 0) for (const key of needed) omitted.delete(key);
+      else return { unreadable };
     }
   }
 
-  /**
-   * A field can be computed in one value and given in another of the same shape, as in two members of a union. So if a
-   * given field reads back only when it is stored, this removes it from `omitted`, and returns true.
-   */
-  async #needsOmitted(
-    { json, output }: ValidatedValue,
-    draft: Draft,
-    readBack: unknown,
-    omitted: Set<string>,
-  ): Promise<boolean> {
-    const isRight = (read: unknown, path: Path): boolean => isSame(partAt(read, path), partAt(output, path));
-    const lost = draft.omittedInputs.filter((path) => !isRight(readBack, path));
-    if (lost.length === 0) return false;
-    const again = await tryRead(this.parse, json);
-    const needed = lost.filter((path) => isRight(again.output, path));
-    for (const path of needed) omitted.delete(keyOf(path));
-    return needed.length > 0;
+  /** Returns the paths at which a draft would not read back. A computed field may differ if it changes with each read. */
+  async #misread({ json, output }: ValidatedValue, draft: Draft, computed: ReadonlySet<string>): Promise<Path[]> {
+    const trial = await tryRead(this.parse, draft.value);
+    if (trial.type !== 'accepted') return trial.type === 'rejected' && trial.paths.length > 0 ? [...trial.paths] : [[]];
+    const differing = differences(output, trial.output, (path) => draft.kept.has(keyOf(path)));
+    const fieldOf = (path: Path): Path | undefined => pathsAround(path).find((outer) => computed.has(keyOf(outer)));
+    const again = differing.some(fieldOf) ? await tryRead(this.parse, json) : null;
+    return differing.flatMap((path) => {
+      const field = fieldOf(path);
+      if (field === undefined) return [path];
+      return isSame(partAt(output, field), partAt(again?.output, field)) ? [field] : [];
+    });
   }
 }
 
-function pathsOf(trial: { readonly type: string; readonly paths?: readonly Path[] }): readonly Path[] {
-  return trial.paths?.length ? trial.paths : [[]];
+/** Lists `path` and the paths of the parts that contain it. */
+function pathsAround(path: Path): Path[] {
+  return Array.from({ length: path.length + 1 }, (_, length) => path.slice(0, length));
 }
 
 /** Returns the `parts` that lie at, around or below one of the `wrong` paths, or all if there is none. */
 function related(parts: readonly Path[], wrong: readonly Path[]): readonly Path[] {
-  const keysAround = (path: Path): string[] => [keyOf([]), ...path.map((_, at) => keyOf(path.slice(0, at + 1)))];
+  const keysAround = (path: Path): string[] => pathsAround(path).map(keyOf);
   const [exact, around] = [new Set(wrong.map(keyOf)), new Set(wrong.flatMap(keysAround))];
   const found = parts.filter((path) => around.has(keyOf(path)) || keysAround(path).some((key) => exact.has(key)));
   return found.length > 0 ? found : parts;
@@ -146,7 +141,7 @@ class Draft {
   readonly decoded: Path[] = [];
   readonly kept: Set<string> = new Set();
   /** The computed fields that were given. */
-  readonly omittedInputs: Path[] = [];
+  readonly omittedInputs: Set<string> = new Set();
   omitsDefault = false;
   readonly #omitted: ReadonlySet<string>;
   readonly #isStoredAsGiven: (path: Path) => boolean;
@@ -167,7 +162,7 @@ class Draft {
       return given.stored;
     }
     if (this.#omitted.size > 0 && this.#omitted.has(keyOf(path))) {
-      if (input !== undefined) this.omittedInputs.push(path);
+      if (input !== undefined) this.omittedInputs.add(keyOf(path));
       return undefined;
     }
     if (isDecoded(input, output)) {

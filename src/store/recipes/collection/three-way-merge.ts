@@ -2,10 +2,10 @@
  * Merges three versions of an entry: what is stored, what the function of an update has seen, and what it has returned.
  * A part that the function has left alone becomes `Kept`. The merge never runs the schema.
  *
- * The function can move, copy and mutate the elements of an array. An element of its result comes from the one that it is,
- * that it spreads, that it equals, or whose `id` it has. If that leaves open where a hidden value belongs, the merge fails.
+ * The function can move, spread and mutate objects, so the merge follows them by their identity, and by a mark.
  */
 import { LOSSLESS_JSON } from '../../client/kv/json-value.ts';
+import { originsOf } from './element-origins.ts';
 import type { ExactJson } from './exact-numbers.ts';
 import {
   equalsJson,
@@ -19,7 +19,7 @@ import {
   snapshot,
 } from './json-parts.ts';
 import { Kept } from './stored-form.ts';
-import { allParts, contains, type StoredPart } from './stored-parts.ts';
+import { contains, type StoredPart } from './stored-parts.ts';
 
 /** Marks an object with its `StoredPart`. Spreading the object copies the mark, and JSON omits it. */
 const ORIGIN = Symbol('origin');
@@ -66,25 +66,40 @@ export class ThreeWayMerge {
     return this.#part(this.#root, returned, false);
   }
 
-  #copy(part: StoredPart, isElement: boolean): unknown {
-    const { output, parts } = part;
+  /** Whether the function has left a part alone. Equal is not enough, because parts that look alike can hide other values. */
+  isUntouched(origin: StoredPart, after: unknown): boolean {
+    const isInPlace = (part: StoredPart, value: unknown): boolean => {
+      if (part.parts === null) return true;
+      const followed = this.#originOf(value);
+      if (followed === undefined ? part.type === 'fallback' : followed !== part) return false;
+      return part.parts.entries().every(([step, inner]) => isInPlace(inner, Object(value)[step]));
+    };
+    return isInPlace(origin, after) && equalsJson(origin.seen, snapshot(after));
+  }
+
+  /** A mark shows in `console.log` and `deepEqual`, so only the objects that need one get it. */
+  #copy(part: StoredPart, isElementOfHidingArray: boolean): unknown {
+    const { type, output, seen, stored, parts } = part;
     if (parts === null) return output;
     const copy = shallowCopy(Object(output));
+    const isHidingArray = Array.isArray(output) && !contains(seen, stored);
     for (const [step, inner] of parts)
-      if (inner.parts !== null) Reflect.set(copy, step, this.#copy(inner, Array.isArray(output)));
+      if (inner.parts !== null) Reflect.set(copy, step, this.#copy(inner, isHidingArray));
     this.#origins.set(copy, part);
-    if (hidesElements(part)) {
-      this.#unread.add(part);
-      const get = (prototype: object, name: PropertyKey): unknown => {
-        this.#unread.delete(part);
-        return Reflect.get(prototype, name);
-      };
-      Object.setPrototypeOf(copy, new Proxy(Array.prototype, { get }));
-    }
-    // A mark shows in `console.log` and `deepEqual`, so only the objects that need one get it.
-    const needsMark = (isElement && !contains(part.seen, part.stored)) || part.type === 'fallback';
-    if (isFields(copy) && (needsMark || parts.values().some(hidesElements))) Reflect.set(copy, ORIGIN, part);
+    if (isFields(copy) && (isElementOfHidingArray || type === 'fallback' || parts.values().some(hidesElements)))
+      Reflect.set(copy, ORIGIN, part);
+    if (hidesElements(part)) this.#noteReads(copy, part);
     return copy;
+  }
+
+  /** Tells `roles: []` from `roles: old.roles.filter(…)`. A proxy in place of the array would break `structuredClone`. */
+  #noteReads(array: object, part: StoredPart): void {
+    this.#unread.add(part);
+    const get = (prototype: object, name: PropertyKey): unknown => {
+      this.#unread.delete(part);
+      return Reflect.get(prototype, name);
+    };
+    Object.setPrototypeOf(array, new Proxy(Array.prototype, { get }));
   }
 
   /** @param isInKnownObject  whether the part is a field of an object that the function has spread or mutated */
@@ -98,12 +113,13 @@ export class ThreeWayMerge {
     if (type === 'fallback' && parts !== null && followed === undefined) {
       // A new array or object may be meant to clear what is hidden, or may be a copy.
       if (isInKnownObject && this.#unread.has(origin)) return this.#added(after);
-      if (hidesElements(origin) || isUntouched(origin, after)) throw new UnclearUpdate(path);
+      if (hidesElements(origin) || equalsJson(seen, snapshot(after))) throw new UnclearUpdate(path);
     }
-    if (!isUntouched(origin, after)) return this.#container(origin, after);
+    if (!this.isUntouched(origin, after)) return this.#container(origin, after);
     if (type === 'computed' && this.#options.isIndexed(path)) return undefined;
     if (json !== undefined) return type === 'shown' && equalsJson(stored, seen) ? stored : new Kept(stored, seen);
-    return type === 'shown' && this.#options.storesAdded ? this.#added(after) : undefined;
+    if (type === 'computed' || seen === undefined) return undefined;
+    return this.#options.storesAdded ? this.#added(after) : new Kept(undefined, seen);
   }
 
   #container(origin: StoredPart, after: unknown): unknown {
@@ -137,44 +153,15 @@ export class ThreeWayMerge {
   }
 
   #elements(array: StoredPart, parts: ReadonlyMap<string | number, StoredPart>, after: readonly unknown[]): unknown[] {
-    const origins = Array.from(after, (element) => this.#originOf(element));
-    const unused = new Set(parts.values()).difference(new Set(origins));
-    const matchBy = (textOf: (value: unknown) => string | undefined): void => {
-      const unmatched = [...origins.keys()].filter((at) => origins[at] === undefined);
-      const candidates = Map.groupBy(unused, ({ seen }) => textOf(seen));
-      for (const [text, positions] of Map.groupBy(unmatched, (at) => textOf(snapshot(after[at])))) {
-        const alike = (text !== undefined && candidates.get(text)) || [];
-        const inPlace = positions.map((at) => (after.length === parts.size ? parts.get(at) : undefined));
-        const haveStayed = inPlace.every(
-          (part) => part !== undefined && unused.has(part) && textOf(part.seen) === text,
-        );
-        if (alike.length > positions.length && !haveStayed && hideDifferentValues(alike))
-          throw new UnclearUpdate(array.path);
-        for (const [nth, at] of positions.entries())
-          origins[at] = alike.length > 0 && haveStayed ? inPlace[nth] : alike[nth];
-        for (const at of positions) unused.delete(origins[at] as StoredPart);
-      }
-    };
-    matchBy(contentsOf);
-    matchBy((value) => contentsOf(ownField(value, 'id')));
-    const mayBeRebuilt = after.some(
-      (element, at) => origins[at] === undefined && isFields(element) && ownField(element, 'id') === undefined,
-    );
-    if (mayBeRebuilt && unused.values().some((part) => isFields(part.seen) && hidesValues(part)))
-      throw new UnclearUpdate(array.path);
-    return Array.from(after, (element, at) => {
-      const origin = origins[at];
-      return this.#part(origin?.json === undefined ? undefined : origin, element, false);
-    });
+    const followed = Array.from(after, (element) => this.#originOf(element));
+    const origins = originsOf([...parts.values()], after, followed);
+    if (origins === null) throw new UnclearUpdate(array.path);
+    return origins.map((origin, at) => this.#part(origin?.json === undefined ? undefined : origin, after[at], false));
   }
 
   #originOf(value: unknown): StoredPart | undefined {
     return this.#origins.get(value) ?? (isFields(value) ? (value[ORIGIN] as StoredPart | undefined) : undefined);
   }
-}
-
-export function isUntouched({ seen }: StoredPart, after: unknown): boolean {
-  return equalsJson(seen, snapshot(after));
 }
 
 /** An instance of a class is not copied, because it can have private state. */
@@ -187,25 +174,8 @@ function hidesElements({ type, json, parts }: StoredPart): boolean {
   return type === 'fallback' && parts !== null && Array.isArray(json);
 }
 
-function hidesValues(part: StoredPart): boolean {
-  return allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback');
-}
-
-function hideDifferentValues(parts: readonly StoredPart[]): boolean {
-  const isHiding = parts.some((part) => hidesValues(part) || !equalsJson(part.json, part.stored));
-  return isHiding && new Set(parts.map(({ stored }) => JSON.stringify(stored))).size > 1;
-}
-
 /** Whether the schema has sorted an array, or has removed its duplicates. */
 function isRearranged({ json, parts }: StoredPart): boolean {
   if (!Array.isArray(json) || parts === null || parts.values().some((part) => part.json === undefined)) return false;
   return json.length !== parts.size || parts.entries().some(([at, { path }]) => path.at(-1) !== at);
-}
-
-/** Serializes a snapshot, whatever the order of its fields. */
-function contentsOf(value: unknown): string | undefined {
-  return JSON.stringify(value, (_, part) => {
-    if (typeof part === 'bigint') return `${part}n`;
-    return isFields(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part;
-  });
 }

@@ -45,10 +45,10 @@ export class ValueEncoder {
     this.#indexedFields.some((field) => `${field}.`.startsWith(`${path.join('.')}.`));
 
   async validate(given: unknown): Promise<ValidatedText> {
-    const { parse } = this.forms;
+    const { schema, parse } = this.forms;
     const { text, damage } = toLossyJson(given, 'a value');
     try {
-      const result = await parse(JSON.parse(text));
+      const result = await schema['~standard'].validate(JSON.parse(text));
       if (result.issues !== undefined) {
         const asGiven = await parse(given).catch(() => null);
         throw invalidValue(this.key, result.issues, asGiven !== null && asGiven.issues === undefined);

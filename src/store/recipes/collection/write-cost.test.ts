@@ -30,9 +30,9 @@ for (const [kind, fields, given, expected] of [
   ['plain fields', {}, {}, { put: 1, update: 2 }],
   ['a date', { at: z.coerce.date() }, { at: new Date(0) }, { put: 1, update: 2 }],
   ['a constant default', { role: z.string().default('user') }, {}, { put: 2, update: 2 }],
-  ['a generated default', { id: z.number().default(Math.random) }, {}, { put: 3, update: 2 }],
-  ['a changed field', { name: z.string().trim() }, { name: ' Ada' }, { put: 1, update: 4 }],
-  ['a changed indexed field', { email: z.string().toUpperCase() }, {}, { put: 3, update: 2 }],
+  ['a generated default', { id: z.number().default(Math.random) }, {}, { put: 2, update: 2 }],
+  ['a changed field', { name: z.string().trim() }, { name: ' Ada' }, { put: 2, update: 2 }],
+  ['a changed indexed field', { email: z.string().toUpperCase() }, {}, { put: 2, update: 2 }],
 ]) {
   test(`with ${kind}, a put takes ${expected.put} and an update ${expected.update} runs of the schema`, async (t) => {
     const validate = t.mock.fn(User.extend(fields)['~standard'].validate);
@@ -43,6 +43,7 @@ for (const [kind, fields, given, expected] of [
       return validate.mock.callCount();
     };
     await counted.put('first', { ...userOf('first'), ...given });
+    await counted.update('first', visit);
     const put = await runsOf(() => counted.put('k', { ...userOf('k'), ...given }));
     assert.deepEqual({ put, update: await runsOf(() => counted.update('k', visit)) }, expected);
   });
@@ -91,7 +92,7 @@ test('the rows gain and lose a TTL with their entry, also within one transaction
   assert.equal(await leasedRows(), 3);
   await store.transact(async (tx) => {
     await users.in(tx).update('k', visit, { ttlMs: 600_000 });
-    await users.in(tx).update('k', visit);
+    await users.in(tx).update('k', visit, { keepTtl: false });
   });
   assert.equal(await leasedRows(), 0);
 });

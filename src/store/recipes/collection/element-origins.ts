@@ -1,0 +1,64 @@
+/** Finds the element of a stored array from which each element of an update's result comes. */
+import { equalsJson, isFields, ownField, snapshot } from './json-parts.ts';
+import { allParts, type StoredPart } from './stored-parts.ts';
+
+type Origins = (StoredPart | undefined)[];
+
+/**
+ * An element comes from the one that it is or spreads, or else whose `id` it has, or else that it equals. Any other is new.
+ * Returns null if that leaves open where a value belongs that the function cannot see.
+ * @param followed  the origins that are certain
+ */
+export function originsOf(stored: readonly StoredPart[], after: readonly unknown[], followed: Origins): Origins | null {
+  const byId = Map.groupBy(stored, ({ seen }) => idOf(seen));
+  const hasOwnId = (element: unknown): boolean =>
+    idOf(element) !== undefined && byId.get(idOf(element))?.[1] === undefined;
+  const certain = followed.map(
+    (origin, at) => origin ?? (hasOwnId(after[at]) ? byId.get(idOf(after[at]))?.[0] : undefined),
+  );
+  const origins = withEqualElements(stored, after, certain);
+  if (origins === null) return null;
+
+  // The function may have rebuilt and changed an element that seems gone. It could then also equal another one by chance.
+  const gone = [...new Set(stored).difference(new Set(origins))].filter(({ seen }) => isFields(seen));
+  const hasNew = origins.some((origin, at) => origin === undefined && isFields(after[at]) && !hasOwnId(after[at]));
+  const moved = origins.filter((origin, at) => origin !== certain[at] && origin !== stored[at]);
+  return hasNew && gone.length > 0 && [...gone, ...moved].some(hidesValues) ? null : origins;
+}
+
+function withEqualElements(stored: readonly StoredPart[], after: readonly unknown[], certain: Origins): Origins | null {
+  const origins = [...certain];
+  const candidates = Map.groupBy(new Set(stored).difference(new Set(certain)), ({ seen }) => contentsOf(seen));
+  const unmatched = origins.keys().filter((at) => origins[at] === undefined);
+  for (const [contents, positions] of Map.groupBy(unmatched, (at) => contentsOf(snapshot(after[at])))) {
+    const equal = new Set<StoredPart | undefined>(candidates.get(contents));
+    const haveStayed = stored.length === after.length && positions.every((at) => equal.has(stored[at]));
+    const chosen = haveStayed ? positions.map((at) => stored[at]) : [...equal];
+    // Nothing shows which of the elements that look alike have been removed.
+    if (chosen.length > positions.length && chosen.some(hidesValues) && differ(chosen)) return null;
+    for (const [nth, at] of positions.entries()) origins[at] = chosen[nth];
+  }
+  return origins;
+}
+
+function hidesValues(part: StoredPart | undefined): boolean {
+  if (part === undefined) return false;
+  const hasRoundedNumber = !equalsJson(part.json, part.stored);
+  return hasRoundedNumber || allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback');
+}
+
+function differ(parts: Origins): boolean {
+  return new Set(parts.map((part) => JSON.stringify(part?.stored))).size > 1;
+}
+
+function idOf(element: unknown): string | undefined {
+  return contentsOf(snapshot(ownField(element, 'id')));
+}
+
+/** Serializes a snapshot, whatever the order of its fields. */
+function contentsOf(value: unknown): string | undefined {
+  return JSON.stringify(value, (_, part) => {
+    if (typeof part === 'bigint') return `${part}n`;
+    return isFields(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part;
+  });
+}

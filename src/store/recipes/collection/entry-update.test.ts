@@ -1,0 +1,213 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { z } from 'zod';
+import { open } from '../../../exports/coterie.ts';
+
+/** Returns the stored JSON after an update. */
+async function updated(prefix, parse, stored, change) {
+  await using store = await open(':memory:');
+  await store.put(`${prefix}k`, JSON.stringify(stored));
+  const validate = (value) => ({ value: parse(value) });
+  await store.collection(prefix, { '~standard': { version: 1, vendor: 'test', validate } }).update('k', change);
+  return (await store.get(`${prefix}k`)).json();
+}
+
+const UNCLEAR = { code: 'invalidValue', message: /does not show/ };
+
+const order = ({ note, to, items }) => ({
+  ...(note !== undefined && { note }),
+  to: { city: to.city },
+  items: items.map(({ sku, count }) => ({ sku, count })),
+});
+const tea = { sku: 'tea', count: 1, gift: true };
+const jam = { sku: 'jam', count: 1, gift: false };
+const stored = { note: 'ring', coupon: 'X', to: { city: 'Oslo', zip: '1' }, items: [tea, jam] };
+
+test('update keeps unknown fields at any depth, and removes what the change removes', async () => {
+  const change = ({ items }) => ({ to: { city: 'Bergen' }, items: [{ ...items[1], sku: 'honey' }] });
+  assert.deepEqual(await updated('a/', order, stored, change), {
+    coupon: 'X',
+    to: { city: 'Bergen', zip: '1' },
+    items: [{ ...jam, sku: 'honey' }],
+  });
+});
+
+test('a new element gets no unknown fields, and one that may be a rebuilt element is refused', async () => {
+  const oat = { sku: 'oat', count: 1 };
+  const withItems = (change) => updated('b/', order, stored, (old) => ({ ...old, items: change(old.items) }));
+  assert.deepEqual((await withItems((all) => [oat, ...structuredClone(all)])).items, [oat, tea, jam]);
+  assert.deepEqual((await withItems((all) => all.slice(1))).items, [jam]);
+  await assert.rejects(
+    withItems(([first]) => [first, { sku: 'jam', count: 2 }]),
+    UNCLEAR,
+  );
+});
+
+test('a rebuilt element keeps the unknown fields of the one whose id it has', async () => {
+  const lines = (all) => all.map(({ id, count }) => ({ id, count }));
+  const before = [1, 2].map((id) => ({ id, count: 1, note: `note ${id}` }));
+  const after = [2, 3].map((id) => ({ id, count: 5 }));
+  assert.deepEqual(await updated('b/', lines, before, () => after), [{ ...after[0], note: 'note 2' }, after[1]]);
+});
+
+test('an update cannot set a field that the schema does not know', async () => {
+  const result = await updated('b/', order, stored, (old) => ({
+    ...old,
+    note: 'knock',
+    coupon: 'FREE',
+    isAdmin: true,
+  }));
+  assert.deepEqual(result, { ...stored, note: 'knock' });
+});
+
+test('an update that changes nothing leaves the entry as it is stored', async () => {
+  const { parse } = z.object({ email: z.string().toLowerCase(), role: z.string().default('user') });
+  assert.deepEqual(await updated('b/', parse, { email: 'Ada' }, (same) => ({ ...same })), { email: 'Ada' });
+});
+
+test('a field under an old name does not bring back a removed value', async () => {
+  const renamed = ({ nick, alias = nick }) => (alias === undefined ? {} : { alias });
+  assert.deepEqual(await updated('c/', renamed, { nick: 'ada' }, () => ({})), {});
+});
+
+test('a part that would not read back is kept if the function leaves it alone, and refused otherwise', async () => {
+  const sell = (old) => Object.assign(old, { sold: true });
+  const cents = (value) => ({ ...value, price: value.price * 100 });
+  assert.deepEqual(await updated('d/', cents, { price: 5 }, sell), { price: 5, sold: true });
+  await assert.rejects(
+    updated('d/', cents, { price: 5 }, () => ({ price: 6 })),
+    { code: 'invalidValue' },
+  );
+  const split = (value) => ({ ...value, tags: value.tags.split(',') });
+  assert.deepEqual(await updated('e/', split, { tags: 'a,b' }, sell), { tags: 'a,b', sold: true });
+  const salted = (value) => ({ ...value, pin: `${value.pin} ${Math.random()}` });
+  assert.deepEqual(await updated('e/', salted, { pin: '1' }, sell), { pin: '1', sold: true });
+});
+
+test('a decoded part is kept, and a mutation of it is not missed', async () => {
+  const set = z.array(z.string()).transform((all) => new Set(all));
+  const { parse } = z.object({ set, big: z.coerce.bigint(), flag: z.stringbool().default(false), n: z.number() });
+  const before = { set: ['a'], big: '7', n: 1 };
+  assert.deepEqual(await updated('e/', parse, before, (old) => ({ ...old, n: 2 })), { ...before, n: 2 });
+  assert.deepEqual((await updated('e/', parse, before, (old) => ({ ...old, set: [...old.set, 'b'] }))).set, ['a', 'b']);
+  const add = (old) => old.set.add('b') && old;
+  await assert.rejects(updated('e/', parse, before, add));
+});
+
+test('a field that the schema computes again in place gets its new value', async () => {
+  const { parse } = z.object({ n: z.number(), total: z.number() }).transform(({ n }) => ({ n, total: 10 * n }));
+  for (const total of [10, 0])
+    assert.deepEqual(await updated('e/', parse, { n: 1, total }, (old) => ({ ...old, n: 2 })), { n: 2, total: 20 });
+});
+
+test('a field that the schema has renamed is replaced, at any depth', async () => {
+  const person = ({ name, fullName = name, age }) => ({ fullName, age });
+  const team = ({ lead, members }) => ({ lead: person(lead), members: members.map(person) });
+  const [old, renamed] = [
+    { name: 'Ada', age: 1, x: 1 },
+    { fullName: 'Ada', age: 1, x: 1 },
+  ];
+  const erase = (value) => ({ ...value, lead: { ...value.lead, fullName: 'erased' } });
+  const expected = { lead: { ...renamed, fullName: 'erased' }, members: [renamed] };
+  assert.deepEqual(await updated('r/', team, { lead: old, members: [old] }, erase), expected);
+  // An old name that was left beside the new one goes when the value changes.
+  assert.deepEqual(await updated('r/', team, { lead: { ...old, ...renamed }, members: [old] }, erase), expected);
+});
+
+test('an empty array revokes a role that has an old name', async () => {
+  const user = ({ role, roles = [], n }) => ({ roles: [...new Set([...roles, ...(role ? [role] : [])])], n });
+  for (const roles of [undefined, ['guest'], ['admin']]) {
+    const before = { role: 'admin', roles, n: 1 };
+    assert.deepEqual(await updated('r/', user, before, (old) => ({ ...old, roles: [] })), { roles: [], n: 1 });
+    const counted = await updated('r/', user, before, (old) => ({ ...old, n: 2 }));
+    assert.deepEqual(user(counted), { ...user(before), n: 2 });
+  }
+});
+
+test('a renamed object that has unknown fields keeps its old name, and a change of it is refused', async () => {
+  const user = ({ address, home = address, n }) => ({ home: { city: home.city }, n });
+  const before = { address: { city: 'Oslo', zip: '1' }, n: 1 };
+  assert.deepEqual(await updated('r/', user, before, (old) => ({ ...old, n: 2 })), { ...before, n: 2 });
+  await assert.rejects(
+    updated('r/', user, before, (old) => ({ ...old, home: { city: 'Bergen' } })),
+    UNCLEAR,
+  );
+});
+
+const ids = (list) => list.map(({ id }) => ({ id }));
+
+test('an element that moves to another array or field takes its own unknown fields along', async () => {
+  const board = ({ todo, done, current }) => ({ todo: ids(todo), done: ids(done), current: { id: current.id } });
+  const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((id) => ({ id, owner: `owner of ${id}` }));
+  const move = ({ todo, done }) => ({ todo: [], done: [...done, todo[0]], current: todo[1] });
+  const result = await updated('f/', board, { todo: [a, b], done: [c], current: d }, move);
+  assert.deepEqual(result, { todo: [], done: [c, a], current: b });
+});
+
+test('the right element is removed from an array that the schema sorts', async () => {
+  const remove = (old) => ({ ...old, tags: old.tags.filter((tag) => tag !== 'b') });
+  for (const factor of [1, 100]) {
+    const sorted = ({ price, tags }) => ({ price: price * factor, tags: tags.toSorted() });
+    const result = await updated('g/', sorted, { price: 5, tags: ['b', 'a'], coupon: 'X' }, remove);
+    assert.deepEqual(result, { price: 5, tags: ['a'], coupon: 'X' });
+  }
+});
+
+test('a field whose new name the schema cannot read is kept if the change leaves it alone', async () => {
+  const renamed = ({ nick, count }) => ({ alias: nick, count });
+  const result = await updated('h/', renamed, { nick: 'ada', count: 1 }, (old) => ({ ...old, count: 2 }));
+  assert.deepEqual(result, { nick: 'ada', count: 2 });
+});
+
+test('removing a value that has an old name keeps the other unknown fields', async () => {
+  const renamed = ({ nick, alias = nick }) => (alias === undefined ? {} : { alias });
+  assert.deepEqual(await updated('i/', renamed, { nick: 'ada', coupon: 'X' }, () => ({})), { coupon: 'X' });
+});
+
+test('an element that has only gained defaults equals a literal', async () => {
+  const withCounts = (list) => list.map(({ sku, count = 1 }) => ({ sku, count }));
+  await updated('j/', withCounts, [{ sku: 'tea' }], (old) => {
+    assert.deepEqual(old, [{ sku: 'tea', count: 1 }]);
+    return old;
+  });
+});
+
+test('an update of another field keeps the spelling of a time', async () => {
+  const at = '2024-01-31T13:00:00.123456+01:00';
+  for (const time of [z.coerce.date(), z.iso.datetime({ offset: true })]) {
+    const { parse } = z.object({ at: time, n: z.number() });
+    assert.deepEqual(await updated('t/', parse, { at, n: 1 }, (old) => ({ ...old, n: 2 })), { at, n: 2 });
+  }
+});
+
+test('an update of an entry that expires must keep, remove or renew the expiry', async () => {
+  await using store = await open(':memory:');
+  const codes = store.collection('codes/', z.object({ tries: z.number() }), {
+    indexes: { tries: { fields: ['tries'] } },
+  });
+  const miss = (code) => ({ tries: (code?.tries ?? 0) + 1 });
+  const leases = () =>
+    Array.fromAsync(store.range({ prefix: '' }), ({ lease }) => lease).then((all) => all.filter(Boolean));
+  for (const update of [
+    (options) => codes.update('k', miss, options),
+    (options) => store.transact((tx) => codes.in(tx).update('k', miss, options)),
+  ]) {
+    await codes.put('k', { tries: 0 }, { ttlMs: 600_000 });
+    const before = await leases();
+    for (const options of [undefined, { ttlMs: undefined }, { keepTtl: true, ttlMs: 1 }])
+      await assert.rejects(update(options), { code: 'invalidArgument', message: /keepTtl/ });
+    await update({ keepTtl: true });
+    assert.deepEqual([(await codes.get('k')).value, await leases()], [{ tries: 1 }, before]);
+    await update({ ttlMs: 6_000_000 });
+    assert.notDeepEqual(await leases(), before);
+    await update({ keepTtl: false });
+    await update();
+    assert.deepEqual(await leases(), []);
+  }
+  await store.transact(async (tx) => {
+    await codes.in(tx).put('k', { tries: 0 }, { ttlMs: 600_000 });
+    await assert.rejects(codes.in(tx).update('k', miss), /keepTtl/);
+    await codes.in(tx).update('k', miss, { keepTtl: true });
+  });
+  assert.equal((await leases()).length, 2);
+});
