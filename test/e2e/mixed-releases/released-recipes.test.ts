@@ -51,6 +51,37 @@ test('recipes beside a client of 0.10', async (t) => {
     }
   });
 
+  await t.test("each takes over the other's entries that lack an indexed field", async () => {
+    const Old = z.object({ email: z.string(), note: z.string().optional() });
+    const New = Old.extend({ team: z.string().default('red') });
+    const indexes = { login: { fields: ['team', 'email'], unique: true }, note: { fields: ['note'] } };
+    const [theirs, ours] = [old, store].map((each) => each.collection('staff/', New, { indexes }));
+    const withoutDefault = store.collection('staff/', Old);
+    const keysBy = (staff, name) => Array.fromAsync(staff.index(name).list(), ({ key }) => key);
+    const markerCount = () => store.count({ prefix: '_coterie/index/staff%2F/missing/' });
+
+    await theirs.put('ada', { email: 'ada' });
+    await ours.update('ada', (user) => ({ ...user, note: 'n' }));
+    for (const key of ['bob', 'cy', 'di']) await withoutDefault.put(key, { email: key });
+    assert.deepEqual(await keysBy(ours, 'login'), ['ada', 'bob', 'cy', 'di']);
+
+    // 0.10 leaves the markers of these two behind, and then rewrites the definitions and deletes the reserved row.
+    await theirs.update('bob', (user) => ({ ...user, note: 'n' }));
+    await theirs.delete('cy');
+    await old.collection('staff/', New, { indexes: { email: { fields: ['email'] } } }).index('email').build();
+    await assert.rejects(theirs.index('login').build(), { code: 'indexBuildFailed', message: /'di'/ });
+    assert.deepEqual(await keysBy(ours, 'login'), ['ada', 'bob', 'di']);
+    await assert.rejects(ours.put('twin', { email: 'di' }), { code: 'uniqueViolation' });
+
+    for (const name of ['login', 'note']) await ours.index(name).build();
+    assert.equal(await markerCount(), 1, 'only di lacks a field, its note');
+    await theirs.index('login').build();
+    for (const staff of [theirs, ours]) {
+      assert.deepEqual(await keysBy(staff, 'login'), ['ada', 'bob', 'di']);
+      assert.deepEqual(await keysBy(staff, 'note'), ['ada', 'bob']);
+    }
+  });
+
   for (const [runner, operator, name] of [
     [old, store, 'old'],
     [store, old, 'new'],

@@ -87,6 +87,7 @@ class Builds {
     const workload = this.#workload;
     const { store } = deployment.addInstance();
     const users = store.collection(PREFIX, User, { indexes });
+    const plain = store.collection(PREFIX, User);
     const key = () => workload.someKey();
     const takeEmail = async (tx) => {
       const user = { ...this.#someUser(), email: workload.someEmail() };
@@ -100,6 +101,8 @@ class Builds {
       () => users.put(key(), this.#someUser(), { ttlMs: 500 }),
       () => users.update(key(), (user) => ({ ...(user ?? this.#someUser()), isActive: !user?.isActive })),
       () => users.delete(key()),
+      () => plain.put(key(), this.#someUser()),
+      () => plain.delete(key()),
       () => store.transact(takeEmail),
       () => store.transact(putTogether),
     ];

@@ -61,7 +61,8 @@ export async function checkLookups(store: Store, schema, indexes, lookups: reado
       !isComplete && isCoterieError(error, 'indexNotReady') ? [] : Promise.reject(error),
     );
     // Until a build has corrected it, an update keeps a field that the schema changes, and the index uses what is stored.
-    const expected = matching(indexes[name], where, all, ({ key, value }) => (isComplete ? value : stored.get(key)));
+    const indexedValueOf = ({ key, value }) => (isComplete ? value : { ...value, ...stored.get(key) });
+    const expected = matching(indexes[name], where, all, indexedValueOf);
     const foundKeys = new Set(found.map(({ key }) => key));
     const expectedOfFound = expected.filter(({ key }) => foundKeys.has(key));
     assert.deepEqual(found, expectedOfFound, `wrong entries, or a wrong order, in ${what}`);

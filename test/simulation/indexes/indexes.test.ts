@@ -1,5 +1,4 @@
 import { test } from 'node:test';
-import { collectWarnings } from '../../../src/store/client/kv/warnings.fixture.ts';
 import { TOPOLOGIES } from '../../service-levels/deployment.ts';
 import { sample } from '../../support/seeds.ts';
 import { SEEDS } from '../faults.ts';
@@ -13,8 +12,7 @@ for (const topology of TOPOLOGIES) {
 }
 
 for (const topology of sample(TOPOLOGIES, (each) => each === 'sharded' || 'SEED' in process.env)) {
-  test(`${topology}: through a canary, a rollback and bulk calls, no lookup is wrong, and a build completes each index`, async (t) => {
-    collectWarnings(t);
+  test(`${topology}: through a canary, a rollback and bulk calls, no lookup is wrong, and a build completes each index`, async () => {
     for (const seed of SEEDS) await simulateRollout(topology, seed);
   });
 }

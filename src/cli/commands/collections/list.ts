@@ -46,10 +46,18 @@ Example:
   },
 };
 
-type ListedIndex = StoredIndex & { readonly collection: string };
+type ListedIndex = Pick<StoredIndex, 'name' | 'fields' | 'unique' | 'arrayField' | 'includeMissing' | 'state'> & { readonly collection: string };
 
 function indexesOf({ prefix, indexes }: IndexedCollection): ListedIndex[] {
-  return indexes.map(({ definition }) => ({ collection: prefix, ...definition }));
+  return indexes.map(({ definition: { name, fields, unique, arrayField, includeMissing, state } }) => ({
+    collection: prefix,
+    name,
+    fields,
+    unique,
+    ...(arrayField !== undefined && { arrayField }),
+    ...(includeMissing !== undefined && { includeMissing }),
+    state,
+  }));
 }
 
 function kindOf({ unique, arrayField, includeMissing }: ListedIndex): string {
