@@ -6,6 +6,7 @@
  */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
+import { isCoterieError } from '../../../src/exports/coterie.ts';
 import { retryTransient } from '../../../src/store/recipes/retry.ts';
 import type { Topology } from '../../service-levels/deployment.ts';
 import { type FaultyRun, runWithFaults } from '../faults.ts';
@@ -108,8 +109,9 @@ class Builds {
     ];
     if (indexes === NEW) await deployment.sleep(random.between(100, 1_000));
     await workload.repeat(100, this.#end.signal, async () => {
-      await random.pick(calls)();
-      this.#writes += 1;
+      // Duplicates that older writers have stored fail the build of the first write.
+      const isRefused = (error) => (indexes === NEW && isCoterieError(error, 'indexNotReady')) || Promise.reject(error);
+      if (!(await random.pick(calls)().then(() => false, isRefused))) this.#writes += 1;
     });
   }
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BackedKeyValueStore } from '../../../src/store/client/kv/backed-key-value-store.ts';
 import { toText } from '../../../src/store/client/kv/bytes.ts';
-import { collectWarnings } from '../../../src/store/client/kv/warnings.fixture.ts';
 import { encodeValue } from '../../../src/store/recipes/collection/indexes/encoding.ts';
 import { IndexLayout } from '../../../src/store/recipes/collection/indexes/layout.ts';
 import { sample } from '../../support/seeds.ts';
@@ -63,7 +62,6 @@ const ROLLOUT_BUGS = [
 
 for (const [what, plant, failure] of sample(ROLLOUT_BUGS, (_, at) => at === 0)) {
   test(`the simulation of a rollout catches ${what}`, async (t) => {
-    collectWarnings(t);
     plant(t);
     await assert.rejects(search(simulateRollout, 'single group'), failure);
   });

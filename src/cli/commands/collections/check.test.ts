@@ -61,7 +61,8 @@ test('indexes on arrays and on missing values are listed, verified and repaired'
 });
 
 test('a repair does not make an index ready, and the rows that a build has not reached are no faults', async () => {
-  await store.put('users/old', '{"email":"old"}');
+  for (const key of ['old', 'new']) await store.put(`users/${key}`, JSON.stringify({ email: key }));
+  // This stores the definitions. A new unique value would also build the index.
   await users.put('new', { email: 'new' });
   assert.deepEqual(await faultsOf('verify users/'), [0]);
   const { code, stdout } = await cli('collection repair users/ --index email');

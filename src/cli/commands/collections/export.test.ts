@@ -37,7 +37,7 @@ test('odd keys and values survive an export and an import exactly', async () => 
   await rm(file);
 });
 
-test('an entry keeps its deadline, and its index rows expire with it', async () => {
+test('an entry keeps its deadline, and its index row and its marker expire with it', async () => {
   await usersOf(store).put('u1', { email: 'a' }, { ttlMs: HOUR_MS });
   await usersOf(store.namespace('copy/')).index('email').build();
   const { stdout, stderr } = await cli('collection export users/');
@@ -47,7 +47,7 @@ test('an entry keeps its deadline, and its index rows expire with it', async () 
   const { lease } = await store.get('copy/users/u1');
   const shown = await cli(`lease ttl ${BigInt.asUintN(64, lease).toString(16)} --json`);
   const { ttlSeconds, keys } = JSON.parse(shown.stdout);
-  assert.ok(ttlSeconds >= 3_500 && ttlSeconds < 4_600 && keys.length === 2, shown.stdout);
+  assert.ok(ttlSeconds >= 3_500 && ttlSeconds < 4_600 && keys.length === 3, shown.stdout);
 });
 
 test('a value that is not JSON is named and fails the export, and locks, queues and indexes are left out', async () => {

@@ -250,7 +250,8 @@ test('errors about indexes name their namespace', async () => {
   for (const key of ['c/1', 'c/2']) await view.put(key, '{"n":1}');
   await rejects('indexNotReady', () => entries.index('n').get(1));
   await rejects('indexBuildFailed', () => entries.index('n').build());
-  await rejects('uniqueViolation', () => entries.put('3', { n: 1 }));
+  await rejects('indexNotReady', () => entries.put('3', { n: 2 }));
+  await rejects('uniqueViolation', () => view.collection('c/', anyValue).put('3', { n: 1 }));
   await rejects('invalidValue', () => entries.put('3', { n: {} }));
   await rejects('invalidArgument', () => entries.index('other'));
   await rejects('indexMismatch', () => declare('m').put('3', {}));

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from '../../../../exports/coterie.ts';
 import { ANY_JSON } from '../../../recipes/collection/indexes/catalog.ts';
-import { collectWarnings } from '../warnings.fixture.ts';
 
 const indexes = { n: { fields: ['n'] } };
 
@@ -48,16 +47,4 @@ test("tenants' first writes do not wait for each other, and take the leases of t
   };
   const leases = new Set(await Promise.all(['a/', 'b/', 'c/'].map(signUp)));
   assert.deepEqual([runs, leases.size, leases.has(0n)], [3, 1, false]);
-});
-
-test("a transaction that is too large with a tenant's undeclared index commits without it", async (t) => {
-  await using store = await open(':memory:', { maxRequestBytes: '64KiB' });
-  const warnings = collectWarnings(t);
-  await store.namespace('t/').collection('c/', ANY_JSON, { indexes }).index('n').build();
-  const older = store.namespace('t/').collection('c/', ANY_JSON, { indexes: {} });
-  await store.transact((tx) => {
-    for (let n = 0; n < 40; n += 1) void older.in(tx).put(`${n}`, { n: `${n}`.padEnd(1_000) });
-  });
-  assert.equal(await older.count(), 40);
-  assert.match(warnings[0].message, /has skipped the index 'n' of 'c\/' in namespace "t\/"/);
 });

@@ -125,7 +125,8 @@ test('sixty indexed writes that are started together take a few requests', async
 
   const plain = store.collection('p/', User);
   assert.equal(await countOf(plain, (joined, at) => joined.put(at, user(at, 'a'), { ifAbsent: true })), 2);
-  assert.equal(await countOf(plain, (joined, at) => joined.put(at, user(at, 'b'))), 1);
+  // These puts read only the definitions.
+  assert.equal(await countOf(plain, (joined, at) => joined.put(at, user(at, 'b'))), 2);
 });
 
 test('a batch of updateMany reads its unique rows together', async () => {

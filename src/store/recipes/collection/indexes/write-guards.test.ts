@@ -48,6 +48,21 @@ test('unawaited writes of a key keep their order when they discover an index, or
   }
 });
 
+test('a put in a transaction has no conflict with another put, but with a new index', async () => {
+  const store = connect();
+  const runsWith = async (rival) => {
+    let runs = 0;
+    await store.transact(async (tx) => {
+      await store.collection('c/', Item).in(tx).put('k', { n: 1 });
+      if (++runs === 1) await rival();
+    });
+    return runs;
+  };
+  assert.equal(await runsWith(() => root.put('c/k', '{"n":0}')), 1);
+  assert.equal(await runsWith(() => declared.index('n').build()), 2);
+  assert.equal(await declared.index('n').count({ where: { n: 1 } }), 1);
+});
+
 const keysIn = (request) => [
   request.key ?? [],
   ...[...(request.compares ?? []), ...(request.success ?? [])].flatMap(keysIn),
