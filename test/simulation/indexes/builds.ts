@@ -6,6 +6,7 @@
  */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
+import { isCoterieError } from '../../../src/exports/coterie.ts';
 import { retryTransient } from '../../../src/store/recipes/retry.ts';
 import type { Topology } from '../../service-levels/deployment.ts';
 import { type FaultyRun, runWithFaults } from '../faults.ts';
@@ -87,6 +88,7 @@ class Builds {
     const workload = this.#workload;
     const { store } = deployment.addInstance();
     const users = store.collection(PREFIX, User, { indexes });
+    const plain = store.collection(PREFIX, User);
     const key = () => workload.someKey();
     const takeEmail = async (tx) => {
       const user = { ...this.#someUser(), email: workload.someEmail() };
@@ -100,13 +102,16 @@ class Builds {
       () => users.put(key(), this.#someUser(), { ttlMs: 500 }),
       () => users.update(key(), (user) => ({ ...(user ?? this.#someUser()), isActive: !user?.isActive })),
       () => users.delete(key()),
+      () => plain.put(key(), this.#someUser()),
+      () => plain.delete(key()),
       () => store.transact(takeEmail),
       () => store.transact(putTogether),
     ];
     if (indexes === NEW) await deployment.sleep(random.between(100, 1_000));
     await workload.repeat(100, this.#end.signal, async () => {
-      await random.pick(calls)();
-      this.#writes += 1;
+      // Duplicates that older writers have stored fail the build of the first write.
+      const isRefused = (error) => (indexes === NEW && isCoterieError(error, 'indexNotReady')) || Promise.reject(error);
+      if (!(await random.pick(calls)().then(() => false, isRefused))) this.#writes += 1;
     });
   }
 
