@@ -28,6 +28,11 @@ async function fill(length) {
   }
 }
 
+/** Both kinds of cursor end with the key of the entry that they name. */
+function assertEndsAt(cursor, entry) {
+  assert.equal(Buffer.from(cursor, 'base64url').subarray(-keyOf(0).length).toString(), entry?.key);
+}
+
 /** Runs `check` by key and by index, on snapshots and in a transaction. */
 async function withEachReader(check) {
   for (const reader of targets) await check(reader);
@@ -58,25 +63,85 @@ test('a query awaits its filter, and its limit counts the matches', async () => 
   assert.deepEqual(await timesOf(tasks.list({ ...newest, filter: ({ at }) => at < 3 })), [2, 1]);
 });
 
-test('a page examines a bounded number of entries, and its cursors lead to every match', async () => {
+test('after 1,000 entries a page ends at its next match, and its cursors lead to every match', async () => {
   await fill(1_010);
-  for (const reader of targets) {
-    for (const [order, expected] of [
-      ['ascend', [[999], [1_000, 1_009]]],
-      ['descend', [[1_009, 1_000, 999], []]],
+  await withEachReader(async (reader) => {
+    for (const [order, matching, expected] of [
+      [
+        'ascend',
+        [3, 1_004, 1_006, 1_009],
+        [
+          [3, 1_004],
+          [1_006, 1_009],
+        ],
+      ],
+      ['descend', [1, 5], [[5], [1]]],
+      ['descend', [1_009], [[1_009]]],
+      ['ascend', [], [[]]],
     ]) {
       let examined = 0;
-      const filter = ({ at }) => ++examined && [999, 1_000, 1_009].includes(at);
-      const first = await reader.page({ filter, order });
-      assert.equal(examined, 1_000);
-      const second = await reader.page({ filter, order, cursor: first.cursor });
-      assert.deepEqual([await timesOf(first.entries), await timesOf(second.entries)], expected);
-      assert.equal(second.cursor, null);
+      const filter = ({ at }) => ++examined && matching.includes(at);
+      const pages = [];
+      let cursor = null;
+      do {
+        const page = await reader.page({ filter, order, cursor });
+        pages.push(await timesOf(page.entries));
+        cursor = page.cursor;
+        if (cursor !== null) assertEndsAt(cursor, page.entries.at(-1));
+      } while (cursor !== null);
+      assert.deepEqual([pages, examined], [expected, 1_010]);
     }
-  }
+  });
   assert.equal((await tasks.page({ filter: () => true, limit: 1_005 })).entries.length, 1_005);
   assert.equal(await byTime.deleteMany({ filter: ({ at }) => at % 100 === 0 }), 11);
   assert.equal(await tasks.count(), 999);
+});
+
+test('a cursor never names an entry that fails the schema', async () => {
+  await fill(1_010);
+  await store.put(`t/${keyOf(999)}`, '{"at":999,"note":1}');
+  await withEachReader(async (reader) => {
+    const invalid = [];
+    const onInvalid = (_, { key }) => invalid.push(key);
+    const { entries, cursor } = await reader.page({ filter: ({ at }) => at >= 999, onInvalid });
+    assert.deepEqual([await timesOf(entries), invalid], [[1_000], [keyOf(999)]]);
+    assertEndsAt(cursor, entries[0]);
+  });
+});
+
+test('a page with a filter makes progress although each of its snapshots is compacted', async () => {
+  await fill(700);
+  for (const reader of targets) {
+    for (const [order, expected] of [
+      ['ascend', [[20], [680]]],
+      ['descend', [[680], [20]]],
+    ]) {
+      const filter = async ({ at }) => {
+        if (at % 100 === 50) await store.compact((await store.put('other', 'x')).revision);
+        return at === 20 || at === 680;
+      };
+      const first = await reader.page({ filter, order });
+      assertEndsAt(first.cursor, first.entries.at(-1));
+      const second = await reader.page({ filter, order, cursor: first.cursor });
+      assert.deepEqual([await timesOf(first.entries), await timesOf(second.entries)], expected);
+    }
+  }
+});
+
+test('a page gives up if its filter always reads a compacted revision', async () => {
+  await fill(1);
+  const { revision } = await store.put('other', 'x');
+  await store.compact((await store.put('other', 'y')).revision);
+  await assert.rejects(tasks.page({ filter: () => store.get('other', { revision }) }), { code: 'compacted' });
+});
+
+test('a signal ends a page that finds no match', async () => {
+  await fill(1_010);
+  for (const reader of targets) {
+    const controller = new AbortController();
+    const filter = ({ at }) => void (at === 1_002 && controller.abort());
+    await assert.rejects(reader.page({ filter, signal: controller.signal }), { name: 'AbortError' });
+  }
 });
 
 test('a transaction conflicts with a change to an entry that its filter has excluded', async () => {
