@@ -14,9 +14,8 @@ import { runCoordinator } from '../../src/exports/node-cron.ts';
 export const WRONG_TYPE = new Map();
 const NOT_UNDEFINED = { refusesUndefined: true };
 const ANY_JSON = ['', null, 0];
-/** Collections convert a key or a bound to a string, and refuse it only in a write, if it names no particular entry. */
-const READ_KEYS = [undefined, '', null, 0, WRONG_TYPE];
-const WRITTEN_KEYS = ['', null, 0];
+/** The prefix of a collection makes even the empty string a key. */
+const ENTRY_KEYS = [''];
 
 const schema = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } };
 const INDEXES = { indexes: { name: { fields: ['name'], unique: true } } };
@@ -83,7 +82,7 @@ const READ_SHAPE = { ...REVISION, minModRevision: [0], minCreateRevision: [0] };
 const WATCH = { ...REVISION, after: ['', null] };
 const CONDITION = { if: { ...NOT_UNDEFINED, values: [null] } };
 const JOB = { id: [0], group: [0], debounceKey: [0], delayMs: [0], priority: [0] };
-const KEY_BOUNDS = { from: READ_KEYS, to: READ_KEYS, prefix: READ_KEYS };
+const KEY_BOUNDS = { from: ENTRY_KEYS, to: ENTRY_KEYS, prefix: ENTRY_KEYS };
 const INDEX_BOUNDS = { from: ['', null, 0], to: ['', null, 0], prefix: ['', null] };
 const CURSOR = { cursor: ['', null] };
 /** The query of a bulk call is required, and `{ prefix: 'a' }` already narrows it. */
@@ -281,19 +280,15 @@ export const CALLS = {
     [options({ fields: ['name'] })],
     { 0: NOT_UNDEFINED, fields: NOT_UNDEFINED },
   ],
-  'Collection.get': [ofUsers('get'), ['ada', options()], { 0: READ_KEYS, ...REVISION }],
+  'Collection.get': [ofUsers('get'), ['ada', options()], { 0: ENTRY_KEYS, ...REVISION }],
   'Collection.getMany': [ofUsers('getMany'), [['ada'], options()], REVISION],
-  'Collection.put': [ofUsers('put'), ['ada', {}, options()], { 0: WRITTEN_KEYS, 1: ANY_JSON, ...CONDITION }],
-  'Collection.delete': [ofUsers('delete'), ['ada', options()], { 0: WRITTEN_KEYS, ...CONDITION }],
-  'Collection.update': [ofUsers('update'), ['ada', same, options()], { 0: WRITTEN_KEYS }],
+  'Collection.put': [ofUsers('put'), ['ada', {}, options()], { 0: ENTRY_KEYS, 1: ANY_JSON, ...CONDITION }],
+  'Collection.delete': [ofUsers('delete'), ['ada', options()], { 0: ENTRY_KEYS, ...CONDITION }],
+  'Collection.update': [ofUsers('update'), ['ada', same, options()], { 0: ENTRY_KEYS }],
   'Collection.list': [ofUsers('list'), [options()], { ...KEY_BOUNDS, ...CURSOR, ...READ_SHAPE }],
   'Collection.page': [ofUsers('page'), [options()], { ...KEY_BOUNDS, ...CURSOR, ...REVISION }],
   'Collection.count': [ofUsers('count'), [options()], { ...KEY_BOUNDS, ...REVISION }],
-  'Collection.watch': [
-    ofUsers('watch'),
-    [options()],
-    { ...KEY_BOUNDS, to: [undefined, null, 0, WRONG_TYPE], ...WATCH },
-  ],
+  'Collection.watch': [ofUsers('watch'), [options()], { ...KEY_BOUNDS, to: [], ...WATCH }],
   'Collection.deleteMany': [ofUsers('deleteMany'), [options({ prefix: 'a' })], BULK],
   'Collection.updateMany': [ofUsers('updateMany'), [options({ prefix: 'a' }), same], BULK],
   'Collection.index': [ofUsers('index'), ['name'], {}],
@@ -306,15 +301,15 @@ export const CALLS = {
   'CollectionIndex.deleteMany': [ofIndex('deleteMany'), [options({ prefix: 'a' })], BULK],
   'CollectionIndex.updateMany': [ofIndex('updateMany'), [options({ prefix: 'a' }), same], BULK],
   'CollectionIndex.build': [ofIndex('build'), [options()], {}],
-  'CollectionInTransaction.get': [ofUsersIn('get'), ['ada', options()], { 0: READ_KEYS }],
+  'CollectionInTransaction.get': [ofUsersIn('get'), ['ada', options()], { 0: ENTRY_KEYS }],
   'CollectionInTransaction.getMany': [ofUsersIn('getMany'), [['ada'], options()], {}],
   'CollectionInTransaction.put': [
     ofUsersIn('put'),
     ['ada', {}, options()],
-    { 0: WRITTEN_KEYS, 1: ANY_JSON, ...CONDITION },
+    { 0: ENTRY_KEYS, 1: ANY_JSON, ...CONDITION },
   ],
-  'CollectionInTransaction.delete': [ofUsersIn('delete'), ['ada', options()], { 0: WRITTEN_KEYS, ...CONDITION }],
-  'CollectionInTransaction.update': [ofUsersIn('update'), ['ada', same, options()], { 0: WRITTEN_KEYS }],
+  'CollectionInTransaction.delete': [ofUsersIn('delete'), ['ada', options()], { 0: ENTRY_KEYS, ...CONDITION }],
+  'CollectionInTransaction.update': [ofUsersIn('update'), ['ada', same, options()], { 0: ENTRY_KEYS }],
   'CollectionInTransaction.list': [ofUsersIn('list'), [options()], { ...KEY_BOUNDS, ...CURSOR }],
   'CollectionInTransaction.page': [ofUsersIn('page'), [options()], { ...KEY_BOUNDS, ...CURSOR }],
   'CollectionInTransaction.count': [ofUsersIn('count'), [options()], KEY_BOUNDS],

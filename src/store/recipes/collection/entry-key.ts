@@ -3,43 +3,38 @@ import { concatBytes } from '../../../kernel/data/concat-bytes.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { type Bytes, toBytes, toKey, toText } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
-import { warnOnce } from '../../client/kv/warnings.ts';
 
-/** Returns the key as a string. A value that names no particular entry is refused in a write, and else causes a warning. */
-export function entryKey(prefix: string, key: unknown, use: 'read' | 'write'): string {
+export function entryKey(prefix: string, key: unknown): string {
   if (typeof key === 'string') return key;
   const problem = `a key of the collection '${prefix}' must be a string: got ${describe(key)}`;
-  let text: string;
-  try {
-    // Unlike `String(key)`, concatenation prefers `valueOf`. Stored keys depend on that.
-    text = (prefix + key).slice(prefix.length);
-  } catch (cause) {
-    throw new InvalidArgumentError(problem, { cause });
-  }
-  const isShared = key === undefined || /\[object \w+\]/.test(text);
-  const message = `${problem}, which becomes the key "${text}". Pass the entry's id`;
-  if (isShared && use === 'write') throw new InvalidArgumentError(message);
-  if (isShared || key === null || Number.isNaN(key)) warnOnce('suspiciousKey', `${prefix} ${text}`, message);
-  if (Array.isArray(key)) {
-    const remedy = 'For several entries, call getMany(keys), or make one call for each. For one key, join its parts';
-    warnOnce('suspiciousKey', `${prefix} array`, `${problem}, which becomes the one key "${text}". ${remedy}`);
-  }
-  return text;
+  throw new InvalidArgumentError(`${problem}. ${keyRemedy(key)}`);
 }
 
-/** Returns the bound `name` of a query as a string, or undefined if there is none. */
+function keyRemedy(key: unknown): string {
+  if (typeof key === 'number' || typeof key === 'bigint')
+    return `Pass String(key), which also finds an entry that was stored under the number: its key is '${key}'`;
+  if (Array.isArray(key)) return 'For several entries, call getMany(keys). For one key, join its parts';
+  return "Pass the entry's id as a string";
+}
+
+/** Returns the bound `name` of a query, or undefined if there is none. */
 export function keyBound(prefix: string, name: string, bound: unknown): string | undefined {
-  if (bound === undefined || bound === null) return undefined;
-  if (Object.prototype.toString.call(bound) !== '[object Date]') return entryKey(prefix, bound, 'read');
+  if (bound === undefined || typeof bound === 'string') return bound;
   const problem = `"${name}" is compared with the keys of the collection '${prefix}', so it must be a string`;
-  const remedy = 'write the time as the keys have it, such as date.toISOString(), or query an index on the field';
-  throw new InvalidArgumentError(`${problem}: got a Date, whose text starts with its weekday. Instead, ${remedy}`);
+  throw new InvalidArgumentError(`${problem}: got ${describe(bound)}. ${boundRemedy(bound)}`);
+}
+
+function boundRemedy(bound: unknown): string {
+  if (bound === null) return 'For no bound, pass undefined';
+  if (bound instanceof Date)
+    return 'Write the time as the keys have it, such as date.toISOString(), or query an index on the field';
+  return "Keys are ordered as text, so '10' comes before '9'. For a range of numbers, query an index on the field";
 }
 
 /** Returns the store's keys for the argument of `getMany`. */
 export function storeKeys(prefix: string, keys: readonly string[]): string[] {
   if (!Array.isArray(keys)) throw new InvalidArgumentError(`keys must be an array of keys: got ${describe(keys)}`);
-  return Array.from(keys, (key) => prefix + entryKey(prefix, key, 'read'));
+  return Array.from(keys, (key) => prefix + entryKey(prefix, key));
 }
 
 /** Returns the store's key of an entry. Only an import has keys that are not text. */
@@ -54,8 +49,4 @@ export function keyAsText(key: Bytes): string {
 export function checkPrefix(prefix: string): void {
   if (typeof prefix !== 'string')
     throw new InvalidArgumentError(`a collection's prefix must be a string: got ${describe(prefix)}`);
-  if (!/[\p{L}\p{N}]$/u.test(prefix)) return;
-  const problem = `the collection '${prefix}' also contains the keys of any longer name, such as '${prefix}Archive'`;
-  const remedy = `end its prefix with a separator, as in '${prefix}/', and copy existing entries there`;
-  warnOnce('suspiciousKey', prefix, `${problem}: ${remedy}`);
 }

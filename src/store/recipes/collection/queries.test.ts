@@ -5,7 +5,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { UnavailableError } from '../../client/kv/errors.ts';
-import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
 import { BackedStore } from '../../facade/backed-store.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
@@ -95,12 +94,6 @@ test('a list asks for no sorting, for which etcd would read the rest of the rang
   const call = (request, signal) => orders.add(request.order) && backend.call(request, signal);
   await keysOf(new BackedStore({ ...outliving(backend), call }).collection('notes/', Note).list());
   assert.deepEqual(orders, new Set(['none']));
-});
-
-test('an array as a key causes a warning', async (t) => {
-  const warnings = collectWarnings(t);
-  assert.equal(await notes.delete(['ada/1', 'ada/2']), false);
-  assert.match(warnings[0].message, /the one key "ada\/1,ada\/2"/);
 });
 
 test('a count by key reads no entry, also beside TTLs and locks', async () => {
