@@ -125,7 +125,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     refuseOptions('collection.in(tx).get()', surplus, array);
     const { prefix } = this.#codec;
     return this.#read(async () => {
-      const kv = await this.#transaction.get(prefix + entryKey(prefix, key, 'read'));
+      const kv = await this.#transaction.get(prefix + entryKey(prefix, key));
       return kv && this.#codec.read(kv);
     });
   }
@@ -153,7 +153,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     checkOptions('collection.in(tx).put()', options, PUT_OPTIONS);
     const { lease = 0n, ttlMs } = options;
     const entry = expectedEntry(options);
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const transaction = this.#transaction;
     const prepare = async (): Promise<EntryPut> => {
       const put = { ...(await this.#codec.encode(key, value)), expiry: { lease, ttlMs } };
@@ -166,7 +166,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
 
   delete(given: string, passed: Omit<ConditionOptions, 'signal'> = {}, surplus?: unknown): Promise<boolean> {
     const options = itemOptions('collection.in(tx).delete()', passed, surplus, DELETE_OPTIONS);
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const entry = expectedEntry(options);
     const fetched = this.#writer.read(this.#transaction, key, null);
     return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, entry));
@@ -181,7 +181,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     checkOptions('collection.in(tx).update()', options, UPDATE_OPTIONS);
     const { lease = 0n, ttlMs, repair } = options;
     const transaction = this.#transaction;
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const read = () => this.#writer.read(transaction, key, null);
     const isWaiting = this.#order().pending > 0;
     const prepare = async (): Promise<void> => {
