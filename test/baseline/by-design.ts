@@ -38,7 +38,7 @@ export const KEPT_OBJECTS: readonly RegExp[] = [
   // The permits of a rate limiter's keys. Those older than two windows go whenever the number of keys has doubled.
   /^RateLimiters\.#keys$/,
   // The last 1,000 closed namespaces, and 1,000 prefixes of collections.
-  /^OverlapWarnings\.#(used|closed|namespaces)$/,
+  /^UsedPrefixes\.#(views|closed|namespaces)$/,
   // The samples for the console's charts, and the last metrics of a limited number of queues.
   /^(Monitor\.samples|Sampler\.#last|QueueScan\.#previous)$/,
   // The limited read with which a watch of the lasting worker has last started.

@@ -47,5 +47,7 @@ export class OpenNamespaces<View> {
 
 /** For `a/b/`, returns the empty string, `a/` and `a/b/`. */
 export function enclosingPrefixes(text: string): string[] {
-  return ['', ...Array.from(text.matchAll(/\//g), ({ index }) => text.slice(0, index + 1))];
+  const prefixes = [''];
+  for (let at = text.indexOf('/'); at !== -1; at = text.indexOf('/', at + 1)) prefixes.push(text.slice(0, at + 1));
+  return prefixes;
 }

@@ -1,118 +1,125 @@
 /**
- * Warns when a namespace shares keys with a collection, or with the reserved keys, of a view outside it. It makes no
- * request, and so knows only what one store object has created. All prefixes here are byte strings.
+ * Refuses the calls that would damage something else that this client uses, because their prefixes overlap.
  *
- * Two prefixes overlap if one starts with the other. A new namespace is compared with the prefixes that the views around
- * it use, and a newly used prefix with the namespaces inside its view. So the order of creation does not matter.
+ * A key belongs to the longest prefix that it starts with, and a bulk call may reach only its own keys. Reserved keys and
+ * namespaces own everything below their prefix. A collection with indexes also claims the collections nested in it,
+ * because their writes would bypass those indexes. All prefixes here are whole, and byte strings.
  */
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
+import { overlap, type Span, spanOf } from '../../api/span.ts';
 import { toBytes, toText } from '../../client/kv/bytes.ts';
-import { describePrefix } from '../../client/kv/scope.ts';
-import { warn } from '../../client/kv/warnings.ts';
+import { InvalidArgumentError } from '../../client/kv/errors.ts';
+import { inNamespace } from '../../client/kv/scope.ts';
+import { type Selection, toKeyRange } from '../../client/kv/selection.ts';
+import type { IndexLayout } from '../../recipes/collection/indexes/layout.ts';
+import type { OverlapGuard } from '../../recipes/collection/overlap-guard.ts';
 import { RESERVED_PREFIXES } from '../../recipes/names.ts';
-import { enclosingPrefixes } from './open-namespaces.ts';
+import type { Use, UsedPrefixes } from './used-prefixes.ts';
 
-/** A program may close its view after each request, so this many closed namespaces are remembered too. */
-const CLOSED_NAMESPACES_MAX = 1_000;
-/** Prefixes can come from data, as in `comments/ID/`. A view remembers this many of its first, and as many of its latest. */
-const KEPT_PREFIXES = { store: 500, namespace: 32 };
-const WARNINGS_PER_KIND_MAX = 10;
+export class CollectionGuard implements OverlapGuard {
+  readonly #used: UsedPrefixes;
+  readonly #own: Use;
+  readonly #schema: object;
 
-type OverlapKind = 'reserved' | 'containsNamespace' | 'insideNamespace';
-
-export class OverlapWarnings {
-  /** The relative prefixes that each known view uses, by the view's whole prefix. */
-  readonly #used = new Map<string, string[]>([['', [...RESERVED_PREFIXES.keys()]]]);
-  /** The known namespaces, sorted. */
-  readonly #namespaces: string[] = [];
-  /** The known namespaces that have no open view, in the order of their closing. */
-  readonly #closed = new Set<string>();
-  readonly #reported = new Map<OverlapKind, Set<string>>();
-
-  onOpened(prefix: Uint8Array): void {
-    const namespace = toByteString(prefix);
-    if (this.#closed.delete(namespace)) return;
-    for (const outer of enclosingPrefixes(namespace)) {
-      const relative = namespace.slice(outer.length);
-      for (const used of this.#used.get(outer) ?? []) {
-        if (relative.startsWith(used) || used.startsWith(relative)) this.#report(outer, used, namespace);
-      }
-    }
-    this.#used.set(namespace, []);
-    this.#namespaces.splice(this.#countUpTo(namespace), 0, namespace);
+  constructor(
+    used: UsedPrefixes,
+    namespace: Uint8Array,
+    prefix: string,
+    schema: object,
+    indexes: readonly IndexLayout[],
+  ) {
+    const view = toByteString(namespace);
+    this.#used = used;
+    this.#own = used.addCollection(view, view + utf8(prefix), schema, indexes);
+    this.#schema = schema;
+    if (indexes.length > 0) used.addReserved(namespace, '_coterie/');
   }
 
-  onClosed(prefix: Uint8Array): void {
-    this.#closed.add(toByteString(prefix));
-    for (const oldest of this.#closed) {
-      if (this.#closed.size <= CLOSED_NAMESPACES_MAX) return;
-      this.#closed.delete(oldest);
-      this.#used.delete(oldest);
-      this.#namespaces.splice(this.#countUpTo(oldest) - 1, 1);
-    }
+  checkWrite(relativeKey: string, put: { readonly json: unknown } | null): void {
+    const key = this.#own.prefix + utf8(relativeKey);
+    // An entry of another kind, which has no row in those indexes, leaves them right.
+    const hasRows = ({ view, indexes }: Use): boolean =>
+      indexes.some((index) => index.rowKeys(fromByteString(key.slice(view.length)), put?.json).length > 0);
+    const other = this.#used
+      .indexedAround(key)
+      .find((use) => bypassesIndexes(this.#own, use) && (this.#hasSchemaOf(use) || hasRows(use)));
+    if (other === undefined) return;
+    const problem = `writing '${relativeKey}' through ${describeUse(this.#own)} would bypass the indexes of ${describeUse(other)}`;
+    const remedy = `write the key '${textOf(key.slice(other.prefix.length))}' through that collection, or use prefixes that do not overlap`;
+    throw new InvalidArgumentError(`${problem}: ${remedy}`);
   }
 
-  /** @param prefix  that of a collection, or a reserved one: as text, and relative to the view */
-  onUsed(viewPrefix: Uint8Array, prefix: string): void {
-    const view = toByteString(viewPrefix);
-    const used = toByteString(toBytes(prefix.toWellFormed(), 'a prefix'));
-    const known = this.#used.get(view);
-    if (known === undefined || known.includes(used)) return;
-    const kept = view === '' ? KEPT_PREFIXES.store : KEPT_PREFIXES.namespace;
-    if (known.length === 2 * kept) known.splice(kept, 1);
-    known.push(used);
-
-    const whole = view + used;
-    const around = enclosingPrefixes(whole).findLast((each) => each.length > view.length && this.#used.has(each));
-    if (around !== undefined) this.#report(view, used, around);
-    const next = this.#namespaces[this.#countUpTo(whole)];
-    if (next?.startsWith(whole)) this.#report(view, used, next);
+  bulkError(keys: Selection): InvalidArgumentError | null {
+    const { view } = this.#own;
+    const { from, to } = spanOf(toKeyRange(keys));
+    const span = { single: false, from: view + from, to: view + to };
+    const namespace = this.#used.findNamespace(view, span);
+    const other = this.#used.findUse(view, (use) => overlap(span, spanBelow(use.prefix)) && this.#isForeign(use));
+    const reached = namespace === undefined ? other && describeUse(other) : `namespace "${textOf(namespace)}"`;
+    if (reached === undefined) return null;
+    const problem = `this call of ${describeUse(this.#own)} would reach ${reached}, which this client also uses`;
+    const remedy =
+      'select only keys outside that prefix, or move one of them, so that neither prefix starts with the other';
+    return new InvalidArgumentError(`${problem}: ${remedy}`);
   }
 
-  /** Returns the number of known namespaces that sort before `prefix`, or equal it. */
-  #countUpTo(prefix: string): number {
-    let low = 0;
-    let high = this.#namespaces.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const namespace = this.#namespaces[middle];
-      if (namespace !== undefined && namespace <= prefix) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+  /** Whether a bulk call must stay out of the keys that `other` shares with this collection. */
+  #isForeign(other: Use): boolean {
+    const own = this.#own;
+    if (other.schemas === null || bypassesIndexes(own, other)) return true;
+    if (other.prefix.length <= own.prefix.length) return false;
+    return !this.#hasSchemaOf(other) || continuesName(own, other);
   }
 
-  #report(view: string, used: string, namespace: string): void {
-    const whole = view + used;
-    const kind = kindOf(used, namespace.startsWith(whole));
-    // A mistake that is repeated for each tenant counts as one.
-    const mistake = kind === 'insideNamespace' ? whole.slice(namespace.length) : used;
-    const reported = this.#reported.get(kind) ?? new Set<string>();
-    if (reported.has(mistake) || reported.size === WARNINGS_PER_KIND_MAX) return;
-    this.#reported.set(kind, reported.add(mistake));
-    warn('namespaceOverlap', describeOverlap(kind, view, used, namespace));
+  #hasSchemaOf(other: Use): boolean {
+    return other.schemas?.has(this.#schema) === true;
   }
 }
 
-function kindOf(used: string, containsNamespace: boolean): OverlapKind {
-  if (RESERVED_PREFIXES.has(used)) return 'reserved';
-  return containsNamespace ? 'containsNamespace' : 'insideNamespace';
+/** A namespace owns what was opened through it, and the namespaces that are nested in it. */
+export function checkClear(used: UsedPrefixes, namespace: Uint8Array): void {
+  const prefix = toByteString(namespace);
+  const own: Use = { view: prefix, prefix, schemas: null, indexes: [] };
+  const isForeign = (use: Use): boolean =>
+    use.schemas === null || use.prefix.startsWith(prefix) || bypassesIndexes(own, use);
+  const other = used.findUse(
+    prefix,
+    (use) => use.view !== prefix && overlap(spanBelow(prefix), spanBelow(use.prefix)) && isForeign(use),
+  );
+  if (other === undefined) return;
+  const problem = `clear() of namespace "${toText(namespace)}" would reach ${describeUse(other)}, which this client uses outside it`;
+  throw new InvalidArgumentError(`${problem}: open that through the namespace, or give the namespace another prefix`);
 }
 
-function describeOverlap(kind: OverlapKind, view: string, used: string, namespace: string): string {
-  const outer = describePrefix(fromByteString(view));
-  const inner = describePrefix(fromByteString(namespace));
-  const collection = `the collection '${toText(fromByteString(used))}' of ${outer}`;
-  const remedy = 'keep namespaces below a prefix that nothing else uses, and encode names that can contain "/"';
-  switch (kind) {
-    case 'reserved':
-      return `${inner} overlaps '${used}', which ${outer} reserves for ${RESERVED_PREFIXES.get(used)}, and so can list and delete those keys: ${remedy}`;
-    case 'containsNamespace':
-      return `${collection} contains ${inner}, and so lists, rewrites and deletes that namespace's keys as its entries: ${remedy}`;
-    case 'insideNamespace': {
-      const relative = toText(fromByteString((view + used).slice(namespace.length)));
-      const problem = `${collection} lies inside ${inner}, so its writes bypass that namespace's indexes`;
-      return `${problem}: call collection('${relative}') on the namespace, which also works in a transaction of ${outer}, or choose another prefix`;
-    }
-  }
+/** If both collections have indexes, the one with the shorter prefix takes the writes, or else that of the inner namespace. */
+function bypassesIndexes(own: Use, other: Use): boolean {
+  if (other.indexes.length === 0) return false;
+  if (other.prefix === own.prefix && other.view === own.view) return false;
+  if (other.prefix.length < own.prefix.length) return !continuesName(other, own);
+  return own.indexes.length === 0 || (other.prefix === own.prefix && other.view.length > own.view.length);
+}
+
+/** Whether `inner` only has a longer name, as `users/` has beside `user`. Then it is no part of `outer`. */
+function continuesName(outer: Use, inner: Use): boolean {
+  return /[\p{L}\p{N}]$/u.test(textOf(outer.prefix)) && inner.prefix[outer.prefix.length] !== '/';
+}
+
+function spanBelow(prefix: string): Span {
+  return { single: false, from: prefix, to: prefix + MAX_KEY };
+}
+
+function describeUse({ view, prefix, schemas }: Use): string {
+  const relative = textOf(prefix.slice(view.length));
+  const reservedFor = schemas === null ? RESERVED_PREFIXES.get(relative) : undefined;
+  const name = reservedFor === undefined ? `the collection '${relative}'` : `${reservedFor} under '${relative}'`;
+  return inNamespace(name, textOf(view));
+}
+
+function utf8(text: string): string {
+  return toByteString(toBytes(text.toWellFormed(), 'a key'));
+}
+
+function textOf(bytes: string): string {
+  return toText(fromByteString(bytes));
 }

@@ -188,7 +188,7 @@ test('the deletes of raw keys refuse a filter', async () => {
     () => store.delete({ prefix: 't/' }, { filter }),
     () => store.delete({ from: 't/', to: 'u', filter }),
     () => store.commit({ success: [op.delete({ prefix: 't/' }, { filter })] }),
-    () => store.namespace('t/').clear({ filter }),
+    () => store.namespace('n/').clear({ filter }),
   ])
     await assert.rejects(async () => call(), refused(/filter/));
   assert.equal(await tasks.count(), 2);

@@ -1,0 +1,136 @@
+/** Remembers the namespaces, collections and reserved keys that one client uses. All prefixes here are byte strings. */
+import { toByteString } from '../../api/byte-string.ts';
+import type { Span } from '../../api/span.ts';
+import type { IndexLayout } from '../../recipes/collection/indexes/layout.ts';
+import { enclosingPrefixes } from './open-namespaces.ts';
+
+/** A collection, or one of the reserved prefixes. */
+export interface Use {
+  /** The whole prefix of the namespace through which it was opened. Empty for the store. */
+  readonly view: string;
+  /** Starts with `view`. */
+  readonly prefix: string;
+  /** The schemas with which the collection was opened, or null for reserved keys. */
+  readonly schemas: WeakSet<object> | null;
+  /** The indexes of the latest collection object that has declared any. */
+  indexes: readonly IndexLayout[];
+}
+
+interface ViewUses {
+  readonly reserved: Use[];
+  readonly collections: Map<string, Use>;
+  /** The prefixes of the collections that may be forgotten, the oldest first. */
+  readonly latest: string[];
+}
+
+/** A program may close its view after each request, so this many closed namespaces are remembered too. */
+const CLOSED_NAMESPACES_MAX = 1_000;
+/** Prefixes can come from data, as in `comments/ID/`. A view remembers this many of its first, and as many of its latest. */
+const KEPT_PREFIXES = { store: 500, namespace: 32 };
+
+export class UsedPrefixes {
+  /** By the whole prefix of each known view. */
+  readonly #views = new Map<string, ViewUses>([['', noUses()]]);
+  /** The known namespaces, sorted. */
+  readonly #namespaces: string[] = [];
+  /** The known namespaces that have no open view, in the order of their closing. */
+  readonly #closed = new Set<string>();
+  /** The length of the longest namespace so far. It bounds the work for a key with many slashes. */
+  #longestNamespace = 0;
+  /** The lengths of the indexed collections' prefixes, without their views. A write looks up only these. */
+  readonly #indexedLengths = new Set<number>();
+
+  onOpened(prefix: Uint8Array): void {
+    const namespace = toByteString(prefix);
+    if (this.#closed.delete(namespace)) return;
+    this.#views.set(namespace, noUses());
+    this.#namespaces.splice(this.#countUpTo(namespace), 0, namespace);
+    this.#longestNamespace = Math.max(this.#longestNamespace, namespace.length);
+  }
+
+  onClosed(prefix: Uint8Array): void {
+    this.#closed.add(toByteString(prefix));
+    for (const oldest of this.#closed) {
+      if (this.#closed.size <= CLOSED_NAMESPACES_MAX) return;
+      this.#closed.delete(oldest);
+      this.#views.delete(oldest);
+      this.#namespaces.splice(this.#countUpTo(oldest) - 1, 1);
+    }
+  }
+
+  /** @param prefix  one of `RESERVED_PREFIXES`. It is remembered for as long as its view is */
+  addReserved(viewPrefix: Uint8Array, prefix: string): void {
+    const view = toByteString(viewPrefix);
+    const reserved = this.#views.get(view)?.reserved;
+    if (reserved === undefined || reserved.some((use) => use.prefix === view + prefix)) return;
+    reserved.push({ view, prefix: view + prefix, schemas: null, indexes: [] });
+  }
+
+  addCollection(view: string, prefix: string, schema: object, indexes: readonly IndexLayout[]): Use {
+    const uses = this.#views.get(view);
+    const known = uses?.collections.get(prefix);
+    const use: Use = known ?? { view, prefix, schemas: new WeakSet(), indexes };
+    use.schemas?.add(schema);
+    if (indexes.length > 0) {
+      use.indexes = indexes;
+      this.#indexedLengths.add(prefix.length - view.length);
+    }
+    if (uses === undefined || known !== undefined) return use;
+    const kept = view === '' ? KEPT_PREFIXES.store : KEPT_PREFIXES.namespace;
+    uses.collections.set(prefix, use);
+    if (uses.collections.size > kept) uses.latest.push(prefix);
+    for (const oldest of uses.latest.splice(0, uses.latest.length - kept)) uses.collections.delete(oldest);
+    return use;
+  }
+
+  /** Returns the collections that have indexes and contain the key. */
+  indexedAround(key: string): Use[] {
+    const found: Use[] = [];
+    for (const view of this.#viewsAround(key)) {
+      const collections = this.#views.get(view)?.collections;
+      for (const length of this.#indexedLengths) {
+        const use = collections?.get(key.slice(0, view.length + length));
+        if (use !== undefined && use.indexes.length > 0) found.push(use);
+      }
+    }
+    return found;
+  }
+
+  /** Returns the first use that passes `test`, among those of the view `inner` and of the views around it. */
+  findUse(inner: string, test: (use: Use) => boolean): Use | undefined {
+    for (const view of this.#viewsAround(inner)) {
+      const uses = this.#views.get(view);
+      const found = uses?.reserved.find(test) ?? uses?.collections.values().find(test);
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
+  /** Returns a namespace that is nested in `view` and has keys in the span, which must lie in `view`. */
+  findNamespace(view: string, { from, to }: Span): string | undefined {
+    const around = this.#viewsAround(from).find((each) => each.length > view.length);
+    const next = this.#namespaces[this.#countUpTo(from)];
+    return around ?? (next !== undefined && next < to ? next : undefined);
+  }
+
+  #viewsAround(inner: string): string[] {
+    return enclosingPrefixes(inner.slice(0, this.#longestNamespace)).filter((each) => this.#views.has(each));
+  }
+
+  /** Returns the number of known namespaces that sort before `prefix`, or equal it. */
+  #countUpTo(prefix: string): number {
+    let low = 0;
+    let high = this.#namespaces.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const namespace = this.#namespaces[middle];
+      if (namespace !== undefined && namespace <= prefix) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+function noUses(): ViewUses {
+  return { reserved: [], collections: new Map(), latest: [] };
+}
