@@ -17,6 +17,7 @@ import { asWrite } from '../client/kv/transact/outside-writes.ts';
 import { CollectionCaches } from '../recipes/collection/caches.ts';
 import { type Collection, StoredCollection } from '../recipes/collection/collection.ts';
 import type { AnyIndexDefinition, CollectionOptions } from '../recipes/collection/indexes/types.ts';
+import type { RegisterCollection } from '../recipes/collection/overlap-guard.ts';
 import { type CronOptions, cron, type Run } from '../recipes/cron/cron.ts';
 import { type CronStatus, removeCron, triggerCron } from '../recipes/cron/cron-admin.ts';
 import { type ListOptions, listCrons, listQueues } from '../recipes/listing.ts';
@@ -40,7 +41,8 @@ import type { StandardSchema } from '../recipes/standard-schema.ts';
 import { StoredTopic, type Topic, type TopicOptions } from '../recipes/topic/topic.ts';
 import { type ClearOptions, clearNamespace } from './namespaces/clear.ts';
 import { nestedPrefix, OpenNamespaces } from './namespaces/open-namespaces.ts';
-import { OverlapWarnings } from './namespaces/overlaps.ts';
+import { CollectionGuard, checkClear } from './namespaces/overlaps.ts';
+import { UsedPrefixes } from './namespaces/used-prefixes.ts';
 import type { Store } from './store.ts';
 
 /** What a store shares with all its namespaces. */
@@ -49,7 +51,7 @@ interface Shared {
   /** The root's backend, which adds no prefix. */
   readonly backend: Backend;
   readonly namespaces: OpenNamespaces<BackedStore>;
-  readonly overlaps: OverlapWarnings;
+  readonly prefixes: UsedPrefixes;
   readonly collections: CollectionCaches;
 }
 
@@ -67,7 +69,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
       root: this,
       backend,
       namespaces: new OpenNamespaces(),
-      overlaps: new OverlapWarnings(),
+      prefixes: new UsedPrefixes(),
       collections: new CollectionCaches(),
     };
   }
@@ -80,7 +82,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   namespace(prefix: Bytes, surplus?: unknown, array?: unknown): BackedStore {
     refuseOptions('namespace()', surplus, array);
     const whole = nestedPrefix(this.prefix, prefix);
-    const { namespaces, overlaps } = this.#shared;
+    const { namespaces, prefixes } = this.#shared;
     if (this.isClosed) {
       // As with a queue or a collection of a closed store, it is the calls that fail.
       const closed = new BackedNamespace(this.#shared, whole);
@@ -91,7 +93,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     if (open !== undefined) return open;
     const created = new BackedNamespace(this.#shared, whole);
     namespaces.add(whole, created);
-    overlaps.onOpened(whole);
+    prefixes.onOpened(whole);
     return created;
   }
 
@@ -116,16 +118,17 @@ export class BackedStore extends BackedKeyValueStore implements Store {
       throw new InvalidArgumentError(
         'clear() empties only a namespace, not the whole store: call it on the result of namespace(prefix)',
       );
+    checkClear(this.#shared.prefixes, this.prefix);
     return await asWrite(this, 'namespace.clear()', () => clearNamespace(this, options));
   }
 
   override close(): Promise<void> {
     // A second call must not close the views that have replaced these.
     if (this.isClosed) return super.close();
-    const { root, namespaces, overlaps } = this.#shared;
+    const { root, namespaces, prefixes } = this.#shared;
     for (const view of namespaces.within(this.prefix)) {
       view.#closeAlone();
-      if (this !== root) overlaps.onClosed(view.prefix);
+      if (this !== root) prefixes.onClosed(view.prefix);
     }
     return super.close();
   }
@@ -181,6 +184,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     refuseWork('elect()', work);
     checkOptions('elect()', options, ELECT_OPTIONS);
     const { value = '' } = options;
+    this.#useReserved('_coterie/');
     return await traced('elect', 'internal', () => acquire(this, { ...options, name, value, permits: 1 }));
   }
 
@@ -192,12 +196,12 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   }
 
   queue<T, Result = unknown>(name: string, options: QueueOptions = {}): Queue<T, Result> {
-    this.#checkOverlaps('queue/');
+    this.#useReserved('queue/');
     return new StoredQueue<T, Result>(this, name, options);
   }
 
   cron(name: string, pattern: string, work: (run: Run) => unknown, options: CronOptions = {}): Promise<Worker> {
-    this.#checkOverlaps('cron/');
+    this.#useReserved('cron/');
     return cron(this, name, pattern, work, options);
   }
 
@@ -218,12 +222,12 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   }
 
   rateLimiter(name: string, options: RateLimit): RateLimiter {
-    this.#checkOverlaps('limiter/');
+    this.#useReserved('limiter/');
     return this.#rateLimiters.named(name, options);
   }
 
   topic<T>(name: string, options: TopicOptions = {}): Topic<T> {
-    this.#checkOverlaps('topic/');
+    this.#useReserved('topic/');
     return new StoredTopic(this, name, options);
   }
 
@@ -236,10 +240,10 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     schema: StandardSchema<Input, Output>,
     options?: CollectionOptions<Indexes>,
   ): Collection<Input, Output, Indexes> {
-    const collection = new StoredCollection(this, prefix, schema, options, this.#shared.collections);
-    this.#checkOverlaps(prefix);
-    if (options?.indexes !== undefined) this.#checkOverlaps('_coterie/');
-    return collection;
+    const { collections, prefixes } = this.#shared;
+    const register: RegisterCollection = (indexes) =>
+      new CollectionGuard(prefixes, this.prefix, prefix, schema, indexes);
+    return new StoredCollection(this, prefix, schema, options, collections, register);
   }
 
   backup(
@@ -269,8 +273,8 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     await super.closeBackend();
   }
 
-  #checkOverlaps(usedPrefix: string): void {
-    this.#shared.overlaps.onUsed(this.prefix, usedPrefix);
+  #useReserved(prefix: string): void {
+    this.#shared.prefixes.addReserved(this.prefix, prefix);
   }
 }
 

@@ -18,6 +18,7 @@ import type { IndexDefinitions } from './indexes/definitions.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { IndexReader } from './indexes/types.ts';
 import { keyOrdering } from './key-ordering.ts';
+import type { OverlapGuard } from './overlap-guard.ts';
 import {
   type EntryCountOptions,
   type FilterOptions,
@@ -103,6 +104,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   readonly #codec: EntryCodec<Input, Output>;
   readonly #writer: EntryWriter;
   readonly #definitions: IndexDefinitions;
+  readonly #guard: OverlapGuard;
   readonly #scope: ReadScope = {
     optionTypes: {},
     open: () => this.#order().last.then(() => this.#transaction.view().then(transactionReader)),
@@ -114,11 +116,13 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     codec: EntryCodec<Input, Output>,
     writer: EntryWriter,
     definitions: IndexDefinitions,
+    guard: OverlapGuard,
   ) {
     this.#transaction = transaction;
     this.#codec = codec;
     this.#writer = writer;
     this.#definitions = definitions;
+    this.#guard = guard;
   }
 
   get(key: string, surplus?: unknown, array?: unknown): Promise<Entry<Output> | null> {
@@ -157,6 +161,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const transaction = this.#transaction;
     const prepare = async (): Promise<EntryPut> => {
       const put = { ...(await this.#codec.encode(key, value)), expiry: { lease, ttlMs } };
+      this.#guard.checkWrite(key, put);
       const fetched = entry === undefined ? null : this.#writer.read(transaction, key, put);
       await Promise.all([fetched, this.#writer.prefetch(transaction, key, put.json, put.output)]);
       return put;
@@ -168,6 +173,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const options = itemOptions('collection.in(tx).delete()', passed, surplus, DELETE_OPTIONS);
     const key = entryKey(this.#codec.prefix, given);
     const entry = expectedEntry(options);
+    this.#guard.checkWrite(key, null);
     const fetched = this.#writer.read(this.#transaction, key, null);
     return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, entry));
   }
@@ -194,6 +200,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
       const inner: UpdateOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
       const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
       await inner.last;
+      this.#guard.checkWrite(key, encoded);
       await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
     });
   }
