@@ -53,7 +53,7 @@ class Builds {
     const workload = this.#workload;
     await observer.collection(PREFIX, User, { indexes: OLD }).put('0', this.#someUser());
     const plain = observer.collection(PREFIX, User);
-    const put = (badge) => plain.put(badge, { badge, team: 'a', isActive: true, ...workload.someTagsAndDue() });
+    const put = (badge) => plain.put(`${badge}`, { badge, team: 'a', isActive: true, ...workload.someTagsAndDue() });
     await Promise.all(Array.from({ length: ENTRIES }, (_, at) => put(at + 1)));
     await workload.splitShard();
 

@@ -113,24 +113,24 @@ test('sixty indexed writes that are started together take a few requests', async
   const countOf = async (collection, call) =>
     (await requestsOf((tx) => times(60, (at) => call(collection.in(tx), at)))).length;
   // The first write also checks that the collection is empty.
-  assert.ok((await countOf(users, (joined, at) => joined.put(at, user(at, 'a')))) <= 5);
-  assert.equal(await countOf(users, (joined, at) => joined.put(at, user(at, 'b'))), 2);
-  assert.equal(await countOf(users, (joined, at) => void joined.put(at, user(at, 'c'))), 2);
-  assert.equal(await countOf(users, (joined, at) => joined.update(at, (old) => ({ ...old, age: 1 }))), 4);
+  assert.ok((await countOf(users, (joined, at) => joined.put(`${at}`, user(at, 'a')))) <= 5);
+  assert.equal(await countOf(users, (joined, at) => joined.put(`${at}`, user(at, 'b'))), 2);
+  assert.equal(await countOf(users, (joined, at) => void joined.put(`${at}`, user(at, 'c'))), 2);
+  assert.equal(await countOf(users, (joined, at) => joined.update(`${at}`, (old) => ({ ...old, age: 1 }))), 4);
   const undeclared = store.collection('u/', User, { indexes: {} });
-  assert.equal(await countOf(undeclared, (joined, at) => joined.put(at, user(at, 'd'))), 3);
+  assert.equal(await countOf(undeclared, (joined, at) => joined.put(`${at}`, user(at, 'd'))), 3);
   assert.equal((await users.index('email').get('59@d')).key, '59');
-  assert.equal(await countOf(users, (joined, at) => joined.delete(at)), 2);
-  assert.equal(await countOf(users, (joined, at) => joined.put(at, user(at, 'e'), { ifAbsent: true })), 2);
+  assert.equal(await countOf(users, (joined, at) => joined.delete(`${at}`)), 2);
+  assert.equal(await countOf(users, (joined, at) => joined.put(`${at}`, user(at, 'e'), { ifAbsent: true })), 2);
 
   const plain = store.collection('p/', User);
-  assert.equal(await countOf(plain, (joined, at) => joined.put(at, user(at, 'a'), { ifAbsent: true })), 2);
-  assert.equal(await countOf(plain, (joined, at) => joined.put(at, user(at, 'b'))), 1);
+  assert.equal(await countOf(plain, (joined, at) => joined.put(`${at}`, user(at, 'a'), { ifAbsent: true })), 2);
+  assert.equal(await countOf(plain, (joined, at) => joined.put(`${at}`, user(at, 'b'))), 1);
 });
 
 test('a batch of updateMany reads its unique rows together', async () => {
   const users = store.collection('u/', User, { indexes });
-  await store.transact((tx) => times(120, (at) => users.in(tx).put(at, { email: `${at}`, age: at })));
+  await store.transact((tx) => times(120, (at) => users.in(tx).put(`${at}`, { email: `${at}`, age: at })));
   let requests = 0;
   onRequest = () => {
     requests += 1;
@@ -145,7 +145,7 @@ test('of two puts with one unique value that are started together, the later is 
     times(2, (at) =>
       users
         .in(tx)
-        .put(at, { email: 'same', age: at })
+        .put(`${at}`, { email: 'same', age: at })
         .catch(({ code }) => code),
     ),
   );

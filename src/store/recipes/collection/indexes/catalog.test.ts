@@ -5,6 +5,7 @@ import { RefusedError } from '../../../client/kv/errors.ts';
 import { EmbeddedBackend } from '../../../embedded/member/embedded.ts';
 import { BackedStore } from '../../../facade/backed-store.ts';
 import { outliving } from '../../embedded.fixture.ts';
+import { StoredCollection } from '../collection.ts';
 import { findCollections, listCollections, openWithoutSchema, readCollection } from './catalog.ts';
 import { checkIndex } from './check.ts';
 
@@ -15,7 +16,9 @@ beforeEach(() => store.delete({ all: true }));
 
 const User = z.object({ email: z.string() });
 const indexes = { email: { fields: ['email'], unique: true } };
-const create = (prefix, within = store) => within.collection(prefix, User, { indexes }).put('a', { email: 'a' });
+/** Unlike `collection()`, this allows nested collections, as different clients can create them. */
+const create = (prefix, within = store) =>
+  new StoredCollection(within, prefix, User, { indexes }).put('a', { email: 'a' });
 const names = (found) => found.map(({ namespace, prefix }) => `${namespace}|${prefix}`);
 const observed = (onRequest) =>
   new BackedStore({

@@ -33,7 +33,7 @@ const indexes = { email: { fields: ['email'], unique: true }, age: { fields: ['a
 const users = store.collection('u/', User, { indexes });
 const otherUsers = other.collection('u/', User, { indexes });
 const plain = other.collection('u/', User);
-const fill = (length) => Promise.all(Array.from({ length }, (_, at) => plain.put(1_000 + at, { email: `${at}` })));
+const fill = (length) => Promise.all(Array.from({ length }, (_, at) => plain.put(`${1_000 + at}`, { email: `${at}` })));
 const writes = (request) => request.type === 'put' || (request.success?.some(writes) ?? false);
 
 async function requestsOf(work) {
@@ -86,7 +86,7 @@ test('a write takes two requests with indexes and one without, and a lookup neve
 });
 
 test('concurrent first writes do not all try to store the definitions', async () => {
-  const put = (_, at) => store.collection('u/', User, { indexes }).put(at, { email: `${at}` });
+  const put = (_, at) => store.collection('u/', User, { indexes }).put(`${at}`, { email: `${at}` });
   const requests = await requestsOf(() => Promise.all(Array.from({ length: 50 }, put)));
   assert.ok(requests.filter(writes).length < 60);
   assert.equal(await users.index('email').count(), 50);
@@ -150,8 +150,8 @@ test('a changed definition under an old name is an error', async () => {
 test('defaults, dates and nested fields are indexed, also by an instance whose schema lacks them', async () => {
   const Event = z.object({ state: z.string().default('open'), when: z.object({ at: z.coerce.date() }) });
   const events = store.collection('e/', Event, { indexes: { due: { fields: ['state', 'when.at'] } } });
-  for (const ms of [5, 50]) await events.put(ms, { when: { at: new Date(ms) } });
-  await store.collection('e/', z.object({}), { indexes: {} }).update(50, (event) => event);
+  for (const ms of [5, 50]) await events.put(`${ms}`, { when: { at: new Date(ms) } });
+  await store.collection('e/', z.object({}), { indexes: {} }).update('50', (event) => event);
   assert.equal(await events.index('due').count({ where: { state: 'open' }, from: new Date(6) }), 1);
 });
 
@@ -172,7 +172,7 @@ test('a build reports each problem, and finishes once they are corrected', async
 
 test('an interrupted build resumes, but never past a problem', async () => {
   await fill(400);
-  await plain.put(1_130, { email: '0' });
+  await plain.put('1130', { email: '0' });
   let commits = 0;
   onRequest = (request) => assert.ok(!writes(request) || ++commits < 5, 'crash');
   await assert.rejects(users.index('email').build(), /crash/);
@@ -195,8 +195,8 @@ test('a build ends although every request meets a changed entry and a new one', 
   onRequest = async () => {
     serial += 1;
     assert.ok(serial < 200, 'the build starves');
-    await other.collection('u/', User, { indexes: {} }).put(1_000, { email: `hot ${serial}` });
-    await other.collection('u/', User, { indexes: {} }).put(5_000 + serial, { email: `new ${serial}` });
+    await other.collection('u/', User, { indexes: {} }).put('1000', { email: `hot ${serial}` });
+    await other.collection('u/', User, { indexes: {} }).put(`${5_000 + serial}`, { email: `new ${serial}` });
   };
   await users.index('email').build();
   assert.equal(await other.count({ prefix: '_coterie/index/u%2F/v1/' }), 130 + serial);
@@ -228,9 +228,9 @@ test('a query in a transaction misses no entry that the transaction moves meanwh
   await users.index('email').build();
   await store.transact(async (tx) => {
     const email = users.in(tx).index('email');
-    const [count] = await Promise.all([email.count(), users.in(tx).put(1_000, { email: '00' })]);
+    const [count] = await Promise.all([email.count(), users.in(tx).put('1000', { email: '00' })]);
     let listed = 0;
-    for await (const _ of email.list()) if (++listed === 1) await users.in(tx).put(1_099, { email: '999' });
+    for await (const _ of email.list()) if (++listed === 1) await users.in(tx).put('1099', { email: '999' });
     assert.deepEqual([count, listed], [130, 130]);
   });
 });
@@ -251,7 +251,7 @@ test('a transaction that stores the definitions gets its turn on a busy key', as
 
 test('a delete stores no definitions, so it works on a full store', async () => {
   await fill(2);
-  assert.ok(!(await requestsOf(() => users.delete(1_000))).some(writes));
+  assert.ok(!(await requestsOf(() => users.delete('1000'))).some(writes));
   assert.equal(await users.count(), 1);
 });
 
@@ -270,7 +270,7 @@ test('a resumed build covers what was written behind it without the index', asyn
     let commits = 0;
     onRequest = (request) => assert.ok(!writes(request) || ++commits !== 5, 'crash');
     await assert.rejects(email.build(), /crash/);
-    await plain.put(1_001, { email: 'changed' });
+    await plain.put('1001', { email: 'changed' });
     await email.build();
     assert.deepEqual([await email.count(), await email.count({ verify: false })], [300, 300]);
   }
