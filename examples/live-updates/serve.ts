@@ -1,17 +1,20 @@
 /**
- * Live updates in a browser, with server-sent events. Each event's id is a watch cursor. After a disconnect the browser
- * sends the last one back, and gets exactly what it has missed. Open two tabs, and restart the server.
+ * Live updates in a browser, with server-sent events. Each event's id is a signed watch cursor. After a disconnect the
+ * browser sends the last one back, and gets exactly what it has missed. Open two tabs, and restart the server.
  *
  *     npm run -s example examples/live-updates/serve.ts [directory] [port]
  */
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import { isCoterieError, open } from 'coterie';
+import { signCursor, verifyCursor } from './signed-cursors.ts';
 
 const PREFIX = 'votes/';
+const SECRET_KEY = 'secrets/cursors';
 /** Well below `keepHistory`, so that a page's cursor stays usable while nobody votes. */
 const PROGRESS_INTERVAL_MS = 60_000;
 /** Proxies close a silent connection, nginx after 60 seconds. */
@@ -19,6 +22,14 @@ const KEEP_ALIVE_INTERVAL_MS = 15_000;
 const [directory = './.coterie-data/live-updates', port = '3000'] = process.argv.slice(2);
 const store = await open(directory, { keepHistory: '1h' });
 const page = await readFile(new URL('index.html', import.meta.url));
+// The secret is in the store, so that signatures stay valid after a restart and on other instances.
+const secret = await store.transact(async (tx) => {
+  const stored = await tx.get(SECRET_KEY);
+  if (stored !== null) return stored.valueText;
+  const created = randomBytes(32).toString('base64url');
+  tx.put(SECRET_KEY, created);
+  return created;
+});
 
 async function* events(after: string | undefined, signal: AbortSignal): AsyncGenerator<string> {
   // The empty id makes the browser forget its cursor together with its state.
@@ -26,11 +37,12 @@ async function* events(after: string | undefined, signal: AbortSignal): AsyncGen
   try {
     const options = { initial: true, after, progressIntervalMs: PROGRESS_INTERVAL_MS, signal };
     for await (const change of store.watch({ prefix: PREFIX }, options)) {
+      const id = signCursor(secret, PREFIX, change.cursor);
       if (change.type === 'progress') {
-        yield `event: progress\nid: ${change.cursor}\ndata:\n\n`;
+        yield `event: progress\nid: ${id}\ndata:\n\n`;
       } else {
         const data = { name: change.keyText.slice(PREFIX.length), votes: change.kv?.json() ?? null };
-        yield `id: ${change.cursor}\ndata: ${JSON.stringify(data)}\n\n`;
+        yield `id: ${id}\ndata: ${JSON.stringify(data)}\n\n`;
       }
     }
   } catch (error) {
@@ -40,7 +52,8 @@ async function* events(after: string | undefined, signal: AbortSignal): AsyncGen
   }
 }
 
-async function sendEvents(after: string | undefined, response: ServerResponse): Promise<void> {
+async function sendEvents(lastId: string, response: ServerResponse): Promise<void> {
+  const after = verifyCursor(secret, PREFIX, lastId);
   const closed = new AbortController();
   const keepAlive = setInterval(() => response.write(': keep-alive\n\n'), KEEP_ALIVE_INTERVAL_MS);
   response.on('close', () => {
@@ -67,10 +80,7 @@ async function route(request: IncomingMessage, response: ServerResponse): Promis
       response.setHeader('content-type', 'text/html; charset=utf-8').write(page);
       break;
     case 'GET /events':
-      await sendEvents(
-        request.headersDistinct['last-event-id']?.[0] ?? searchParams.get('after') ?? undefined,
-        response,
-      );
+      await sendEvents(request.headersDistinct['last-event-id']?.[0] ?? searchParams.get('after') ?? '', response);
       break;
     case 'POST /votes':
       await store.increment(key);

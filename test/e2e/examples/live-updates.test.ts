@@ -38,8 +38,17 @@ test('the example of live updates resumes from Last-Event-ID, and resets a brows
   await fetch(`${first.url}votes?name=pizza`, { method: 'DELETE' });
   const [soup, deleted] = await readEvents(first.url, 2, pizza.id);
   assert.deepEqual([soup.data, deleted.data], ['{"name":"soup","votes":1}', '{"name":"pizza","votes":null}']);
+  const [signature, ...cursor] = pizza.id.split('.');
+  for (const lastId of [cursor.join('.'), soup.id.replace(/^[^.]+/, signature)])
+    assert.deepEqual(await readEvents(first.url, 1, lastId), [RESET]);
   await first.program.kill();
   assert.equal(first.program.complaints, '');
+
+  {
+    await using restarted = await serve(directory.path);
+    assert.deepEqual(await readEvents(restarted.url, 1, soup.id), [deleted]);
+    await restarted.program.kill();
+  }
 
   const store = await open(directory.path);
   await store.compact((await store.put('other', '')).revision);
