@@ -158,7 +158,7 @@ export const CALLS = {
   'Store.backup': [(store, ...given) => store.backup(new WritableStream(), ...given), [options()], {}],
   'Store.close': [ofStore('close'), [undefined], { 0: [undefined, ...LISTENER_ARGUMENTS[0]] }],
   'Store.namespace': [ofStore('namespace'), ['n/', options()], {}],
-  'Store.clear': [(store, given) => store.namespace('users/').clear(given), [options()], {}],
+  'Store.clear': [(store, given) => store.namespace('tenant/').clear(given), [options()], {}],
 
   'Transaction.get': [ofTransaction('get'), ['k', options()], {}],
   'Transaction.range': [ofTransaction('range'), [{ prefix: 'k' }, options()], {}],
@@ -324,6 +324,7 @@ export const CALLS = {
 export async function openFilled() {
   const store = await open(':memory:');
   await store.put('k', 'old');
+  await store.put('tenant/k', 'old');
   await users(store).put('ada', { name: 'ada' });
   await users(store).index('name').build();
   await queue(store).add(1, { id: 'job', delayMs: 60_000 });
