@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Namespace, Store } from '../../exports/coterie.ts';
+import { StoredCollection } from '../recipes/collection/collection.ts';
 import { ANY_JSON } from '../recipes/collection/indexes/catalog.ts';
 import { actionOf, linkTo, visitor } from './console.fixture.ts';
 
+const INDEXES = { email: { fields: ['email'], unique: true }, team: { fields: ['team', 'age'] } } as const;
+
 /** Opens a collection with a unique index on `email`, and an index on `team` and `age`. */
 export function usersOf(store: Namespace, prefix: string) {
-  const indexes = { email: { fields: ['email'], unique: true }, team: { fields: ['team', 'age'] } } as const;
-  return store.collection<unknown, { email: string; team: string; age: number }, typeof indexes>(
+  return store.collection<unknown, { email: string; team: string; age: number }, typeof INDEXES>(
     prefix,
     ANY_JSON as never,
-    { indexes },
+    { indexes: INDEXES },
   );
 }
 
@@ -80,7 +82,9 @@ export function consoleCollectionTests(getStore: () => Store): void {
       [store, 'console-all/t1/users/', 'ada'],
       [tenant, 'users/', 'ada'],
     ] as const;
-    for (const [view, prefix] of all) await usersOf(view, prefix).index('email').build();
+    // The collections of `collection()` would refuse these builds, but different clients can make them.
+    for (const [view, prefix] of all)
+      await new StoredCollection(view, prefix, ANY_JSON, { indexes: INDEXES }).index('email').build();
     await usersOf(store, 'console-all/').put('other', { email: 'taken' });
     await tenant.put('users/ada', '{}');
     const check = async (email: string): Promise<void> => {

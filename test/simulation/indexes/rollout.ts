@@ -68,7 +68,8 @@ class Rollout {
     const { observer } = this.#run;
     const users = observer.collection(PREFIX, OldUser, { indexes: OLD });
     const putAll = (tx) => {
-      for (let key = 0; key < ENTRIES; key += 1) void users.in(tx).put(key, { ...this.#someUser(), email: undefined });
+      for (let key = 0; key < ENTRIES; key += 1)
+        void users.in(tx).put(`${key}`, { ...this.#someUser(), email: undefined });
     };
     await observer.transact(putAll);
     await this.#workload.splitShard();
