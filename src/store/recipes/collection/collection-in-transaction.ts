@@ -18,6 +18,7 @@ import type { IndexDefinitions } from './indexes/definitions.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { IndexReader } from './indexes/types.ts';
 import { keyOrdering } from './key-ordering.ts';
+import type { OverlapGuard } from './overlap-guard.ts';
 import {
   type EntryCountOptions,
   type FilterOptions,
@@ -111,6 +112,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   readonly #codec: EntryCodec<Input, Output>;
   readonly #writer: EntryWriter;
   readonly #definitions: IndexDefinitions;
+  readonly #overlaps: OverlapGuard;
   readonly #scope: ReadScope = {
     optionTypes: {},
     open: () => this.#order().last.then(() => this.#transaction.view().then(transactionReader)),
@@ -122,18 +124,20 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     codec: EntryCodec<Input, Output>,
     writer: EntryWriter,
     definitions: IndexDefinitions,
+    guard: OverlapGuard,
   ) {
     this.#transaction = transaction;
     this.#codec = codec;
     this.#writer = writer;
     this.#definitions = definitions;
+    this.#overlaps = guard;
   }
 
   get(key: string, surplus?: unknown, array?: unknown): Promise<Entry<Output> | null> {
     refuseOptions('collection.in(tx).get()', surplus, array);
     const { prefix } = this.#codec;
     return this.#read(async () => {
-      const kv = await this.#transaction.get(prefix + entryKey(prefix, key, 'read'));
+      const kv = await this.#transaction.get(prefix + entryKey(prefix, key));
       return kv && this.#codec.read(kv);
     });
   }
@@ -161,10 +165,11 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     checkOptions('collection.in(tx).put()', options, PUT_OPTIONS);
     const { lease = 0n, ttlMs } = options;
     const entry = expectedEntry(options);
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const transaction = this.#transaction;
     const prepare = async (): Promise<EntryPut> => {
       const put = { ...(await this.#codec.encode(key, value)), expiry: { lease, ttlMs } };
+      this.#overlaps.checkWrite(key, put);
       const fetched = entry === undefined ? null : this.#writer.read(transaction, key, put);
       await Promise.all([fetched, this.#writer.prefetch(transaction, key, put.json)]);
       return put;
@@ -174,8 +179,9 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
 
   delete(given: string, passed: Omit<ConditionOptions, 'signal'> = {}, surplus?: unknown): Promise<boolean> {
     const options = itemOptions('collection.in(tx).delete()', passed, surplus, DELETE_OPTIONS);
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const entry = expectedEntry(options);
+    this.#overlaps.checkWrite(key, null);
     const fetched = this.#writer.read(this.#transaction, key, null);
     return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, entry));
   }
@@ -190,7 +196,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const { repair } = options;
     const expiryOf = expiryOfUpdate(options);
     const transaction = this.#transaction;
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const read = () => this.#writer.read(transaction, key, null);
     const isWaiting = this.#order().pending > 0;
     const prepare = async (): Promise<void> => {
@@ -203,6 +209,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
       const inner: UpdateOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
       const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
       await inner.last;
+      this.#overlaps.checkWrite(key, encoded);
       await this.#writer.write(transaction, key, { ...encoded, expiry: expiryOf(transaction, kv) });
     });
   }

@@ -13,10 +13,10 @@ const indexes = { name: { fields: ['fullName'], unique: true } };
 const rename = ({ name, ...rest }) => (name === undefined ? rest : { ...rest, fullName: name });
 const textOf = async (key) => (await store.get(`u/${key}`)).valueText;
 
-async function putOld(count, valueOf = (at) => ({ name: `user ${at}` })) {
+async function putOld(count, create = (at) => ({ name: `user ${at}` })) {
   const keys = Array.from({ length: count }, (_, at) => String(at).padStart(3, '0'));
   await store.transact((tx) => {
-    for (const [at, key] of keys.entries()) tx.put(`u/${key}`, JSON.stringify(valueOf(at)));
+    for (const [at, key] of keys.entries()) tx.put(`u/${key}`, JSON.stringify(create(at)));
   });
 }
 
