@@ -151,3 +151,34 @@ export async function filtersAreTypedFromTheSchema(store: Store, tx: Transaction
   // @ts-expect-error: a watch has no filter
   tickets.watch({ filter: () => true });
 }
+
+export async function theRecommendedSchemaOfATimeIsTyped(store: Store, tx: Transaction): Promise<void> {
+  const Time = z.union([z.date(), z.iso.datetime({ offset: true })]).pipe(z.coerce.date());
+  const Booking = z.object({ room: z.string(), at: Time, ends: Time.optional(), reminders: z.array(Time).default([]) });
+  const bookings = store.collection('bookings/', Booking, {
+    indexes: {
+      at: { fields: ['at'] },
+      slot: { fields: ['room', 'at'], unique: true },
+      reminder: { fields: ['reminders'], arrayField: 'reminders' },
+    },
+  });
+  const [at, now, text] = [bookings.index('at'), new Date(), '2030-01-01T12:00:00+02:00'];
+  await bookings.put('a', { room: 'r', at: now });
+  await bookings.put('a', { room: 'r', at: text, reminders: [now, text] });
+  (await bookings.get('a'))?.value.at satisfies Date | undefined;
+  await bookings.update('a', (old) => (old === null ? { room: 'r', at: now } : { ...old, room: 's' }));
+  await at.updateMany({ from: now }, (old) => ({ ...old, ends: text }));
+  await at.deleteMany({ to: now });
+  await at.page({ from: text, to: '2031-01-01' });
+  await at.count({ prefix: '2030-01' });
+  await bookings.in(tx).index('slot').get({ room: 'r', at: now });
+  await bookings.index('slot').get({ room: 'r', at: text });
+  await bookings.index('reminder').page({ where: { reminders: now } });
+
+  // @ts-expect-error: null is no time
+  await bookings.put('a', { room: 'r', at: null });
+  // @ts-expect-error: a number is no time
+  await at.page({ to: Date.now() });
+  // @ts-expect-error: the room is no time
+  await bookings.index('slot').get({ room: 1, at: now });
+}

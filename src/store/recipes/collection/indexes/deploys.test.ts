@@ -184,32 +184,6 @@ test('an index on a field that the schema lacks warns, and one on a field that a
   }
 });
 
-test('a lone bound stays within its type, and warns if the index has others beyond it or only others', async (t) => {
-  const collection = open(z.object({ a: z.unknown().optional() }), { a: { fields: ['a'], includeMissing: true } });
-  const index = collection.index('a');
-  const check = async (query, expected, isWarned) => {
-    for (const count of [
-      async () => (await index.page(query)).entries.length,
-      () => index.count({ ...query, verify: false }),
-      () => store.transact((tx) => collection.in(tx).index('a').count(query)),
-    ]) {
-      const warnings = collectWarnings(t);
-      assert.deepEqual([await count(), codes(warnings)], [expected, isWarned ? ['indexBoundType'] : []]);
-    }
-  };
-  for (const a of [null, 1, 2]) await collection.put(`${a}`, { a });
-  await check({ to: 2 }, 1, false);
-  await check({ from: 3 }, 0, false);
-  await check({ to: new Date() }, 0, true);
-  await check({ from: new Date() }, 0, true);
-  await collection.put('text', { a: 'x' });
-  await check({ from: 2 }, 1, true);
-  await check({ to: 1 }, 0, false);
-  await check({ from: 2, to: 'y' }, 2, false);
-  const warnings = collectWarnings(t);
-  assert.deepEqual([await index.deleteMany({ from: 0 }), codes(warnings)], [2, ['indexBoundType']]);
-});
-
 test('updateMany stores the output of an indexed field that it does not change, before and after a build', async (t) => {
   collectWarnings(t);
   const schema = z.object({ a: z.string().toLowerCase(), b: z.string().toLowerCase() });

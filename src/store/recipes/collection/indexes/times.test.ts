@@ -1,0 +1,185 @@
+import assert from 'node:assert/strict';
+import { after, beforeEach, test } from 'node:test';
+import * as fc from 'fast-check';
+import { z } from 'zod';
+import { EmbeddedBackend } from '../../../embedded/member/embedded.ts';
+import { BackedStore } from '../../../facade/backed-store.ts';
+import { readCollection } from './catalog.ts';
+import { checkIndex } from './check.ts';
+
+// A time without a zone must not be read in this one.
+process.env.TZ = 'Asia/Tokyo';
+const store = new BackedStore(await EmbeddedBackend.start(null, 'a'));
+after(() => store.close());
+beforeEach(() => store.delete({ all: true }));
+
+const indexes = {
+  at: { fields: ['at'] },
+  slot: { fields: ['slot.at', 'room'], unique: true },
+  reminder: { fields: ['reminders'], arrayField: 'reminders' },
+};
+const bookings = store.collection('b/', z.any(), { indexes });
+const [at, slot, reminder] = Object.keys(indexes).map((name) => bookings.index(name));
+const keysOf = (index, query) => Array.fromAsync(index.list(query), ({ key }) => key);
+
+const NOON = '2030-01-01T12:00:00.000Z';
+const OTHER_SPELLINGS_OF_NOON = [
+  '2030-01-01T12:00:00Z',
+  '2030-01-01T12:00Z',
+  '2030-01-01T12:00:00.0Z',
+  '2030-01-01T12:00:00.000000Z',
+  '2030-01-01T12:00:00,000Z',
+  '2030-01-01T12:00:00+00:00',
+  '2030-01-01T14:00:00.000+02:00',
+  '2030-01-01T06:30-0530',
+  '2030-01-02T01:00+13',
+  '2030-01-01t12:00:00.000z',
+  '2030-01-01T12:00:00',
+  '2030-01-01T13:00:00+01:00[Europe/Paris]',
+];
+
+/** Stores entries and their rows as release 0.10 did, in any spelling. */
+async function putOld(entries) {
+  for (const [key, value] of Object.entries(entries)) await store.put(`b/${key}`, JSON.stringify(value));
+  for (const index of [at, slot, reminder]) await index.build();
+}
+
+test('a new indexed time in another spelling is refused, also in an array or a nested field', async () => {
+  for (const time of OTHER_SPELLINGS_OF_NOON) {
+    for (const value of [{ at: time }, { slot: { at: time }, room: 1 }, { reminders: [NOON, time] }]) {
+      const message = /such as '2030-01-01T12:00:00.000Z'.*z\.coerce\.date/;
+      await assert.rejects(bookings.put('k', value), { code: 'invalidValue', message }, time);
+    }
+  }
+  for (const time of ['2030-01-01T12:00:00.000001Z', '2030-01-01T24:00:00.000Z', new Date(8.64e15)])
+    await assert.rejects(bookings.put('k', { at: time }), { code: 'invalidValue' });
+  assert.equal(await bookings.count(), 0);
+});
+
+test('dates, other strings and fields without an index are stored and found as they are', async () => {
+  const texts = ['2030-01-01', '2030-02-30T12:00Z', '2030-01-01T25:00Z', '2030-01-01T12:00Z#7', '2030-01-01 12:00'];
+  for (const text of texts) {
+    await bookings.put(text, { at: text, note: '2030-01-01T12:00Z' });
+    assert.deepEqual(await keysOf(at, { where: { at: text } }), [text]);
+  }
+});
+
+test('an entry keeps its older spellings through updates, but gains none', async () => {
+  const [old, other] = OTHER_SPELLINGS_OF_NOON;
+  await putOld({ k: { at: old, reminders: [old] } });
+  await bookings.update('k', (value) => ({ ...value, reminders: [NOON, old] }));
+  await bookings.put('k', { at: old, reminders: [old], room: 1 });
+  for (const change of [{ at: other }, { reminders: [old, other] }, { slot: { at: old } }])
+    await assert.rejects(
+      bookings.update('k', (value) => ({ ...value, ...change })),
+      { code: 'invalidValue' },
+    );
+});
+
+test('a lookup and a bound take a time in any spelling', async () => {
+  for (const [key, offsetMs] of Object.entries({ before: -1, noon: 0, after: 1 })) {
+    const time = new Date(Date.parse(NOON) + offsetMs);
+    await bookings.put(key, { at: time, slot: { at: time }, room: 1 });
+  }
+  for (const time of [...OTHER_SPELLINGS_OF_NOON, NOON, new Date(NOON), Temporal.Instant.from(NOON)]) {
+    assert.equal((await slot.get({ 'slot.at': time, room: 1 }))?.key, 'noon');
+    assert.deepEqual(await keysOf(at, { where: { at: time } }), ['noon']);
+    assert.deepEqual(await keysOf(slot, { where: { 'slot.at': time }, from: 1 }), ['noon']);
+    assert.deepEqual(await keysOf(at, { from: time }), ['noon', 'after']);
+    assert.deepEqual(await keysOf(at, { to: time }), ['before']);
+  }
+  assert.equal(await at.count({ where: { at: '2030-01-01T12:00:00.0001Z' } }), 0);
+  assert.equal(await at.count({ from: new Date(-8.64e15), to: new Date(8.64e15) }), 3);
+  assert.equal(await at.count({ from: '2030-01-01', to: '2030-01-02' }), 3);
+  assert.deepEqual(await keysOf(at, { prefix: '2030-01-01T12:00' }), ['noon', 'after']);
+});
+
+test('a lookup finds an older entry by its own spelling, beside the converted ones', async () => {
+  for (const time of OTHER_SPELLINGS_OF_NOON) {
+    await store.delete({ all: true });
+    await putOld({ old: { at: time, slot: { at: time }, room: 1 }, both: { reminders: [time, NOON] } });
+    await bookings.put('new', { at: NOON });
+    assert.equal((await slot.get({ 'slot.at': time, room: 1 }))?.key, 'old');
+    const { entries, cursor } = await reminder.page({ where: { reminders: time }, limit: 1 });
+    assert.deepEqual([entries.map(({ key }) => key), cursor], [['both'], null]);
+    const where = { at: time };
+    for (const order of ['ascend', 'descend']) {
+      const first = await at.page({ where, order, limit: 1 });
+      const last = await at.page({ where, order, limit: 1, cursor: first.cursor });
+      const keys = [...first.entries, ...last.entries].map(({ key }) => key);
+      assert.deepEqual([keys.sort(), last.cursor], [['new', 'old'], null]);
+    }
+    assert.deepEqual([await at.count({ where, verify: false }), await at.deleteMany({ where })], [2, 2]);
+  }
+});
+
+test('a range includes an older time in UTC that equals its start', async () => {
+  for (const time of [
+    '2030-01-01T12:00:00+00:00',
+    '2030-01-01T12:00:00.000123Z',
+    '2030-01-01T12:00',
+    '2030-01-01T12:00Z',
+  ]) {
+    await putOld({ k: { at: time } });
+    assert.deepEqual([await at.count({ from: time }), await at.count({ to: time })], [1, 0], time);
+  }
+});
+
+test('deleteMany leaves a future time whose older spelling sorts before the bound', async () => {
+  await putOld({
+    past: { at: '2030-01-01T03:00:00-08:00' },
+    future: { at: '2030-01-01T09:00:00-08:00' },
+    never: { at: new Date(8.64e15) },
+  });
+  assert.equal(await at.deleteMany({ to: new Date(NOON) }), 1);
+  await putOld({ tomorrow: { at: '2030-01-01T23:00:00-08:00' } });
+  assert.equal(await at.deleteMany({ to: '2030-01-02' }), 1);
+  assert.deepEqual(await keysOf(bookings), ['never', 'tomorrow']);
+});
+
+test('a range has every canonical time within its bounds, and no time outside them', async () => {
+  const noon = Temporal.Instant.from(NOON);
+  const instants = [-3_600e6, -1e6, -1_000, -500, 0, 500, 1_000, 1_500, 100_000, 1e6, 60e6, 3_600e6].map(
+    (microseconds) => noon.add({ microseconds }),
+  );
+  const times = instants.flatMap((instant) => [
+    instant.toString(),
+    new Date(instant.epochMilliseconds).toISOString(),
+    ...['UTC', '+01:00', '-01:00'].map((timeZone) => instant.toString({ timeZone })),
+  ]);
+  await putOld(Object.fromEntries(times.map((time) => [time, { at: time }])));
+  const isCanonical = (time) => time === new Date(time).toISOString();
+  const bound = fc.option(fc.constantFrom(...times), { nil: undefined });
+  const property = fc.asyncProperty(bound, bound, async (from, to) => {
+    const isBefore = (time, limit) => Temporal.Instant.compare(time, limit) < 0;
+    const within = [...new Set(times)].filter((time) => !(from && isBefore(time, from)) && (!to || isBefore(time, to)));
+    const found = await keysOf(at, { from, to });
+    assert.deepEqual(found.filter(isCanonical), within.filter(isCanonical));
+    assert.ok(found.every((time) => within.includes(time)));
+  });
+  await fc.assert(property, { numRuns: 150 });
+});
+
+test('verify reports each older spelling with its remedy', async () => {
+  await putOld({ old: { at: OTHER_SPELLINGS_OF_NOON[0] }, new: { at: NOON }, date: { at: '2030-01-01' } });
+  const faults = [];
+  const options = { repair: false, onFault: (fault) => faults.push(fault), onProgress() {} };
+  await checkIndex(store, await readCollection(store, 'b/'), 'at', options);
+  assert.deepEqual(
+    faults.map(({ type, key }) => [type, key]),
+    [['unsortedTime', 'old']],
+  );
+  assert.match(faults[0].message, /^at: .*toISOString.*migrate/);
+});
+
+test('the recommended schema sorts, reads back as a Date and refuses null', async () => {
+  const Time = z.union([z.date(), z.iso.datetime({ offset: true })]).pipe(z.coerce.date());
+  const typed = store.collection('t/', z.object({ at: Time }), { indexes: { at: indexes.at } });
+  await typed.put('later', { at: '2030-01-01T09:00:00-08:00' });
+  await typed.put('noon', { at: new Date(NOON) });
+  await typed.update('later', (value) => ({ ...value }));
+  assert.deepEqual(await keysOf(typed.index('at'), { from: NOON }), ['noon', 'later']);
+  assert.deepEqual((await typed.get('later')).value, { at: new Date('2030-01-01T17:00Z') });
+  for (const wrong of [null, 0, '2030-01-01T12:00:00', new Date('never')])
+    await assert.rejects(typed.put('k', { at: wrong }), { code: 'invalidValue' });
+});
