@@ -36,7 +36,7 @@ export interface BulkTarget extends QueryTarget {
   /** Whether `entryKeys` can yield a key twice. */
   readonly mayRepeat: boolean;
   /** @throws InvalidArgumentError if a bound has another type than the values with which it is compared */
-  checkBounds(query: UncheckedQuery, options: CallOptions): Promise<void>;
+  checkBounds?(query: UncheckedQuery, options: CallOptions): Promise<void>;
   /** Yields the store's keys of the entries in the range, and possibly of others. */
   entryKeys(keys: Selection, options: CallOptions): AsyncIterable<Uint8Array>;
   isInRange(entry: RawKeyValue, keys: Selection): boolean;
@@ -138,7 +138,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
   async #run(call: BulkCall): Promise<number> {
     const { query, keys, options } = call;
     const { signal, entriesPerSecond, onProgress, onInvalid } = options;
-    await this.#target.checkBounds(query, { signal });
+    await this.#target.checkBounds?.(query, { signal });
     if (keys === null) return 0;
     const body = async (transaction: OpenTransaction, batch: readonly Uint8Array[]) => {
       const outcomes: { kv: KeyValue; outcome: Outcome }[] = [];
