@@ -84,7 +84,7 @@ const WATCH = { ...REVISION, after: ['', null] };
 const CONDITION = { if: { ...NOT_UNDEFINED, values: [null] } };
 const JOB = { id: [0], group: [0], debounceKey: [0], delayMs: [0], priority: [0] };
 const KEY_BOUNDS = { from: READ_KEYS, to: READ_KEYS, prefix: READ_KEYS };
-const INDEX_BOUNDS = { from: ['', null, 0], to: ['', null, 0], prefix: ['', null] };
+const INDEX_BOUNDS = { from: ['', null], to: ['', null], prefix: ['', null] };
 const CURSOR = { cursor: ['', null] };
 /** The query of a bulk call is required, and `{ prefix: 'a' }` already narrows it. */
 const BULK = {
@@ -299,7 +299,7 @@ export const CALLS = {
   'Collection.index': [ofUsers('index'), ['name'], {}],
   'Collection.dropIndex': [ofUsers('dropIndex'), ['none', options()], { 0: [''] }],
   'Collection.in': [(store, tx) => users(store).in(tx), [null], {}],
-  'CollectionIndex.get': [ofIndex('get'), ['ada', options()], { 0: ['', 0], ...REVISION }],
+  'CollectionIndex.get': [ofIndex('get'), ['ada', options()], { 0: [''], ...REVISION }],
   'CollectionIndex.list': [ofIndex('list'), [options()], { ...INDEX_BOUNDS, ...CURSOR, ...REVISION }],
   'CollectionIndex.page': [ofIndex('page'), [options()], { ...INDEX_BOUNDS, ...CURSOR, ...REVISION }],
   'CollectionIndex.count': [ofIndex('count'), [options()], { ...INDEX_BOUNDS, ...REVISION }],
@@ -319,7 +319,7 @@ export const CALLS = {
   'CollectionInTransaction.page': [ofUsersIn('page'), [options()], { ...KEY_BOUNDS, ...CURSOR }],
   'CollectionInTransaction.count': [ofUsersIn('count'), [options()], KEY_BOUNDS],
   'CollectionInTransaction.index': [ofUsersIn('index'), ['name'], {}],
-  'IndexReader.get': [ofIndexIn('get'), ['ada', options()], { 0: ['', 0] }],
+  'IndexReader.get': [ofIndexIn('get'), ['ada', options()], { 0: [''] }],
   'IndexReader.list': [ofIndexIn('list'), [options()], { ...INDEX_BOUNDS, ...CURSOR }],
   'IndexReader.page': [ofIndexIn('page'), [options()], { ...INDEX_BOUNDS, ...CURSOR }],
   'IndexReader.count': [ofIndexIn('count'), [options()], INDEX_BOUNDS],
