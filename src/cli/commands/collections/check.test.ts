@@ -92,3 +92,11 @@ test('a collection or an index that does not exist is a usage error, and unreada
     assert.deepEqual([code, /has no index definitions/.test(stderr)], [1, true]);
   }
 });
+
+test('verify and repair report an indexed time in another spelling, and name the remedy', async () => {
+  const times = store.collection('times/', z.any(), { indexes: { at: { fields: ['at'] } } });
+  await store.put('times/old', '{"at":"2030-01-01T14:00:00+02:00"}');
+  await times.index('at').build();
+  assert.deepEqual(await faultsOf('repair times/'), [1, 'at unsortedTime old']);
+  assert.match((await cli('collection verify times/')).stdout, /'old': at: .*toISOString.*migrate/);
+});

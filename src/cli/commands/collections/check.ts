@@ -26,7 +26,8 @@ export const verify: Command = {
 Prints one line for each fault, and one for each index. Exits with 1 if it finds a fault. It writes nothing, and
 concurrent writes cause no false faults. In an index that is still building, a missing row is no fault.
 
-The command does not know the collection's schema, and compares the indexes with the stored JSON.
+The command does not know the collection's schema, and compares the indexes with the stored JSON. It also
+reports indexed times that are not spelled as by toISOString(): convert them with migrate() in your program.
 
 Example:
 
@@ -42,7 +43,7 @@ export const repair: Command = {
   flags: FLAGS,
   notes: `
 Deletes stale index rows and writes missing ones, while other writes go on. It changes no entry, so it only
-reports duplicates and values that cannot be indexed, and then exits with 1.
+reports duplicates, times in other spellings and values that cannot be indexed, and then exits with 1.
 
 It never makes an index ready: that needs the schema, and so a call of build() in your program.
 

@@ -2,17 +2,21 @@
  * Verifies or repairs an index without the collection's schema. Only the schema can show that an index is complete, so
  * this changes neither the state of an index nor the progress of its build.
  */
+import { toText } from '../../../client/kv/bytes.ts';
+import type { RawKeyValue } from '../../../client/kv/direct-reads.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
 import type { CallOptions } from '../../../client/kv/options/call-options.ts';
-import { EntryCodec } from '../entry-codec.ts';
+import { EntryCodec, jsonOrText } from '../entry-codec.ts';
 import { ANY_JSON, type IndexedCollection } from './catalog.ts';
 import { AdoptedIndexes, IndexDefinitions } from './definitions.ts';
 import type { RowFix } from './differences.ts';
 import { type BatchHandler, IndexScan, type ScannedBatch } from './index-scan.ts';
+import type { IndexLayout } from './layout.ts';
+import { unsortedTimes } from './times.ts';
 import type { IndexProblem } from './types.ts';
 
 export interface IndexFault extends Omit<IndexProblem, 'type'> {
-  readonly type: RowFix['type'] | IndexProblem['type'];
+  readonly type: RowFix['type'] | IndexProblem['type'] | 'unsortedTime';
   readonly isRepaired: boolean;
 }
 
@@ -50,7 +54,8 @@ export async function checkIndex(
     (counter: 'rows' | 'entries'): BatchHandler =>
     async (batch) => {
       if (repair && !(await scan.commit(batch))) return 'failed';
-      for (const fault of faultsOf(batch, counter, repair)) {
+      const times = counter === 'entries' ? batch.kvs.flatMap((entry) => timeFaults(index, entry)) : [];
+      for (const fault of [...faultsOf(batch, counter, repair), ...times]) {
         result.faults += 1;
         if (fault.isRepaired) result.repaired += 1;
         await onFault(fault);
@@ -75,4 +80,13 @@ function faultsOf(
     ...wrongRows.map(({ type, key, message }) => ({ type, key, message, isRepaired })),
     ...problems.map((problem) => ({ ...problem, isRepaired: false })),
   ];
+}
+
+function timeFaults(index: IndexLayout, entry: RawKeyValue): IndexFault[] {
+  return unsortedTimes(index, jsonOrText(entry)).map(({ field, message }) => ({
+    type: 'unsortedTime',
+    key: toText(index.rowValue(entry.key)),
+    message: `${field}: ${message}. Convert it with collection.migrate()`,
+    isRepaired: false,
+  }));
 }
