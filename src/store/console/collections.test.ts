@@ -192,6 +192,17 @@ test('a lookup tells the types of values apart, and explains a lookup that is no
   assert.equal((await lookUp('index=other')).status, 404);
 });
 
+test('a lookup finds a time in any spelling, and an older entry by its own', async () => {
+  await using store = await open(':memory:');
+  const visit = visitor(() => store);
+  const users = usersOf(store, 'users/');
+  await users.put('k-new', { email: '2030-01-01T12:00:00.000Z' });
+  await store.put('users/k-old', '{"email":"2031-01-01T12:00Z"}');
+  await users.index('email').build();
+  for (const [key, time] of Object.entries({ 'k-new': '2030-01-01T07:00-05:00', 'k-old': '2031-01-01T12:00Z' }))
+    assert.deepEqual((await visit(`collection?prefix=users/&index=email&value0=${time}`)).text.match(/k-\w+/g), [key]);
+});
+
 test('a page reads a bounded number of stale rows and of bytes, and the next page continues', async () => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);

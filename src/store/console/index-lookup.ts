@@ -9,6 +9,7 @@ import { KeyValue } from '../client/kv/key-value.ts';
 import { note } from '../pages/elements.ts';
 import { encodeValue, INDEXABLE, type IndexValue, isIndexable } from '../recipes/collection/indexes/encoding.ts';
 import type { IndexLayout } from '../recipes/collection/indexes/layout.ts';
+import { canonicalSpelling } from '../recipes/collection/indexes/times.ts';
 import { mayRead, type PageContext } from './context.ts';
 import { link, url } from './html.ts';
 import { prefixSpan, readSome, scanKeys } from './key-scan.ts';
@@ -58,7 +59,7 @@ export async function lookUp(
   index: IndexLayout,
   start: string,
 ): Promise<EntryPage & { readonly staleRows: number }> {
-  const values = lookupValues(context, index).map(encodeValue);
+  const values = (await withStoredSpelling(context, index, lookupValues(context, index))).map(encodeValue);
   const rowPrefix = toByteString(Buffer.from(index.rowPrefix + values.join('')));
   // The scan would leave out such rows, and the page would say that no entry matches.
   if (!mayRead(context, prefixSpan(rowPrefix)))
@@ -70,6 +71,17 @@ export async function lookUp(
   const entries = resolved.flatMap(({ entry, isStale }) => (isStale ? [] : [new KeyValue(entry)]));
   const last = resolved.length < rows.length ? resolved.at(-1)?.row : scan.last;
   return { entries, last: last?.key ?? null, staleRows: resolved.length - entries.length };
+}
+
+/** Converts times to the spelling of `toISOString()`, unless older entries have them as they were typed. */
+async function withStoredSpelling(
+  { store }: PageContext,
+  index: IndexLayout,
+  typed: (IndexValue | null)[],
+): Promise<(IndexValue | null)[]> {
+  const converted = typed.map((value) => canonicalSpelling(value) ?? value);
+  if (converted.every((value, at) => value === typed[at])) return typed;
+  return (await store.count({ prefix: index.rowPrefix + typed.map(encodeValue).join('') })) > 0 ? typed : converted;
 }
 
 function parseValue(text: string): unknown {
