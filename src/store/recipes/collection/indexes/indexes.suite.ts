@@ -37,6 +37,16 @@ export function indexTests(current: () => Store): void {
     assert.equal(await team.count({ prefix: 't' }), 5);
   });
 
+  it('a lookup of the wrong type is refused, also in a transaction', async () => {
+    const users = usersAt('typed');
+    await users.put('a', { email: '7', team: 't', age: 1 });
+    const query = { where: { team: 't' }, to: new Date() };
+    await assert.rejects(users.index('email').get(7), /must be a string/);
+    await assert.rejects(users.index('team').deleteMany(query), /must be a number/);
+    const counted = current().transact((tx) => users.in(tx).index('team').count(query));
+    await assert.rejects(counted, /must be a number/);
+  });
+
   it('an index on an array has a row for each distinct element, through writes, builds and a drop', async () => {
     const Article = z.object({ tags: z.array(z.string()), at: z.number() });
     const plain = current().collection('tagged/', Article);
