@@ -35,8 +35,6 @@ import type { UncheckedQuery } from './query-range.ts';
 export interface BulkTarget extends QueryTarget {
   /** Whether `entryKeys` can yield a key twice. */
   readonly mayRepeat: boolean;
-  /** @throws InvalidArgumentError if a bound has another type than the values with which it is compared */
-  checkBounds(query: UncheckedQuery, options: CallOptions): Promise<void>;
   /** Yields the store's keys of the entries in the range, and possibly of others. */
   entryKeys(keys: Selection, options: CallOptions): AsyncIterable<Uint8Array>;
   isInRange(entry: RawKeyValue, keys: Selection): boolean | Promise<boolean>;
@@ -46,7 +44,6 @@ export interface BulkTarget extends QueryTarget {
 type Outcome = { readonly put: EntryPut | null } | 'unchanged' | InvalidValueError;
 
 interface BulkCall {
-  readonly query: UncheckedQuery;
   readonly keys: Selection | null;
   readonly options: BulkUpdateOptions;
   /** Whether the call must remember its entries, so that it changes none twice. */
@@ -132,13 +129,12 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     const { range, options } = parseQuery(this.#target, call, query);
     requireExplicitSelection(call.name, query);
     const test = entryTest(this.#codec, options.filter, options.repair);
-    return { query, keys: range.keys, options, hasFilter: options.filter !== undefined, test };
+    return { keys: range.keys, options, hasFilter: options.filter !== undefined, test };
   }
 
   async #run(call: BulkCall): Promise<number> {
-    const { query, keys, options } = call;
+    const { keys, options } = call;
     const { signal, entriesPerSecond, onProgress, onInvalid } = options;
-    await this.#target.checkBounds(query, { signal });
     if (keys === null) return 0;
     const body = async (transaction: OpenTransaction, batch: readonly Uint8Array[]) => {
       const outcomes: { kv: KeyValue; outcome: Outcome }[] = [];

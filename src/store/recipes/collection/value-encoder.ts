@@ -20,8 +20,8 @@ export interface EncodedValue extends ParsedValue {
 
 type ValidatedText = ValidatedValue & EncodedValue;
 
-const JSON_ADVICE =
-  'Values are stored as JSON, where a Date is a string, and the schema must accept that form: in Zod, replace z.date() with z.union([z.date(), z.iso.datetime({ offset: true })]).pipe(z.coerce.date())';
+export const TIME_SCHEMA = 'z.union([z.date(), z.iso.datetime({ offset: true })]).pipe(z.coerce.date())';
+const JSON_ADVICE = `Values are stored as JSON, where a Date is a string, and the schema must accept that form: in Zod, replace z.date() with ${TIME_SCHEMA}`;
 /** How Zod, Valibot and ArkType refuse a string in place of a `Date`. */
 const EXPECTED_DATE = /expected date, received string|Expected Date but received "|must be a Date \(was (a )?string/i;
 const UNREADABLE = "a write stores the schema's output, but the schema would reject that output or change it again";
