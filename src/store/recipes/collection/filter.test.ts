@@ -238,11 +238,11 @@ test('a bulk call stores nothing that its filter has changed, and leaves no inde
   assert.equal(await byTime.count({ verify: false }), 1);
 });
 
-test('updateMany does not rewrite an entry that its filter excludes', async () => {
+test('updateMany leaves alone the entries that its filter excludes', async () => {
   const indexes = { name: { fields: ['name'] } };
   const users = store.collection('u/', z.object({ name: z.string().toLowerCase() }), { indexes });
   for (const name of ['Ada', 'Bob']) await store.put(`u/${name}`, JSON.stringify({ name }));
-  assert.equal(await users.updateMany({ filter: ({ name }) => name === 'ada' }, (user) => user), 1);
+  assert.equal(await users.updateMany({ filter: ({ name }) => name === 'ada' }, () => ({ name: 'Eve' })), 1);
   assert.equal((await store.get('u/Bob')).valueText, '{"name":"Bob"}');
 });
 
