@@ -290,6 +290,7 @@ export const CALLS = {
   'Collection.count': [ofUsers('count'), [options()], { ...KEY_BOUNDS, ...REVISION }],
   'Collection.watch': [ofUsers('watch'), [options()], { ...KEY_BOUNDS, to: [], ...WATCH }],
   'Collection.deleteMany': [ofUsers('deleteMany'), [options({ prefix: 'a' })], BULK],
+  'Collection.migrate': [ofUsers('migrate'), [same, options({ prefix: 'a' })], BULK],
   'Collection.updateMany': [ofUsers('updateMany'), [options({ prefix: 'a' }), same], BULK],
   'Collection.index': [ofUsers('index'), ['name'], {}],
   'Collection.dropIndex': [ofUsers('dropIndex'), ['none', options()], { 0: [''] }],
