@@ -27,7 +27,7 @@ const NODE_EVENTS: readonly unknown[] = ['warning', 'newListener', 'removeListen
 /** Warnings that a process emits only once. In a program's output they would make its first run differ from the others. */
 const ONCE_PER_PROCESS: readonly unknown[] = [
   ...['DeprecationWarning', 'ExperimentalWarning', 'defaultNotStored', 'lossyUpdate'],
-  ...['outsideTransaction', 'strippedField', 'suspiciousKey'],
+  ...['strippedField', 'suspiciousKey'],
 ];
 
 /** Returns the object that the program knows as `process`. */

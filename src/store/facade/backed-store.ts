@@ -13,6 +13,7 @@ import { CALL_OPTIONS, type CallOptions } from '../client/kv/options/call-option
 import { checkOptions, refuseOptions, requireFunction } from '../client/kv/options/check-options.ts';
 import { describePrefix, prefixOf, setScope } from '../client/kv/scope.ts';
 import { backgroundIterator, traced } from '../client/kv/traces.ts';
+import { asRecipe } from '../client/kv/transact/bodies.ts';
 import { asWrite } from '../client/kv/transact/outside-writes.ts';
 import { CollectionCaches } from '../recipes/collection/caches.ts';
 import { type Collection, StoredCollection } from '../recipes/collection/collection.ts';
@@ -198,7 +199,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 
   cron(name: string, pattern: string, work: (run: Run) => unknown, options: CronOptions = {}): Promise<Worker> {
     this.#checkOverlaps('cron/');
-    return cron(this, name, pattern, work, options);
+    return asRecipe(this, () => cron(this, name, pattern, work, options));
   }
 
   queues(options: ListOptions = {}): Promise<QueueStatus[]> {
@@ -210,11 +211,11 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   }
 
   triggerCron(name: string, options: CallOptions = {}): Promise<void> {
-    return triggerCron(this, name, options);
+    return asWrite(this, 'store.triggerCron()', () => triggerCron(this, name, options));
   }
 
   removeCron(name: string, options: CallOptions = {}): Promise<boolean> {
-    return removeCron(this, name, options);
+    return asWrite(this, 'store.removeCron()', () => removeCron(this, name, options));
   }
 
   rateLimiter(name: string, options: RateLimit): RateLimiter {

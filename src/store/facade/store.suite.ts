@@ -6,6 +6,7 @@ import { watchUntilRefused } from '../client/kv/compaction.fixture.ts';
 import { keysSuite } from '../client/kv/keys.suite.ts';
 import { additionSuite } from '../client/kv/transact/addition.suite.ts';
 import { largeTransactionsSuite } from '../client/kv/transact/large-transactions.suite.ts';
+import { outsideCallsSuite } from '../client/kv/transact/outside-calls.suite.ts';
 import { watchCursorsSuite } from '../client/kv/watch-cursors.suite.ts';
 import { tenantsSuite } from './namespaces/tenants.suite.ts';
 
@@ -34,6 +35,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
     watchCursorsSuite(() => store);
     additionSuite(() => store);
     largeTransactionsSuite(() => store);
+    outsideCallsSuite(() => store);
     tenantsSuite(() => store);
 
     function assertRevision(revision: number, dense: number): void {

@@ -14,6 +14,22 @@ const STEPS = {
   },
   close: () => store.close(),
   increment: (key) => store.increment(key),
+  /** Resolves with the error code of each function that writes without `tx`, and then with the sum of five deposits. */
+  async callWithoutTx() {
+    const putAfterRead = async (tx) => {
+      await tx.get('k');
+      return store.put('k', '');
+    };
+    const bodies = [() => store.put('k', ''), async () => store.queue('q').add(1), putAfterRead];
+    const codes = await Promise.all(bodies.map((body) => store.transact(body).catch(({ code }) => code)));
+    const deposit = (tx) =>
+      ['sum'].forEach(async (key) => {
+        await tx.get('k');
+        tx.put(key, String(((await store.get(key))?.json() ?? 0) + 1));
+      });
+    await Promise.all(Array.from({ length: 5 }, () => store.transact(deposit)));
+    return [...codes, (await store.get('sum')).json()];
+  },
   async putMegabytes(count) {
     for (let at = 0; at < count; at += 1) await store.put(`large/${at}`, new Uint8Array(MEGABYTE).fill(at));
   },

@@ -43,6 +43,14 @@ for (const { name, command, skip } of RUNTIMES) {
       assert.ok(/\d[\d.]+/.exec(stdout)?.[0].startsWith(name.split(' ')[1]), stdout);
     });
 
+    test("a transaction refuses its function's writes without tx, and checks its reads", async (t) => {
+      const program = project.start(t, command);
+      await program.call('open', ':memory:');
+      assert.deepEqual(await program.call('callWithoutTx'), [...Array(3).fill('invalidArgument'), 5]);
+      await program.call('close');
+      await program.end();
+    });
+
     test("the README's example prints what the README shows", async () => {
       const example = await readmeExample();
       const cwd = newPath();

@@ -19,6 +19,18 @@ import type { Clock } from '../kv/clock.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 import type { OnWatchOpen } from './endpoint.ts';
 
+/**
+ * The keys of a condition or a count that get no prefix. A transaction of a namespace uses this to check what its function
+ * has read elsewhere. The mark is not part of the wire format.
+ */
+export interface RootRange extends KeyRange {
+  readonly isOfRoot: true;
+}
+
+export function isOfRoot(range: object): boolean {
+  return 'isOfRoot' in range;
+}
+
 export class PrefixedBackend implements Backend {
   readonly clock: Clock;
   readonly isEmbedded: boolean;
@@ -163,6 +175,7 @@ export function prefixedOperation(prefix: Uint8Array, operation: Operation): Ope
 }
 
 export function prefixedRange<Range extends KeyRange>(prefix: Uint8Array, range: Range): Range {
+  if (isOfRoot(range)) return range;
   const key = prefixedKey(prefix, range.key);
   if (range.end.length === 0) return { ...range, key };
   return { ...range, key, end: isUnbounded(range.end) ? prefixEnd(prefix) : prefixedKey(prefix, range.end) };

@@ -8,6 +8,7 @@ import { InvalidArgumentError, RefusedError } from './errors.ts';
 import { op, wholeNumber } from './operations.ts';
 import { GET_OPTIONS, type GetOptions, type ReadOptions } from './options/call-options.ts';
 import { checkOptions } from './options/check-options.ts';
+import { senderFor } from './transact/checked-reads.ts';
 import { isTooLarge, nested } from './transact/commit-if.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
@@ -24,10 +25,11 @@ export async function getMany(
   if (!Array.isArray(keys)) throw new InvalidArgumentError(`keys must be an array of keys: got ${describe(keys)}`);
   const batches = inBatches(keys);
   const requested = wholeNumber(given, 'revision');
+  const sender = senderFor(store, options);
   let hasTriedAtOnce = false;
   for (;;) {
     try {
-      return await readAt(store, batches, requested, { consistency, signal });
+      return await readAt(sender, batches, requested, { consistency, signal });
     } catch (error) {
       // The revision of the first batch may be compacted before the last one is read.
       if (requested > 0 || !(error instanceof RefusedError && error.code === 'compacted')) throw error;
@@ -35,7 +37,7 @@ export async function getMany(
     if (hasTriedAtOnce) continue;
     hasTriedAtOnce = true;
     try {
-      return await readAtOnce(store, batches.flat(), { consistency, signal });
+      return await readAtOnce(sender, batches.flat(), { consistency, signal });
     } catch (error) {
       if (!isTooLarge(error)) throw error;
     }

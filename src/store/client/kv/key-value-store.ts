@@ -158,6 +158,9 @@ export interface KeyValueStore {
    * that it has read are sent with the writes, and must fit into the same request, of 1.5 MiB by default. Queues, collections and
    * topics take part through their `in(tx)`. Calls that conflict take turns.
    *
+   * A read without `tx` in `body` is checked at the commit too, unless it names a `revision` or a `consistency`. A write
+   * without `tx` is refused, and so is a read without `tx` of a key that `body` has written. See `outsideTransaction`.
+   *
    * @example
    * ```ts
    * const visits = await store.transact(async (tx) => {
@@ -168,6 +171,20 @@ export interface KeyValueStore {
    * ```
    */
   transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options?: TransactOptions): Promise<R>;
+
+  /**
+   * Runs `work` apart from the transaction whose function calls it, and resolves with its result. Its reads are not
+   * checked, and its writes are allowed: they take effect at once, even if the transaction fails, and again with each retry.
+   *
+   * @example
+   * ```ts
+   * await store.transact(async (tx) => {
+   *   await store.outsideTransaction(() => store.increment('attempts'));
+   *   tx.put('order', 'placed');
+   * });
+   * ```
+   */
+  outsideTransaction<R>(work: () => R | PromiseLike<R>): Promise<R>;
 
   /**
    * Grants a lease with a TTL of `ttlSeconds`, raised to the minimum of 2. The client renews the lease in the

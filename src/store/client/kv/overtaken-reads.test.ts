@@ -113,10 +113,11 @@ test('a transaction outlasts a compaction after each read, and still sees one mo
   const seen = [];
   await store.transact(async (tx) => {
     const first = await tx.get('k0000');
-    if (first?.valueText === 'old') await store.commit({ success: names(2).map((key) => op.put(key, 'new')) });
-    await overtake();
+    if (first?.valueText === 'old')
+      await store.outsideTransaction(() => store.commit({ success: names(2).map((key) => op.put(key, 'new')) }));
+    await store.outsideTransaction(overtake);
     const missing = await tx.get('missing');
-    await overtake();
+    await store.outsideTransaction(overtake);
     seen.push([first?.valueText, missing, (await tx.get('k0001'))?.valueText]);
   });
   assert.deepEqual(seen, [['new', null, 'new']]);

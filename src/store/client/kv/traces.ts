@@ -1,4 +1,5 @@
 import { isError } from '../../../kernel/realms.ts';
+import { leaveBodies } from './transact/bodies.ts';
 
 /**
  * The global symbol under which version 1.x of the OpenTelemetry API registers itself. Reading it directly avoids a
@@ -57,10 +58,10 @@ const globals: object & { readonly [API]?: Api } = globalThis;
 
 /**
  * Runs `work` detached from the caller's trace, for background work that outlives the caller. Store requests made by
- * `work`, or by timers that it starts, create no spans.
+ * `work`, or by timers that it starts, create no spans. Nor do they belong to a transaction whose function is the caller.
  */
 export function inBackground<T>(work: () => T): T {
-  return outsideTrace(work, true);
+  return leaveBodies(() => outsideTrace(work, true));
 }
 
 /**

@@ -5,7 +5,6 @@ import { op, positive } from '../../client/kv/operations.ts';
 import { checkOptions, requireFunction } from '../../client/kv/options/check-options.ts';
 import { describeRecipe } from '../../client/kv/scope.ts';
 import { inBackground } from '../../client/kv/traces.ts';
-import { asWrite } from '../../client/kv/transact/outside-writes.ts';
 import { warn } from '../../client/kv/warnings.ts';
 import { traceCronRun } from '../queue/job-spans.ts';
 import type { Job } from '../queue/worker/job.ts';
@@ -99,7 +98,7 @@ async function startWorker(
   if (timeoutMs !== undefined) positive(timeoutMs, 'timeoutMs');
   const lateMs = 1_000 * (startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
   const schedule = new CronSchedule(store, name, pattern, timeZone);
-  const pending = await asWrite(store, null, () => schedule.create());
+  const pending = await schedule.create();
   const label = describeRecipe(store, 'cron', name);
   if (pending === null) {
     warn('cronNeverRuns', `${label} will never run: no future time in ${timeZone} matches the pattern '${pattern}'`);

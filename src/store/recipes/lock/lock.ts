@@ -21,6 +21,7 @@ import type { CallOptions } from '../../client/kv/options/call-options.ts';
 import { asOutageOf, isOutageOf } from '../../client/kv/outage-errors.ts';
 import { keysRead, type TxnResult } from '../../client/kv/results.ts';
 import { inBackground } from '../../client/kv/traces.ts';
+import { asRecipe } from '../../client/kv/transact/bodies.ts';
 import { retryTransient } from '../retry.ts';
 import { candidateKey, encodeHolder } from './holder.ts';
 
@@ -98,9 +99,13 @@ const RECORD_MS_MAX = 250;
  * Acquires a lock, permit or leadership: grants a lease, joins the wait queue, and waits to reach the front. The lease
  * is revoked on release or failure.
  */
-export async function acquire(store: KeyValueStore, request: AcquireRequest & IfAvailable): Promise<Term | null>;
-export async function acquire(store: KeyValueStore, request: AcquireRequest): Promise<Term>;
-export async function acquire(store: KeyValueStore, request: AcquireRequest): Promise<Term | null> {
+export function acquire(store: KeyValueStore, request: AcquireRequest & IfAvailable): Promise<Term | null>;
+export function acquire(store: KeyValueStore, request: AcquireRequest): Promise<Term>;
+export function acquire(store: KeyValueStore, request: AcquireRequest): Promise<Term | null> {
+  return asRecipe(store, () => enqueueAndWait(store, request));
+}
+
+async function enqueueAndWait(store: KeyValueStore, request: AcquireRequest): Promise<Term | null> {
   const { name, value, permits, ifAvailable = false, ttlSeconds = TTL_SECONDS, signal } = request;
   const bytes = toKey(name, 'a name');
   const holder = encodeHolder({ ...store.clock.process, permits });
@@ -189,7 +194,7 @@ class HeldLock implements Term {
 
   async proclaim(value: Bytes): Promise<void> {
     const put = op.put(this.holds.key, value, { lease: this.#lease });
-    const { succeeded } = await this.#store.txn().if(this.holds).then(put).commit();
+    const { succeeded } = await asRecipe(this.#store, () => this.#store.txn().if(this.holds).then(put).commit());
     if (succeeded) return;
     await this.release();
     const error = new LeaseLostError(this.#lease.id, 'this client is no longer the leader');

@@ -9,6 +9,7 @@ import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../client/kv/options/call-options.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { keysRead } from '../../client/kv/results.ts';
+import { asRecipe } from '../../client/kv/transact/bodies.ts';
 import { keyPrefix } from '../names.ts';
 import { Permits, type RateLimit, validRateLimit } from './permits.ts';
 
@@ -156,7 +157,7 @@ class LimitedKey {
   take(signal: AbortSignal | undefined): Promise<RateLimitResult> {
     const waiter = { ...Promise.withResolvers<RateLimitResult>(), signal };
     this.#waiters.push(waiter);
-    if (!this.#isServing) void this.#serve();
+    if (!this.#isServing) void asRecipe(this.#store, () => this.#serve());
     return untilAborted(waiter.promise, signal).catch((error) => rejectForCaller(error, signal));
   }
 

@@ -106,10 +106,11 @@ export class StoredTopic<T> implements Topic<T> {
   in(transaction: Transaction): TopicInTransaction<T> {
     const open = joinTransaction(this.#store, transaction, `topic "${this.#name}"`);
     return {
-      publish: (value, surplus?: unknown, array?: unknown) => {
-        refuseOptions('in(tx).publish()', surplus, array);
-        this.#publishIn(open, value);
-      },
+      publish: (value, surplus?: unknown, array?: unknown) =>
+        open.runCall(() => {
+          refuseOptions('in(tx).publish()', surplus, array);
+          this.#publishIn(open, value);
+        }),
     };
   }
 

@@ -2,10 +2,11 @@
 import { toByteString } from '../../../api/byte-string.ts';
 import { describeKey } from '../../../api/calls/describe-key.ts';
 import type { Compare } from '../../../api/kv_pb.ts';
+import { isOfRoot } from '../../backends/prefixed.ts';
 import { toText } from '../bytes.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import { op } from '../operations.ts';
-import type { CallOptions } from '../options/call-options.ts';
+import type { ReadOptions } from '../options/call-options.ts';
 import { keysRead } from '../results.ts';
 import { inNamespace, prefixOf } from '../scope.ts';
 import { commitIf } from './commit-if.ts';
@@ -17,19 +18,19 @@ import { commitIf } from './commit-if.ts';
 export async function describeConflict(
   store: KeyValueStore,
   compares: readonly Compare[],
-  options: CallOptions,
+  options: ReadOptions,
 ): Promise<string> {
   const changed = await findChangedKey(store, compares, options).catch(() => null);
   if (changed !== null) return `, most recently over ${nameKey(store, changed)}`;
   const [first] = compares;
-  return first === undefined ? '' : `, after reading ${nameKey(store, first.key)}`;
+  return first === undefined ? '' : `, after reading ${nameKey(store, first)}`;
 }
 
 async function findChangedKey(
   store: KeyValueStore,
   compares: readonly Compare[],
-  options: CallOptions,
-): Promise<Uint8Array | null> {
+  options: ReadOptions,
+): Promise<Pick<Compare, 'key'> | null> {
   let suspects = compares;
   while (suspects.length > 1) {
     const half = suspects.slice(0, suspects.length >> 1);
@@ -37,12 +38,13 @@ async function findChangedKey(
   }
   const [failed] = suspects;
   if (failed === undefined || (await commitIf(store, [failed], [], options))) return null;
-  if (failed.end.length === 0) return failed.key;
+  if (failed.end.length === 0 || isOfRoot(failed)) return failed;
   const firstChanged = op.get(failed.key, { minModRevision: failed.modRevision, limit: 1, keysOnly: true });
   const { results } = await store.commit({ success: [{ ...firstChanged, end: failed.end }] }, options);
-  return keysRead(results[0])[0]?.key ?? null;
+  return keysRead(results[0])[0] ?? null;
 }
 
-function nameKey(store: KeyValueStore, key: Uint8Array): string {
-  return inNamespace(`the key ${describeKey(toByteString(key))}`, toText(prefixOf(store)));
+export function nameKey(store: KeyValueStore, range: Pick<Compare, 'key'>): string {
+  const prefix = isOfRoot(range) ? '' : toText(prefixOf(store));
+  return inNamespace(`the key ${describeKey(toByteString(range.key))}`, prefix);
 }

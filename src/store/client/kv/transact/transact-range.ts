@@ -5,6 +5,8 @@ import type { Compare } from '../../../api/kv_pb.ts';
 import { justAfter, type KeyRange } from '../../../api/span.ts';
 import type { KeyValue } from '../key-value.ts';
 import { compare } from '../operations.ts';
+import type { SeenSpan } from './outside-calls.ts';
+import { toRootName, toRootSpan } from './root-spans.ts';
 
 /** A buffered write in the range. `apply` returns the key as the transaction sees it, or null if it is deleted. */
 export interface OwnWrite {
@@ -17,7 +19,7 @@ export class RangeRead {
   readonly #revision: number;
   readonly #isDescending: boolean;
   /** The stored keys that the read has passed. */
-  readonly #stored: Uint8Array[] = [];
+  readonly #stored: Pick<KeyValue, 'key' | 'modRevision'>[] = [];
   /** The last key that the read has passed, or null before the first. */
   #position: string | null = null;
   #isComplete = false;
@@ -35,7 +37,7 @@ export class RangeRead {
     for await (const kv of stored) {
       const name = toByteString(kv.key);
       yield* this.#insertions(pending, name);
-      this.#stored.push(kv.key);
+      this.#stored.push({ key: kv.key, modRevision: kv.modRevision });
       this.#position = name;
       const write = pending.at(-1)?.name === name ? pending.pop() : undefined;
       const seen = write === undefined ? kv : write.apply(kv);
@@ -53,7 +55,15 @@ export class RangeRead {
     const covered = this.#covered();
     if (covered === null) return [];
     const isUnchanged = { ...compare.modRevision(covered.key).lessThan(this.#revision + 1), end: covered.end };
-    return [isUnchanged, ...this.#stored.map((key) => compare.version(key).greaterThan(0))];
+    return [isUnchanged, ...this.#stored.map(({ key }) => compare.version(key).greaterThan(0))];
+  }
+
+  /** @param view  the store or namespace of the transaction */
+  seen(view: object): SeenSpan[] {
+    const covered = this.#covered();
+    if (covered === null) return [];
+    const keys = this.#stored.map(({ key, modRevision }) => ({ name: toRootName(view, key), modRevision }));
+    return [{ span: toRootSpan(view, covered), revision: this.#revision, keys }];
   }
 
   /** Yields the pending writes that come before the key `until`, or all of them for null. */

@@ -1,15 +1,13 @@
 // Slow: the quick run omits this file.
-/** Contention, joining and the warning about outside writes. The shared suites check what `transact` commits. */
+/** Contention and joining. The shared suites check what `transact` commits. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { forever } from '../../../../../test/support/values.ts';
-import { op, open } from '../../../../exports/coterie.ts';
+import { open } from '../../../../exports/coterie.ts';
 import { calmCluster } from '../../calm.fixture.ts';
 import { collectWarnings } from '../warnings.fixture.ts';
 
 const times = (length, call) => Promise.all(Array.from({ length }, (_, index) => call(index)));
-const schema = { '~standard': { version: 1, vendor: 'test', validate: async (value) => ({ value }) } };
 
 /** Resolves with the number of runs that one increment took. */
 async function countRuns(store, key, options = {}) {
@@ -201,77 +199,10 @@ test('a slow transaction commits among quick ones of its client, also after it h
     await selling;
   }));
 
-// A warning is emitted once per process, so this test comes before those that cause one.
-test('tasks that a body only starts or wakes, reads and other stores cause no warning', async (t) => {
-  const warnings = collectWarnings(t);
-  await using store = await open(':memory:');
-  await using other = await open(':memory:');
-  const queue = store.queue('q');
-  const id = await queue.add(1);
-  const ended = Promise.withResolvers();
-  const { late } = await store.transact(async (tx) => {
-    tx.put('k', '');
-    await other.transact((otherTx) => otherTx.put('k', ''));
-    await other.put('k', '');
-    await store.transact((inner) => inner.get('k'));
-    await using _lease = await store.lease(5);
-    await using _worker = queue.work((job) => store.put('by worker', '').then(() => job.done()));
-    await queue.result(id);
-    await new Promise((resolve) => setTimeout(() => store.put('by timer', '').then(() => resolve()), 0));
-    return { late: ended.promise.then(() => store.put('late', '')) };
-  });
-  ended.resolve();
-  await late;
-  assert.deepEqual(warnings, []);
-});
-
-test('each kind of write outside the transaction gets one warning with the right call', async (t) => {
-  const warnings = collectWarnings(t);
-  await using store = await open(':memory:');
-  const queue = store.queue('q');
-  const collection = store.collection('c/', schema);
-  const claimed = Promise.withResolvers();
-  const checked = Promise.withResolvers();
-  await store.queue('held').add(1);
-  await using _worker = store.queue('held').work((job) => {
-    claimed.resolve(job);
-    return checked.promise;
-  });
-  const job = await claimed.promise;
-  const writes = [
-    [() => queue.add(1), /^queue\.add\(\).*queue\.in\(tx\)\.add\(/],
-    [() => queue.addMany([{ value: 1 }]), /in\(tx\)\.addMany\(/],
-    [() => store.topic('t').publish(1), /in\(tx\)\.publish\(/],
-    [() => collection.update('k', () => 1), /in\(tx\)\.update\(/],
-    [() => collection.put('k', 1), /in\(tx\)\.put\(/],
-    [() => collection.delete('k'), /in\(tx\)\.delete\(/],
-    [() => job.done().catch(() => {}), /job\.transact\(async/],
-    [() => store.transact((tx) => tx.put('k', '')), /nested/],
-    [() => store.increment('n', 1, { ttlMs: 1_000 }), /tx\.increment\(/],
-    [() => store.put('k', ''), /tx\.put\(/],
-    [() => store.delete('k'), /tx\.delete\(/],
-    [() => store.txn().then(op.put('k', '')).commit(), /^store\.txn\(\)/],
-  ];
-  const found = [];
-  for (const [write] of writes) {
-    await store.transact(async (tx) => {
-      await tx.get('unrelated');
-      await times(2, () => setImmediate().then(write));
-    });
-    found.push(warnings.splice(0).map(({ message }) => message));
-  }
-  checked.resolve();
-  for (const [index, [, expected]] of writes.entries()) {
-    assert.equal(found[index].length, 1, `${expected}: ${found[index]}`);
-    assert.match(found[index][0], expected);
-  }
-});
-
-test('a body that waits for a transaction on its own key does not deadlock', (t) =>
+test('a body that waits for a transaction on its own key does not deadlock', () =>
   calmCluster(async ({ store, connect }) => {
-    collectWarnings(t);
     const other = await connect('other');
-    await (await takeTurn(store, other, () => countRuns(store, 'k'))).ended;
+    await (await takeTurn(store, other, () => store.outsideTransaction(() => countRuns(store, 'k')))).ended;
     const later = Promise.withResolvers();
     const { ended } = await takeTurn(store, other, () => later.promise);
     later.resolve(countRuns(store, 'k'));

@@ -1,0 +1,46 @@
+/** Notices a function that invalidates its own reads by a write outside its transaction, and so would be retried forever. */
+import { withCallerStack } from '../caller-stack.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import type { KeyValueStore } from '../key-value-store.ts';
+import type { ReadOptions } from '../options/call-options.ts';
+import { nameKey } from './describe-conflict.ts';
+import type { Attempt } from './transact-attempt.ts';
+import { allHold } from './validate-reads.ts';
+
+/** A function that does so in this many runs in a row is taken to do so in every run. */
+const OWN_CONFLICTS_MAX = 10;
+
+/** The conflicts of one transaction with itself, over all of its runs. */
+export class OwnConflicts {
+  hasOccurred = false;
+  readonly #store: KeyValueStore;
+  readonly #options: ReadOptions;
+  #inARow = 0;
+
+  constructor(store: KeyValueStore, options: ReadOptions) {
+    this.#store = store;
+    this.#options = options;
+  }
+
+  /** @throws InvalidArgumentError if another run is pointless */
+  async afterConflict(attempt: Attempt): Promise<void> {
+    const { outside } = attempt;
+    const suspects = outside?.hasWrites ? attempt.compares().filter((each) => outside.hasWrittenTo(each)) : [];
+    const [first] = suspects;
+    // The write may have come before the read.
+    if (first === undefined || (await allHold(this.#store, suspects, this.#options))) {
+      this.#inARow = 0;
+      return;
+    }
+    this.hasOccurred = true;
+    this.#inARow += 1;
+    if (this.#inARow < OWN_CONFLICTS_MAX) return;
+    const keys = `${first.end.length === 0 ? '' : 'the range from '}${nameKey(this.#store, first)}`;
+    const problem = `the transaction cannot commit, because its function reads ${keys} and then changes it outside the transaction`;
+    const remedy =
+      'make the write part of the transaction, or move the read into store.outsideTransaction(() => …) too';
+    throw withCallerStack(
+      new InvalidArgumentError(`${problem}, as it did in ${this.#inARow} runs in a row: ${remedy}`),
+    );
+  }
+}
