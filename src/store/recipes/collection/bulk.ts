@@ -148,10 +148,11 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
       for (const kv of kvs.slice(sharedKeys.length)) {
         bytes += kv?.value.length ?? 0;
         if (kv === null) continue;
-        const match = await this.#match(call, keys, kv);
+        const match = await transaction.runFunction(() => this.#match(call, keys, kv));
         if (match === false) continue;
         if (match instanceof InvalidValueError && onInvalid === undefined) throw match;
-        outcomes.push({ kv, outcome: match === true ? await call.decide(this.#keyOf(kv), kv) : match });
+        const decide = () => call.decide(this.#keyOf(kv), kv);
+        outcomes.push({ kv, outcome: match === true ? await transaction.runFunction(decide) : match });
       }
       await this.#write(transaction, outcomes);
       return { outcomes, bytes };

@@ -192,7 +192,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     return this.#write(prepare(), async () => {
       const kv = await read();
       const inner: UpdateOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
-      const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
+      const checkedChange = (value: Output | null) => transaction.runFunction(() => change(value));
+      const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, checkedChange, repair));
       await inner.last;
       await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
     });
