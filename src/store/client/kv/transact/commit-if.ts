@@ -8,6 +8,7 @@
  */
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
+import { isOfRoot } from '../../backends/prefixed.ts';
 import { RefusedError } from '../errors.ts';
 import type { KeyValue } from '../key-value.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
@@ -69,12 +70,18 @@ export async function readIf(
 /** Returns operations that apply `writes`, and make the store refuse the whole request unless all `compares` hold. */
 export function guarded(compares: readonly Compare[], writes: readonly Operation[]): Operation[] {
   const checks = inGroups(compares, FAN_OUT).map((group) =>
-    op.txn({ compares: group, failure: [op.get(group[0].key, { revision: Number.MAX_SAFE_INTEGER })] }),
+    op.txn({ compares: group, failure: [refusedRead(group[0])] }),
   );
   const operations = [...checks, ...writes];
   if (writes.length > WRITES_MAX) return operations;
   if (writes.length <= SHALLOW_WRITES_MAX) return nested(operations);
   return nested(nested(nested(operations, DEEP_FAN_OUT), DEEP_FAN_OUT), DEEP_FAN_OUT);
+}
+
+/** It reads the key of a condition, for which the user has permission. */
+function refusedRead(condition: Compare): Operation {
+  const read = op.get(condition.key, { revision: Number.MAX_SAFE_INTEGER });
+  return { ...read, ...(isOfRoot(condition) && { isOfRoot: true }) };
 }
 
 /** Returns a shorter list with the same effect, in which each transaction has up to `fanOut` of the operations. */
