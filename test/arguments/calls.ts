@@ -153,6 +153,7 @@ export const CALLS = {
   'TxnBuilder.commit': [(store, given) => store.txn().then(op.delete('k')).commit(given), [options()], {}],
   'Store.commit': [ofStore('commit'), [options({ success: [op.delete('k')] }), options()], { 0: NOT_UNDEFINED }],
   'Store.transact': [ofStore('transact'), [(tx) => tx.delete('k'), options()], { if: NOT_UNDEFINED }],
+  'Store.outsideTransaction': [ofStore('outsideTransaction'), [work, options()], {}],
   'Store.lease': [ofStore('lease'), [5, options()], {}],
   'Store.compact': [ofStore('compact'), [2, options()], {}],
   'Store.status': [ofStore('status'), [options()], {}],
