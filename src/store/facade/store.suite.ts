@@ -355,7 +355,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       ];
       const seen = await store.transact(async (tx) => {
         const kvs = [await tx.get('changed'), await tx.get('deleted')];
-        await disturbances.shift()?.();
+        await store.outsideTransaction(() => disturbances.shift()?.());
         kvs.push(await tx.get('made'));
         tx.put('copy', kvs.map((kv) => kv?.valueText ?? '-').join(''));
         return kvs.length;

@@ -173,7 +173,7 @@ export function keysSuite(current: () => Store): void {
       await store.transact(async (tx) => {
         runs += 1;
         await Array.fromAsync(tx.range({ prefix: 'k' }, { pageSize: 200 }));
-        await changes.shift()?.();
+        await store.outsideTransaction(() => changes.shift()?.());
         tx.put('a', String(runs));
       });
       assert.equal(runs, 4);
@@ -185,7 +185,8 @@ export function keysSuite(current: () => Store): void {
     const later = ['k0', 'k2', 'k3'];
     await store.transact(async (tx) => {
       await Array.fromAsync(tx.range({ prefix: 'k' }, { limit: 1 }));
-      await store.put(later.shift() ?? assert.fail('a key beyond the limit is no conflict'), '');
+      const key = later.shift() ?? assert.fail('a key beyond the limit is no conflict');
+      await store.outsideTransaction(() => store.put(key, ''));
       tx.put('a', '');
     });
     assert.deepEqual(later, ['k3']);

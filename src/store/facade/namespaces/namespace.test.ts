@@ -193,20 +193,26 @@ test('a recipe of a closed view takes no part in the transactions of its success
   await assert.rejects(outer, { code: 'closed', message: /closed view of namespace "a\/"/ });
 });
 
-test('a write through any view of the store is a write outside the transaction', async (t) => {
+test('a write through any view of the store is a write outside the transaction', async () => {
   await using store = await open(':memory:');
   await using other = await open(':memory:');
   const [a, b] = [store.namespace('a/'), store.namespace('b/')];
-  const warnings = collectWarnings(t);
-  await a.transact(async () => void (await other.namespace('a/').put('k', '')));
-  assert.deepEqual(warnings, []);
-  await a.transact(async () => void (await b.put('k', '')));
-  await a.transact(async () => void (await store.delete('k')));
-  await store.transact(async () => void (await a.queue('q').add(1)));
-  await a.transact(async () => void (await b.transact((tx) => tx.put('k', ''))));
-  assert.deepEqual(
-    warnings.map(({ message }) => /(\S+\(\)) was called inside/.exec(message)?.[1]),
-    ['store.put()', 'store.delete()', 'queue.add()', 'transact()'],
+  await a.transact(() => other.namespace('a/').put('k', ''));
+  await assert.rejects(
+    a.transact(() => b.put('k', '')),
+    /store\.put\(\) was called inside/,
+  );
+  await assert.rejects(
+    a.transact(() => store.delete('k')),
+    /store\.delete\(\) was called inside/,
+  );
+  await assert.rejects(
+    store.transact(() => a.queue('q').add(1)),
+    /queue\.add\(\) was called inside/,
+  );
+  await assert.rejects(
+    a.transact(() => b.transact((tx) => tx.put('k', ''))),
+    /transact\(\) was called inside/,
   );
 });
 

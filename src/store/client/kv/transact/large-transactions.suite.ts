@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { op, type Store } from '../../../../exports/coterie.ts';
-import { collectWarnings } from '../warnings.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 /** They lie in several shards of the store of ranges. */
@@ -11,14 +10,13 @@ const keysOf = (length: number): string[] => Array.from({ length }, (_, at) => `
 export function largeTransactionsSuite(current: () => Store): void {
   // The larger number needs deeper nesting, and is still within the limit of a sharded store.
   for (const count of [1_024, 1_099])
-    it(`commits ${count} writes at one revision, and only if none of as many reads has changed`, async (t) => {
-      collectWarnings(t);
+    it(`commits ${count} writes at one revision, and only if none of as many reads has changed`, async () => {
       const store = current();
       const keys = keysOf(count);
       const changes = [() => store.put(keys.at(-1) ?? '', 'changed')];
       await store.transact(async (tx) => {
         const read = await Promise.all(keys.map((key) => tx.get(key)));
-        await changes.shift()?.();
+        await store.outsideTransaction(() => changes.shift()?.());
         for (const [at, key] of keys.entries()) {
           if (at === 1) tx.delete(key);
           else tx.put(key, `was ${read[at]?.valueText}`, at % 100 === 0 ? { ttlMs: HOUR_MS } : {});
@@ -51,8 +49,7 @@ export function largeTransactionsSuite(current: () => Store): void {
     assert.equal(await store.count({ prefix: 'a' }), 0);
   });
 
-  it('runs a large transaction again if a key that it read has expired with the lease that it writes', async (t) => {
-    collectWarnings(t);
+  it('runs a large transaction again if a key that it read has expired with the lease that it writes', async () => {
     const store = current();
     const lease = await store.lease(60);
     await store.put('leased', '', { lease });

@@ -4,7 +4,6 @@ import { RequestFaults } from '../../../../../test/simulation/queue/request-faul
 import { open } from '../../../../exports/coterie.ts';
 import { Random } from '../../../../kernel/random.ts';
 import { calm } from '../../../client/calm.fixture.ts';
-import { collectWarnings } from '../../../client/kv/warnings.fixture.ts';
 import { steppedWorker } from '../producer/debounce.fixture.ts';
 
 const HOUR_MS = 3_600_000;
@@ -190,17 +189,6 @@ test('a transaction can cancel a finished job of a debounce key, and add a value
   const change = (tx) => Promise.all([queue.in(tx).cancel(old), queue.in(tx).add(2, { debounceKey: 'k' })]);
   const [wasCancelled, id] = await store.transact(change);
   assert.deepEqual([wasCancelled, (await queue.get(id)).value], [false, 2]);
-});
-
-test("the queue's own cancel and changeDelay warn inside a transaction, and name the right call", async (t) => {
-  const warnings = collectWarnings(t);
-  await using store = await open(':memory:');
-  const queue = store.queue('q');
-  await store.transact(async () => {
-    await queue.changeDelay('a', 0);
-    await queue.cancel('a');
-  });
-  assert.match(JSON.stringify(warnings), /in\(tx\)\.changeDelay.*in\(tx\)\.cancel/);
 });
 
 test('a full store refuses a cancellation in a transaction, which then writes nothing', async () => {

@@ -6,7 +6,6 @@ import { seedCount } from '../../../../../test/support/seeds.ts';
 import { UnknownOutcomeError } from '../../../../exports/coterie.ts';
 import { simulate } from '../../../../exports/testing.ts';
 import { calmCluster } from '../../../client/calm.fixture.ts';
-import { collectWarnings } from '../../../client/kv/warnings.fixture.ts';
 import { retryTransient } from '../../retry.ts';
 
 const SEEDS = seedCount(2, 10);
@@ -39,7 +38,6 @@ test('the body does not run again after a commit whose response was lost', (t) =
 
 test('a delayed commit cannot apply once the body runs again, even if its reads are current again', (t) =>
   calmCluster(async ({ store }) => {
-    collectWarnings(t);
     const queue = store.queue('q', { attempts: 1 });
     let [runs, sendLate] = [0, null];
     await using _worker = queue.work((job) => {
@@ -50,7 +48,7 @@ test('a delayed commit cannot apply once the body runs again, even if its reads 
       });
       return job.transact(async (tx) => {
         runs += 1;
-        if (runs === 2) await store.delete('k').then(sendLate);
+        if (runs === 2) await store.outsideTransaction(() => store.delete('k').then(sendLate));
         await tx.get('k');
         tx.put('run', String(runs));
         return runs;

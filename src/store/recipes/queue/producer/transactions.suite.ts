@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { type Job, op, type Queue, type Store, type Transaction } from '../../../../exports/coterie.ts';
-import { collectWarnings } from '../../../client/kv/warnings.fixture.ts';
 
 /** The first three jobs are in a group, which nests their writes most deeply. The others are not due. */
 const jobs = (count: number) =>
@@ -68,8 +67,7 @@ export function transactionCases(current: () => Store): void {
     assert.deepEqual(seen, [0, 1, 2]);
   });
 
-  it('job.transact runs again after a conflict, and completes the job with its writes and result', async (t) => {
-    collectWarnings(t);
+  it('job.transact runs again after a conflict, and completes the job with its writes and result', async () => {
     const store = current();
     const queue = store.queue<number>('tx-job');
     const next = store.queue<number>('tx-next');
@@ -80,7 +78,7 @@ export function transactionCases(current: () => Store): void {
       job.transact(async (tx) => {
         await Promise.all(numbers(130).map((number) => tx.get(`tx-read/${number}`)));
         const count = await tx.increment('tx-count');
-        await changes.shift()?.();
+        await store.outsideTransaction(() => changes.shift()?.());
         next.in(tx).addMany(jobs(127));
         return count;
       }),
@@ -89,8 +87,7 @@ export function transactionCases(current: () => Store): void {
     assert.deepEqual([(await store.get('tx-count'))?.version, (await next.counts()).delayed], [1, 124]);
   });
 
-  it('job.transact commits 1,024 writes beside small completions, and leaves the job held at 20,001', async (t) => {
-    collectWarnings(t);
+  it('job.transact commits 1,024 writes beside small completions, and leaves the job held at 20,001', async () => {
     const store = current();
     const queue = store.queue<number>('tx-large', { attempts: 1 });
     const counts = [1, 30, 1_025, 200, 1];
@@ -100,7 +97,7 @@ export function transactionCases(current: () => Store): void {
       job.transact(async (tx) => {
         const keys = numbers(count - 1).map((number) => `tx-large/${job.value}/${number}`);
         const [first = 0] = await Promise.all(keys.map((key) => tx.increment(key)));
-        if (count === 1_024) await changes.shift()?.();
+        if (count === 1_024) await store.outsideTransaction(() => changes.shift()?.());
         store.queue('tx-large-next').in(tx).add(null, { group: job.id });
         return first;
       });
@@ -115,8 +112,7 @@ export function transactionCases(current: () => Store): void {
     assert.equal(await store.count({ prefix: 'tx-large/' }), 29 + 1_023 + 199);
   });
 
-  it('job.transact validates a read-only body, leaves the job held after a throw, and is fenced', async (t) => {
-    collectWarnings(t);
+  it('job.transact validates a read-only body, leaves the job held after a throw, and is fenced', async () => {
     const store = current();
     const queue = store.queue<number>('tx-fence');
     await queue.add(1);
@@ -128,7 +124,7 @@ export function transactionCases(current: () => Store): void {
       assert.equal((await queue.get(job.id))?.state, 'active');
       const read = async (tx: Transaction) => {
         const kv = await tx.get('tx-flag');
-        if (kv === null) await store.put('tx-flag', 'set');
+        if (kv === null) await store.outsideTransaction(() => store.put('tx-flag', 'set'));
         return kv?.valueText;
       };
       assert.equal(await job.transact(read), 'set');
@@ -141,7 +137,7 @@ export function transactionCases(current: () => Store): void {
     const cancelled = handleOne(queue, (job) =>
       job.transact(async (tx) => {
         tx.put('tx-fenced', '');
-        await queue.cancel(job.id);
+        await current().outsideTransaction(() => queue.cancel(job.id));
       }),
     );
     await assert.rejects(cancelled, { code: 'jobCancelled' });
