@@ -102,7 +102,9 @@ export function transact<R>(store: Namespace, callback: (work: UnitOfWork) => Pr
       const work = new UnitOfWork(tx, lock, committed.promise);
       const others = [...(enclosing.getStore() ?? [])].filter(([other]) => other !== store);
       const context = new Map(others).set(store, work);
-      return { work, result: await work.run(() => enclosing.run(context, callback, work)) };
+      // A hook's own reads of the store must not be checked, or a change to them would make the hook run twice.
+      const runCallback = () => store.outsideTransaction(() => enclosing.run(context, callback, work));
+      return { work, result: await work.run(runCallback) };
     };
     try {
       const { work, result } = await store.transact(body, { if: lock.holds });
