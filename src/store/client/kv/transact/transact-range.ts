@@ -5,7 +5,7 @@ import type { Compare } from '../../../api/kv_pb.ts';
 import { justAfter, type KeyRange } from '../../../api/span.ts';
 import type { KeyValue } from '../key-value.ts';
 import { compare } from '../operations.ts';
-import type { SeenSpan } from './outside-calls.ts';
+import type { SeenSpan } from './bodies.ts';
 import { toRootName, toRootSpan } from './root-spans.ts';
 
 /** A buffered write in the range. `apply` returns the key as the transaction sees it, or null if it is deleted. */
