@@ -25,10 +25,7 @@ const ERROR_EVENTS: readonly unknown[] = ['uncaughtException', 'unhandledRejecti
 /** Node's own listeners for these events print, or watch real signals, which they must do outside any program. */
 const NODE_EVENTS: readonly unknown[] = ['warning', 'newListener', 'removeListener'];
 /** Warnings that a process emits only once. In a program's output they would make its first run differ from the others. */
-const ONCE_PER_PROCESS: readonly unknown[] = [
-  ...['DeprecationWarning', 'ExperimentalWarning', 'defaultNotStored', 'lossyUpdate'],
-  ...['outsideTransaction', 'strippedField'],
-];
+const ONCE_PER_PROCESS: readonly unknown[] = ['DeprecationWarning', 'ExperimentalWarning'];
 
 /** Returns the object that the program knows as `process`. */
 export function processOf(program: Program): NodeJS.Process {

@@ -79,7 +79,7 @@ export class Migration {
     const { range, options } = parseQuery(target, MIGRATE, query);
     requireDefinedSelectors(MIGRATE.name, query);
     const entryKeys = range.keys === null ? [] : target.entryKeys(range.keys, { signal: options.signal });
-    return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#migrateAll(entryKeys, options));
+    return await asWrite(this.#store, 'collection.migrate()', () => this.#migrateAll(entryKeys, options));
   }
 
   async #migrateAll(entryKeys: AsyncIterable<Uint8Array> | Uint8Array[], options: MigrateOptions): Promise<number> {
@@ -124,13 +124,13 @@ export class Migration {
       outcome.matched += 1;
       try {
         const key = keyOfEntry(this.#codec.prefix, kv);
-        const value = await this.#convert(key, kv.valueText);
+        const value = await transaction.runFunction(() => this.#convert(key, kv.valueText));
         if (!isSameJsonValue(value.text, kv.valueText)) writes.push({ kv, key, value });
       } catch (error) {
         fail(kv, error);
       }
     }
-    for (const { key, value } of writes) await this.#requireRepeatable(key, value);
+    for (const { key, value } of writes) await transaction.runFunction(() => this.#requireRepeatable(key, value));
 
     await Promise.all(writes.map(({ key, value }) => this.#writer.prefetch(transaction, key, value.json)));
     for (const { kv, key, value } of writes) {
