@@ -162,6 +162,22 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   }
 
   put(given: string, value: Input, options: Omit<EntryPutOptions, 'signal'> = {}): Promise<boolean> {
+    return this.#transaction.runCall(() => this.#put(given, value, options));
+  }
+
+  delete(given: string, passed: Omit<ConditionOptions, 'signal'> = {}, surplus?: unknown): Promise<boolean> {
+    return this.#transaction.runCall(() => this.#delete(given, passed, surplus));
+  }
+
+  update(
+    given: string,
+    change: (value: Output | null) => Input | Promise<Input>,
+    options: Omit<UpdateOptions, 'signal'> = {},
+  ): Promise<void> {
+    return this.#transaction.runCall(() => this.#update(given, change, options));
+  }
+
+  #put(given: string, value: Input, options: Omit<EntryPutOptions, 'signal'>): Promise<boolean> {
     checkOptions('collection.in(tx).put()', options, PUT_OPTIONS);
     const { lease = 0n, ttlMs } = options;
     const entry = expectedEntry(options);
@@ -177,7 +193,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     return this.#write(prepare(), (put) => writeIf(this.#writer, transaction, key, put, entry));
   }
 
-  delete(given: string, passed: Omit<ConditionOptions, 'signal'> = {}, surplus?: unknown): Promise<boolean> {
+  #delete(given: string, passed: Omit<ConditionOptions, 'signal'>, surplus: unknown): Promise<boolean> {
     const options = itemOptions('collection.in(tx).delete()', passed, surplus, DELETE_OPTIONS);
     const key = entryKey(this.#codec.prefix, given);
     const entry = expectedEntry(options);
@@ -186,10 +202,10 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, entry));
   }
 
-  update(
+  #update(
     given: string,
     change: (value: Output | null) => Input | Promise<Input>,
-    options: Omit<UpdateOptions, 'signal'> = {},
+    options: Omit<UpdateOptions, 'signal'>,
   ): Promise<void> {
     requireFunction('the change of update()', change);
     checkOptions('collection.in(tx).update()', options, UPDATE_OPTIONS);

@@ -6,7 +6,7 @@
  */
 import { IndexError } from '../../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
-import { asWrite } from '../../../client/kv/transact/outside-writes.ts';
+import { asRecipe } from '../../../client/kv/transact/bodies.ts';
 import type { EntryCodec } from '../entry-codec.ts';
 import { IndexBuild } from './build.ts';
 import type { IndexDefinitions } from './definitions.ts';
@@ -28,7 +28,7 @@ export function buildIfSmall(
   const id = definitions.id + index.rowPrefix;
   const start = (): Promise<FirstBuildOutcome> =>
     build(store, codec, definitions, index).finally(() => firstBuilds.delete(id));
-  const outcome = firstBuilds.get(id) ?? asWrite(store, null, start);
+  const outcome = firstBuilds.get(id) ?? asRecipe(store, start);
   firstBuilds.set(id, outcome);
   return outcome;
 }
