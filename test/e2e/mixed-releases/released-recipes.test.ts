@@ -68,7 +68,10 @@ test('recipes beside a client of 0.10', async (t) => {
     // 0.10 leaves the markers of these two behind, and then rewrites the definitions and deletes the reserved row.
     await theirs.update('bob', (user) => ({ ...user, note: 'n' }));
     await theirs.delete('cy');
-    await old.collection('staff/', New, { indexes: { email: { fields: ['email'] } } }).index('email').build();
+    await old
+      .collection('staff/', New, { indexes: { email: { fields: ['email'] } } })
+      .index('email')
+      .build();
     await assert.rejects(theirs.index('login').build(), { code: 'indexBuildFailed', message: /'di'/ });
     assert.deepEqual(await keysBy(ours, 'login'), ['ada', 'bob', 'di']);
     await assert.rejects(ours.put('twin', { email: 'di' }), { code: 'uniqueViolation' });

@@ -111,7 +111,12 @@ class Builds {
     await workload.repeat(100, this.#end.signal, async () => {
       // Duplicates that older writers have stored fail the build of the first write.
       const isRefused = (error) => (indexes === NEW && isCoterieError(error, 'indexNotReady')) || Promise.reject(error);
-      if (!(await random.pick(calls)().then(() => false, isRefused))) this.#writes += 1;
+      if (
+        !(await random
+          .pick(calls)()
+          .then(() => false, isRefused))
+      )
+        this.#writes += 1;
     });
   }
 

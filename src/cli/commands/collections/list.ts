@@ -46,7 +46,9 @@ Example:
   },
 };
 
-type ListedIndex = Pick<StoredIndex, 'name' | 'fields' | 'unique' | 'arrayField' | 'includeMissing' | 'state'> & { readonly collection: string };
+type ListedIndex = Pick<StoredIndex, 'name' | 'fields' | 'unique' | 'arrayField' | 'includeMissing' | 'state'> & {
+  readonly collection: string;
+};
 
 function indexesOf({ prefix, indexes }: IndexedCollection): ListedIndex[] {
   return indexes.map(({ definition: { name, fields, unique, arrayField, includeMissing, state } }) => ({

@@ -1,4 +1,4 @@
-/** Bounds the prefixes of a store, and the indexes of a schema, because both can come from data. */
+/** The keys of these caches, such as prefixes and the names of fields, can come from data. */
 const KEYS_MAX = 256;
 
 export function getOrAdd<Value>(cache: Map<string, Value>, key: string, create: () => Value): Value {

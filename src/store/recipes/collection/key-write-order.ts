@@ -73,7 +73,8 @@ export class KeyWriteOrder {
       throw error;
     } finally {
       // If this write was never sent, the next must still wait for all that this one would have waited for.
-      void after(earlier?.ended, Promise.resolve()).then(sent.resolve);
+      if (earlier === undefined) sent.resolve();
+      else void earlier.ended.then(sent.resolve);
       ended.resolve();
     }
   }

@@ -5,6 +5,7 @@
  * A shape is part of the stored format: the first hexadecimal digits of the SHA-256 of the sorted names.
  */
 import { createHash } from 'node:crypto';
+import { getOrAdd } from '../bounded-cache.ts';
 import { fieldOf, objectsAround } from './field-paths.ts';
 import type { StoredIndex } from './stored-index.ts';
 
@@ -13,6 +14,9 @@ const SHAPES_MAX = 128;
 /** Stands for all shapes that did not fit. */
 const OTHER_SHAPES = 'other';
 const DIGITS = 10;
+
+/** A write needs the shape of its entry several times. */
+const hashes = new Map<string, string>();
 
 /** Returns null if the entry has every indexed field, and so needs no marker. */
 export function shapeOf({ fields, shapes = [] }: StoredIndex, json: unknown): string | null {
@@ -24,7 +28,7 @@ export function shapeOf({ fields, shapes = [] }: StoredIndex, json: unknown): st
       for (const name of Object.keys(object)) names.add(`${object[name] === null ? '-' : '+'}${start}${name}`);
   }
   const text = JSON.stringify([...names].sort());
-  const shape = createHash('sha256').update(text).digest('hex').slice(0, DIGITS);
+  const shape = getOrAdd(hashes, text, () => createHash('sha256').update(text).digest('hex').slice(0, DIGITS));
   if (shapes.includes(shape)) return shape;
   return shapes.length >= SHAPES_MAX || shapes.includes(OTHER_SHAPES) ? OTHER_SHAPES : shape;
 }

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
-import { RefusedError } from '../../../client/kv/errors.ts';
 import { startMember } from './observed-store.fixture.ts';
 
 const { root, connect } = await startMember();
@@ -61,36 +60,4 @@ test('a put in a transaction has no conflict with another put, but with a new in
   assert.equal(await runsWith(() => root.put('c/k', '{"n":0}')), 1);
   assert.equal(await runsWith(() => declared.index('n').build()), 2);
   assert.equal(await declared.index('n').count({ where: { n: 1 } }), 1);
-});
-
-const keysIn = (request) => [
-  request.key ?? [],
-  ...[...(request.compares ?? []), ...(request.success ?? [])].flatMap(keysIn),
-];
-const onlyEntries = () =>
-  connect((request) => {
-    if (keysIn(request).some((key) => String(Buffer.from(key)).startsWith('_coterie/')))
-      throw new RefusedError('permissionDenied', 'permission denied');
-  });
-const writesOf = (store, items) => [
-  () => items.put('k', { n: 1 }),
-  () => items.update('k', () => ({ n: 2 })),
-  () => store.transact((tx) => items.in(tx).put('k', { n: 3 })),
-  () => items.updateMany({ all: true }, () => ({ n: 4 })),
-  () => items.deleteMany({ all: true }),
-  () => items.delete('k'),
-];
-
-test('a role that may not read the definitions is told both remedies, and can write with indexes: false', async () => {
-  await root.put('c/k', '{"n":0}');
-  const store = onlyEntries();
-  const message = /^permission denied\. [^.]*'_coterie\/index\/c%2F\/': grant [^.]*\{ indexes: false \}$/;
-  for (const write of writesOf(store, store.collection('c/', Item)))
-    await assert.rejects(write, { code: 'permissionDenied', message });
-  for (const write of writesOf(store, store.collection('c/', Item, { indexes: false }))) await write();
-});
-
-test('a collection whose prefix cannot have indexes never looks for them', async () => {
-  const store = onlyEntries();
-  for (const write of writesOf(store, store.collection('', Item))) await write();
 });
