@@ -35,8 +35,6 @@ import type { UncheckedQuery } from './query-range.ts';
 export interface BulkTarget extends QueryTarget {
   /** Whether `entryKeys` can yield a key twice. */
   readonly mayRepeat: boolean;
-  /** @throws InvalidArgumentError if a bound has another type than the values with which it is compared */
-  checkBounds(query: UncheckedQuery, options: CallOptions): Promise<void>;
   /** Yields the store's keys of the entries in the range, and possibly of others. */
   entryKeys(keys: Selection, options: CallOptions): AsyncIterable<Uint8Array>;
   isInRange(entry: RawKeyValue, keys: Selection): boolean | Promise<boolean>;
@@ -46,7 +44,6 @@ export interface BulkTarget extends QueryTarget {
 type Outcome = { readonly put: EntryPut | null } | 'unchanged' | InvalidValueError;
 
 interface BulkCall {
-  readonly query: UncheckedQuery;
   readonly keys: Selection | null;
   readonly options: BulkUpdateOptions;
   /** Whether the call must remember its entries, so that it changes none twice. */
@@ -112,7 +109,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
         const changed = await change(value as Output, key); // null only if the schema accepts that
         if (changed !== undefined) return changed;
         throw new InvalidArgumentError(
-          `the function of updateMany() must return the new value of '${kv.keyText}': got undefined. To leave an entry as it is, exclude it with the option "filter"`,
+          `the function of updateMany() must return the new value of '${kv.keyText}': got undefined. To leave an entry as it is, return the value that the function was given`,
         );
       };
       try {
@@ -132,13 +129,12 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     const { range, options } = parseQuery(this.#target, call, query);
     requireExplicitSelection(call.name, query);
     const test = entryTest(this.#codec, options.filter, options.repair);
-    return { query, keys: range.keys, options, hasFilter: options.filter !== undefined, test };
+    return { keys: range.keys, options, hasFilter: options.filter !== undefined, test };
   }
 
   async #run(call: BulkCall): Promise<number> {
-    const { query, keys, options } = call;
+    const { keys, options } = call;
     const { signal, entriesPerSecond, onProgress, onInvalid } = options;
-    await this.#target.checkBounds(query, { signal });
     if (keys === null) return 0;
     const body = async (transaction: OpenTransaction, batch: readonly Uint8Array[]) => {
       const outcomes: { kv: KeyValue; outcome: Outcome }[] = [];
@@ -149,7 +145,10 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
         const match = await this.#match(call, keys, kv);
         if (match === false) continue;
         if (match instanceof InvalidValueError && onInvalid === undefined) throw match;
-        outcomes.push({ kv, outcome: match === true ? await call.decide(this.#keyOf(kv), kv) : match });
+        outcomes.push({
+          kv,
+          outcome: match === true ? await call.decide(keyOfEntry(this.#codec.prefix, kv), kv) : match,
+        });
       }
       await this.#write(transaction, outcomes);
       return { outcomes, bytes };
@@ -184,19 +183,21 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
 
   async #write(transaction: OpenTransaction, outcomes: readonly { kv: KeyValue; outcome: Outcome }[]): Promise<void> {
     const writes = outcomes.flatMap(({ kv, outcome }) =>
-      outcome === 'unchanged' || outcome instanceof InvalidValueError ? [] : [{ key: this.#keyOf(kv), ...outcome }],
+      outcome === 'unchanged' || outcome instanceof InvalidValueError
+        ? []
+        : [{ key: keyOfEntry(this.#codec.prefix, kv), ...outcome }],
     );
     await this.#writer.writeMany(transaction, writes);
   }
 
-  #keyOf({ key, keyText }: KeyValue): string {
-    if (isSameKey(toKey(keyText), key)) return keyText.slice(this.#codec.prefix.length);
-    throw new InvalidValueError(keyText, [{ message: 'the key is not valid UTF-8: delete it with store.delete()' }]);
-  }
-
   #invalidEntry(kv: KeyValue): Entry<unknown> {
-    return { key: this.#keyOf(kv), value: jsonOrText(kv), revision: kv.modRevision };
+    return { key: keyOfEntry(this.#codec.prefix, kv), value: jsonOrText(kv), revision: kv.modRevision };
   }
+}
+
+export function keyOfEntry(prefix: string, { key, keyText }: KeyValue): string {
+  if (isSameKey(toKey(keyText), key)) return keyText.slice(prefix.length);
+  throw new InvalidValueError(keyText, [{ message: 'the key is not valid UTF-8: delete it with store.delete()' }]);
 }
 
 /** Other libraries take options such as a limit after the query. To ignore them would change more than was meant. */
@@ -207,13 +208,18 @@ function refuseExtraArgument({ name }: QueryCall, extra: unknown): void {
   );
 }
 
-/** A missing variable must not widen a delete, as `{ to: undefined }`, `{ filter: undefined }` or `{ prefix: '' }` would. */
-function requireExplicitSelection(call: string, query: UncheckedQuery & BulkOptions): void {
+/** A missing variable must not widen a bulk call, as `{ to: undefined }` or `{ filter: undefined }` would. */
+export function requireDefinedSelectors(call: string, query: UncheckedQuery): void {
   for (const name of [...SELECTORS, 'filter'] as const)
     if (name in query && (query[name] === undefined || query[name] === null))
       throw new InvalidArgumentError(
         `in ${call}(), "${name}" is ${query[name]}: give it a value, or leave it out to select without it`,
       );
+}
+
+/** Nor must an empty variable, as in `{ prefix: '' }`. */
+function requireExplicitSelection(call: string, query: UncheckedQuery & BulkOptions): void {
+  requireDefinedSelectors(call, query);
   const { all = false, from = '', to, prefix = '', where = {} } = query;
   const hasFields = isFields(where) && Object.keys(where).length > 0;
   if (all || from !== '' || to !== undefined || prefix !== '' || hasFields) return;

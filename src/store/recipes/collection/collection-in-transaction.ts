@@ -18,6 +18,7 @@ import type { IndexDefinitions } from './indexes/definitions.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { IndexReader } from './indexes/types.ts';
 import { keyOrdering } from './key-ordering.ts';
+import type { OverlapGuard } from './overlap-guard.ts';
 import {
   type EntryCountOptions,
   type FilterOptions,
@@ -28,7 +29,13 @@ import {
 } from './queries.ts';
 import type { Bounds } from './query-range.ts';
 import { type ReadScope, transactionReader } from './snapshot.ts';
-import { type ConditionOptions, type EntryPutOptions, expectedEntry, type UpdateOptions } from './write-options.ts';
+import {
+  type ConditionOptions,
+  type EntryPutOptions,
+  expectedEntry,
+  expiryOfUpdate,
+  type UpdateOptions,
+} from './write-options.ts';
 
 type ListOptions<Output> = Bounds & PageOptions & FilterOptions<Output> & Pick<TransactionRangeOptions, 'pageSize'>;
 
@@ -86,6 +93,7 @@ const PUT_OPTIONS: OptionTypes<Omit<EntryPutOptions, 'signal'>> = {
 const UPDATE_OPTIONS: OptionTypes<Omit<UpdateOptions, 'signal'>> = {
   ttlMs: 'number',
   lease: 'custom',
+  keepTtl: 'boolean',
   repair: 'function',
 };
 const LIST = keyListCall('collection.in(tx).list', { pageSize: 'number' });
@@ -99,10 +107,12 @@ const orderInUpdate = new AsyncLocalStorage<UpdateOrder>();
 export class JoinedCollection<Input, Output, Indexes> implements CollectionInTransaction<Input, Output, Indexes> {
   readonly deleteMany: () => never = refuseBulkCall;
   readonly updateMany: () => never = refuseBulkCall;
+  readonly migrate: () => never = refuseBulkCall;
   readonly #transaction: OpenTransaction;
   readonly #codec: EntryCodec<Input, Output>;
   readonly #writer: EntryWriter;
   readonly #definitions: IndexDefinitions;
+  readonly #overlaps: OverlapGuard;
   readonly #scope: ReadScope = {
     optionTypes: {},
     open: () => this.#order().last.then(() => this.#transaction.view().then(transactionReader)),
@@ -114,18 +124,20 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     codec: EntryCodec<Input, Output>,
     writer: EntryWriter,
     definitions: IndexDefinitions,
+    guard: OverlapGuard,
   ) {
     this.#transaction = transaction;
     this.#codec = codec;
     this.#writer = writer;
     this.#definitions = definitions;
+    this.#overlaps = guard;
   }
 
   get(key: string, surplus?: unknown, array?: unknown): Promise<Entry<Output> | null> {
     refuseOptions('collection.in(tx).get()', surplus, array);
     const { prefix } = this.#codec;
     return this.#read(async () => {
-      const kv = await this.#transaction.get(prefix + entryKey(prefix, key, 'read'));
+      const kv = await this.#transaction.get(prefix + entryKey(prefix, key));
       return kv && this.#codec.read(kv);
     });
   }
@@ -153,10 +165,11 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     checkOptions('collection.in(tx).put()', options, PUT_OPTIONS);
     const { lease = 0n, ttlMs } = options;
     const entry = expectedEntry(options);
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const transaction = this.#transaction;
     const prepare = async (): Promise<EntryPut> => {
       const put = { ...(await this.#codec.encode(key, value)), expiry: { lease, ttlMs } };
+      this.#overlaps.checkWrite(key, put);
       const fetched = entry === undefined ? null : this.#writer.read(transaction, key, put);
       await Promise.all([fetched, this.#writer.prefetch(transaction, key, put.json)]);
       return put;
@@ -166,8 +179,9 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
 
   delete(given: string, passed: Omit<ConditionOptions, 'signal'> = {}, surplus?: unknown): Promise<boolean> {
     const options = itemOptions('collection.in(tx).delete()', passed, surplus, DELETE_OPTIONS);
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const entry = expectedEntry(options);
+    this.#overlaps.checkWrite(key, null);
     const fetched = this.#writer.read(this.#transaction, key, null);
     return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, entry));
   }
@@ -179,9 +193,10 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   ): Promise<void> {
     requireFunction('the change of update()', change);
     checkOptions('collection.in(tx).update()', options, UPDATE_OPTIONS);
-    const { lease = 0n, ttlMs, repair } = options;
+    const { repair } = options;
+    const expiryOf = expiryOfUpdate(options);
     const transaction = this.#transaction;
-    const key = entryKey(this.#codec.prefix, given, 'write');
+    const key = entryKey(this.#codec.prefix, given);
     const read = () => this.#writer.read(transaction, key, null);
     const isWaiting = this.#order().pending > 0;
     const prepare = async (): Promise<void> => {
@@ -194,7 +209,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
       const inner: UpdateOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
       const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
       await inner.last;
-      await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
+      this.#overlaps.checkWrite(key, encoded);
+      await this.#writer.write(transaction, key, { ...encoded, expiry: expiryOf(transaction, kv) });
     });
   }
 
@@ -235,6 +251,6 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
 
 function refuseBulkCall(): never {
   throw new InvalidArgumentError(
-    'deleteMany() and updateMany() cannot be part of a transaction: call them after it, or list the entries and change each one',
+    'deleteMany(), updateMany() and migrate() cannot be part of a transaction: call them after it, or list the entries and change each one',
   );
 }

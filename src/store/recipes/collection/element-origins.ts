@@ -1,85 +1,64 @@
-/** Follows the array elements of an update's argument through the function, which may move, copy or mutate them. */
-import { isDeepStrictEqual } from 'node:util';
-import { sourcesOf } from './element-matching.ts';
-import { asArray, contains, type Fields, isFields, isPrimitive, isSame, ownField } from './json-parts.ts';
+/** Finds the element of a stored array from which each element of an update's result comes. */
+import { equalsJson, isFields, ownField, snapshot } from './json-parts.ts';
+import { allParts, type StoredPart } from './stored-parts.ts';
 
-/** Marks an array element with its `Origin`. Spreading the element copies the mark, and JSON omits it. */
-const ORIGIN = Symbol('origin');
+type Origins = (StoredPart | undefined)[];
 
-/** A part of the value before the change: as it is stored, and as the schema's output. */
-export interface Origin {
-  readonly stored: unknown;
-  readonly before: unknown;
+/**
+ * An element comes from the one that it is or spreads, or else whose `id` it has, or else that it equals. Any other is new.
+ * Returns null if that leaves open where a value belongs that the function cannot see.
+ * @param followed  the origins that are certain
+ */
+export function originsOf(stored: readonly StoredPart[], after: readonly unknown[], followed: Origins): Origins | null {
+  const byId = Map.groupBy(stored, ({ seen }) => idOf(seen));
+  const hasOwnId = (element: unknown): boolean =>
+    idOf(element) !== undefined && byId.get(idOf(element))?.[1] === undefined;
+  const certain = followed.map(
+    (origin, at) => origin ?? (hasOwnId(after[at]) ? byId.get(idOf(after[at]))?.[0] : undefined),
+  );
+  const origins = withEqualElements(stored, after, certain);
+  if (origins === null) return null;
+
+  // The function may have rebuilt and changed an element that seems gone. It could then also equal another one by chance.
+  const gone = [...new Set(stored).difference(new Set(origins))].filter(({ seen }) => isFields(seen));
+  const hasNew = origins.some((origin, at) => origin === undefined && isFields(after[at]) && !hasOwnId(after[at]));
+  const moved = origins.filter((origin, at) => origin !== certain[at] && origin !== stored[at]);
+  return hasNew && gone.length > 0 && [...gone, ...moved].some(hidesValues) ? null : origins;
 }
 
-type Marked = Fields & { readonly [ORIGIN]?: Origin };
-
-export class ElementOrigins {
-  /** An unmarked copy of the argument, which the function cannot mutate. */
-  readonly before: unknown;
-  /** The objects that every run of the schema returns, as with `catch(UNKNOWN)`. They must get no mark. */
-  readonly constants: Set<unknown> = new Set();
-  readonly #json: unknown;
-  readonly #argument: unknown;
-  readonly #origins = new Map<unknown, Origin>();
-
-  /** `argument` and `second` are the outputs of two runs of the schema on `json`. */
-  constructor(json: unknown, argument: unknown, second: unknown) {
-    this.#json = json;
-    this.#argument = argument;
-    this.before = this.#equalCopy(json, argument, second);
+function withEqualElements(stored: readonly StoredPart[], after: readonly unknown[], certain: Origins): Origins | null {
+  const origins = [...certain];
+  const candidates = Map.groupBy(new Set(stored).difference(new Set(certain)), ({ seen }) => contentsOf(seen));
+  const unmatched = origins.keys().filter((at) => origins[at] === undefined);
+  for (const [contents, positions] of Map.groupBy(unmatched, (at) => contentsOf(snapshot(after[at])))) {
+    const equal = new Set<StoredPart | undefined>(candidates.get(contents));
+    const haveStayed = stored.length === after.length && positions.every((at) => equal.has(stored[at]));
+    const chosen = haveStayed ? positions.map((at) => stored[at]) : [...equal];
+    // Nothing shows which of the elements that look alike have been removed.
+    if (chosen.length > positions.length && chosen.some(hidesValues) && differ(chosen)) return null;
+    for (const [nth, at] of positions.entries()) origins[at] = chosen[nth];
   }
-
-  /** Remembers the elements, and marks those that cannot be stored as they are. Call this before the function. */
-  follow(isIdempotent: boolean): void {
-    this.#follow(this.#json, this.before, this.#argument, isIdempotent ? contains : isSame);
-  }
-
-  of(element: unknown): Origin | undefined {
-    const marked: Marked | null = isFields(element) ? element : null;
-    return this.#origins.get(element) ?? marked?.[ORIGIN];
-  }
-
-  #follow(stored: unknown, before: unknown, value: unknown, isStorable: typeof contains): void {
-    if (this.constants.has(value)) return;
-    if (isFields(stored) && isFields(before) && isFields(value)) {
-      for (const [name, part] of Object.entries(value)) this.#follow(stored[name], before[name], part, isStorable);
-    } else if (Array.isArray(stored) && Array.isArray(before) && Array.isArray(value)) {
-      for (const [at, source] of sourcesOf(stored, value).entries()) {
-        const element: unknown = value[at];
-        if (source === undefined || this.constants.has(element)) continue;
-        this.#follow(source, before[at], element, isStorable);
-        if (!isFields(element) && !Array.isArray(element)) continue;
-        const origin = { stored: source, before: before[at] };
-        this.#origins.set(element, origin);
-        if (isFields(element) && !isStorable(element, source)) Reflect.set(element, ORIGIN, origin);
-      }
-    }
-  }
-
-  /** Makes `second` equal to `first` where a fallback is generated, and independent where it is a constant. */
-  #equalCopy(stored: unknown, first: unknown, second: unknown): unknown {
-    if (isPrimitive(first)) return stored === undefined ? second : first;
-    if (first === second) {
-      this.constants.add(first);
-      return cloneIfPossible(first);
-    }
-    if (isPrimitive(stored) || isPrimitive(second)) return second;
-    const sources = Array.isArray(first) ? sourcesOf(asArray(stored), first) : null;
-    for (const [name, part] of Object.entries(Object(first))) {
-      const other: unknown = Object(second)[name];
-      const copy = this.#equalCopy(sources ? sources[Number(name)] : ownField(stored, name), part, other);
-      if (copy !== other) Reflect.set(Object(second), name, copy);
-    }
-    return second;
-  }
+  return origins;
 }
 
-function cloneIfPossible<T>(value: T): T {
-  try {
-    const clone = structuredClone(value);
-    return isDeepStrictEqual(clone, value) ? clone : value;
-  } catch {
-    return value;
-  }
+function hidesValues(part: StoredPart | undefined): boolean {
+  if (part === undefined) return false;
+  const hasRoundedNumber = !equalsJson(part.json, part.stored);
+  return hasRoundedNumber || allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback');
+}
+
+function differ(parts: Origins): boolean {
+  return new Set(parts.map((part) => JSON.stringify(part?.stored))).size > 1;
+}
+
+function idOf(element: unknown): string | undefined {
+  return contentsOf(snapshot(ownField(element, 'id')));
+}
+
+/** Serializes a snapshot, whatever the order of its fields. */
+function contentsOf(value: unknown): string | undefined {
+  return JSON.stringify(value, (_, part) => {
+    if (typeof part === 'bigint') return `${part}n`;
+    return isFields(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part;
+  });
 }

@@ -90,32 +90,6 @@ test('an output is stored even if it is a fallback, a limit or nothing', async (
   }
 });
 
-test('a lone bound stays within its type, and warns if the index has others beyond it or only others', async (t) => {
-  const collection = open(z.object({ a: z.unknown().optional() }), { a: { fields: ['a'], includeMissing: true } });
-  const index = collection.index('a');
-  const check = async (query, expected, isWarned) => {
-    for (const count of [
-      async () => (await index.page(query)).entries.length,
-      () => index.count({ ...query, verify: false }),
-      () => store.transact((tx) => collection.in(tx).index('a').count(query)),
-    ]) {
-      const warnings = collectWarnings(t);
-      assert.deepEqual([await count(), codes(warnings)], [expected, isWarned ? ['indexBoundType'] : []]);
-    }
-  };
-  for (const a of [null, 1, 2]) await collection.put(`${a}`, { a });
-  await check({ to: 2 }, 1, false);
-  await check({ from: 3 }, 0, false);
-  await check({ to: new Date() }, 0, true);
-  await check({ from: new Date() }, 0, true);
-  await collection.put('text', { a: 'x' });
-  await check({ from: 2 }, 1, true);
-  await check({ to: 1 }, 0, false);
-  await check({ from: 2, to: 'y' }, 2, false);
-  const warnings = collectWarnings(t);
-  assert.deepEqual([await index.deleteMany({ from: 0 }), codes(warnings)], [2, ['indexBoundType']]);
-});
-
 const OldStatus = z.enum(['due', 'paid']).catch('due');
 
 test('an update keeps an indexed value for which its schema has only a fallback', async () => {
