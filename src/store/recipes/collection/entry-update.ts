@@ -36,18 +36,21 @@ const UNCLEAR =
 const UNCLEAR_ADVICE =
   'Change an array element as in { ...element }, or update the entry with the newest schema. To discard those values, use put() or migrate()';
 
-/** @param output  what the schema makes of `text` */
+/**
+ * @param output  what the schema makes of `text`
+ * @param change  null to change nothing, but still store the defaults and replace the renamed fields
+ */
 export async function updateEntry(
   encoder: ValueEncoder,
   text: string,
   output: unknown,
-  change: (value: unknown) => Promise<unknown>,
+  change: ((value: unknown) => Promise<unknown>) | null,
 ): Promise<EncodedValue> {
   const { forms } = encoder;
   const [json, exact] = [JSON.parse(text), parseExactly(text)];
   const computed = await forms.computedFields(json, output);
   if (exact === null && computed.size === 0 && (equalsJson(json, output) || equalsJson(json, snapshot(output))))
-    return await encoder.encode(await encoder.validate(await change(output)));
+    return await encoder.encode(await encoder.validate(change === null ? output : await change(output)));
 
   const root = storedParts(json, exact, output, computed);
   await classify(forms.parse, root);
@@ -58,8 +61,8 @@ export async function updateEntry(
       'value' in (await forms.of({ given: json, json, output }, encoder.isIndexed)));
 
   const merge = new ThreeWayMerge(root, exact);
-  const returned = await change(merge.argument);
-  if (merge.isUntouched(root, returned)) return { text, json, output };
+  const returned = change === null ? merge.argument : await change(merge.argument);
+  if (change !== null && merge.isUntouched(root, returned)) return { text, json, output };
   const changed = differences(root.seen, snapshot(returned));
   const update = new EntryUpdate(encoder, root, merge, computed, changed);
   // An old name must not stay behind if the function has changed the value that it had.
