@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
 import { z } from 'zod';
-import { collectWarnings } from '../../../client/kv/warnings.fixture.ts';
 import { EmbeddedBackend } from '../../../embedded/member/embedded.ts';
 import { BackedStore } from '../../../facade/backed-store.ts';
 import { outliving } from '../../embedded.fixture.ts';
@@ -22,7 +21,6 @@ beforeEach(() => other.delete({ all: true }));
 
 const open = (schema, indexes) => store.collection('c/', schema, { indexes });
 const stored = async (key) => (await store.get(`c/${key}`)).json();
-const codes = (warnings) => warnings.map(({ code }) => code);
 const keysOf = (entries) => Array.fromAsync(entries, ({ key }) => key);
 const onA = { a: { fields: ['a'] } };
 const uniqueA = { a: { fields: ['a'], unique: true } };

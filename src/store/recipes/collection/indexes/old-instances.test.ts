@@ -83,6 +83,8 @@ for (const library of ['zod', 'valibot', 'arktype']) {
       await assert.rejects(old.put('twin', { n: 0, old: value }), { code: 'uniqueViolation' });
       await assert.rejects(current.put('twin', { n: 0, a: value }), { code: 'uniqueViolation' });
     }
+    await current.index('a').build();
+    assert.deepEqual((await root.get('c/old')).json(), { n: 0, a: 'y' });
   });
 }
 
@@ -120,6 +122,15 @@ test('a nested default applies where the schema fills it in, and not to null or 
   for (const [key, value] of Object.entries({ none: {}, null: { in: { city: null } }, old: { n: 2, in: {} } }))
     await old.put(key, { n: 1, ...value });
   await assert.rejects(old.put('twin', { n: 1, in: {} }), { code: 'uniqueViolation' });
+  assert.deepEqual(await keysOf(current.index('a').list()), ['new', 'old']);
+});
+
+test('the default of a whole object is found and stays unique', async () => {
+  const schema = Old.extend({ in: z.object({ city: z.string() }).default({ city: 'x' }) });
+  const current = open(schema, { a: { fields: ['in.city', 'n'], unique: true } });
+  await current.put('new', { n: 1 });
+  await open(Old).put('old', { n: 2 });
+  await assert.rejects(open(Old).put('twin', { n: 1 }), { code: 'uniqueViolation' });
   assert.deepEqual(await keysOf(current.index('a').list()), ['new', 'old']);
 });
 
@@ -162,6 +173,24 @@ test('an old write is refused if only the new schema can compute its unique valu
   await assert.rejects(old.put('twin', { title: 't' }), { code: 'invalidValue', message: /compute this field/ });
 });
 
+test('a build stores the fallback of a missing indexed field, and keeps the other fields', async () => {
+  const current = open(Old.extend({ a: z.string().catch('m'), b: z.enum(['known']).catch('known') }), onA);
+  await current.put('first', { n: 0 });
+  await open(z.any()).put('k', { n: 0, b: 'newer' });
+  assert.equal(await current.index('a').count({ where: { a: 'm' } }), 2);
+  await current.index('a').build();
+  assert.deepEqual([(await root.get('c/k')).json(), await markerCount()], [{ n: 0, b: 'newer', a: 'm' }, 0]);
+});
+
+test('a migration stores the generated defaults of more than 1,000 entries of a unique index', async () => {
+  const current = open(Old.extend({ a: z.string().default(() => crypto.randomUUID()) }), uniqueAN);
+  await current.put('first', { n: 0 });
+  await putMany(open(Old), 1_001, (n) => ({ n }));
+  await assert.rejects(current.put('second', { n: 0 }), { code: 'indexNotReady' });
+  assert.equal(await current.migrate((stored) => stored), 1_001);
+  assert.deepEqual([await current.index('a').count(), await markerCount()], [1_002, 0]);
+});
+
 test('a build forgets a default that the schema no longer has', async () => {
   await open(New, uniqueAN).put('first', { n: 0 });
   const current = open(Old.extend({ a: z.string().optional() }), uniqueAN);
@@ -188,7 +217,7 @@ test('lookups are refused above 1,000 entries without their default, until a bui
   await current.put('first', { n: -1 });
   await putMany(open(Old), 1_001, (n) => ({ n }));
   await assert.rejects(index.count(), { code: 'indexNotReady', message: /migrate\(.*build\(\)/ });
-  await current.update('k0', (value) => value);
+  await current.put('k0', { n: 0 });
   assert.equal(await index.count(), 1_002);
   await index.build();
   assert.deepEqual([await index.count(), await markerCount(), (await definition()).shapes], [1_002, 0, undefined]);
