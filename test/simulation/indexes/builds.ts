@@ -100,7 +100,10 @@ class Builds {
     const calls = [
       () => users.put(key(), this.#someUser()),
       () => users.put(key(), this.#someUser(), { ttlMs: 500 }),
-      () => users.update(key(), (user) => ({ ...(user ?? this.#someUser()), isActive: !user?.isActive })),
+      () =>
+        users.update(key(), (user) => ({ ...(user ?? this.#someUser()), isActive: !user?.isActive }), {
+          keepTtl: random.chance(0.5),
+        }),
       () => users.delete(key()),
       () => plain.put(key(), this.#someUser()),
       () => plain.delete(key()),

@@ -143,7 +143,10 @@ class Rollout {
     const key = this.#workload.someKey();
     const calls = [
       () => users.put(key, someUser()),
-      () => users.update(key, (user) => ({ ...(user ?? someUser()), ...this.#workload.someTagsAndDue() })),
+      () =>
+        users.update(key, (user) => ({ ...(user ?? someUser()), ...this.#workload.someTagsAndDue() }), {
+          keepTtl: true,
+        }),
     ];
     if (Number(key) % 2 === 1)
       calls.push(
