@@ -100,7 +100,10 @@ class Builds {
     const calls = [
       () => users.put(key(), this.#someUser()),
       () => users.put(key(), this.#someUser(), { ttlMs: 500 }),
-      () => users.update(key(), (user) => ({ ...(user ?? this.#someUser()), isActive: !user?.isActive })),
+      () =>
+        users.update(key(), (user) => ({ ...(user ?? this.#someUser()), isActive: !user?.isActive }), {
+          keepTtl: random.chance(0.5),
+        }),
       () => users.delete(key()),
       () => plain.put(key(), this.#someUser()),
       () => plain.delete(key()),
@@ -111,7 +114,12 @@ class Builds {
     await workload.repeat(100, this.#end.signal, async () => {
       // Duplicates that older writers have stored fail the build of the first write.
       const isRefused = (error) => (indexes === NEW && isCoterieError(error, 'indexNotReady')) || Promise.reject(error);
-      if (!(await random.pick(calls)().then(() => false, isRefused))) this.#writes += 1;
+      if (
+        !(await random
+          .pick(calls)()
+          .then(() => false, isRefused))
+      )
+        this.#writes += 1;
     });
   }
 
