@@ -22,7 +22,6 @@ import { CORE, ROUTER } from './map.ts';
 import {
   type Attempt,
   decodeEnvelope,
-  decodeRequest,
   type InheritedState,
   type PrepareCommand,
   type RevisionsAssigned,
@@ -37,6 +36,7 @@ import { GroupReplica } from './shard/replica.ts';
 import { DeduplicationTable } from './txn/deduplication.ts';
 import { requiredLocks } from './txn/local-evaluation.ts';
 import { type LockRequest, Participant } from './txn/participant.ts';
+import { decodeRequest } from './txn/request-cache.ts';
 
 type Mutant = Partial<ShardableNodeOptions>;
 type Run = (store: ByHand) => boolean;

@@ -70,7 +70,7 @@ export class ChangesTask extends Task<FeedResult> {
     const { revision } = rowPosition(this.query.from);
     if (revision < page.compacted) return done({ type: 'compacted', compactRevision: page.compacted });
     this.events.push(...page.events);
-    this.stuck.push(...page.stuck);
+    for (const span of page.stuck) this.stuck.push(span);
     [this.through, this.authRevision] = [rowPosition(page.to).revision - 1, page.edition];
     for (const event of page.events) this.bytes += eventBytes(event);
     if (this.skipped !== null) this.skip(revision);

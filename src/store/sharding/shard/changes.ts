@@ -18,6 +18,7 @@ import { readIndexInOperation } from '../../machine/mvcc/row-value.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { readPrevious } from '../../machine/watch/watches.ts';
 import type { ChangesPage, ChangesQuery, OrderedEvent, QueryReplies } from '../messages.ts';
+import { locksConflict } from '../txn/read-write-set.ts';
 import { covers } from '../watch/cover.ts';
 import type { GroupMachine } from './machine.ts';
 
@@ -38,12 +39,13 @@ export function findPendingWrites(
   { spans, until }: ChangesQuery,
 ): { readonly lowest: number; readonly stuck: Span[] } {
   const stuck: Span[] = [];
+  const watched = spans.map((span) => ({ span, isExclusive: false }));
   for (const { locks, vote, sinceMs } of participant.prepared.values()) {
-    const written = locks.filter(({ span, isExclusive }) => isExclusive && spans.some((one) => overlap(one, span)));
-    if (written.length === 0) continue;
+    if (!locksConflict(watched, locks)) continue;
     const hasOutlastedReview = state.reviewAtMs > sinceMs + shardingLimits.recoveryTimeoutMs;
     if (until !== null || !hasOutlastedReview) return { lowest: vote.number, stuck };
-    stuck.push(...written.map(({ span }) => span));
+    for (const { span, isExclusive } of locks)
+      if (isExclusive && spans.some((one) => overlap(one, span))) stuck.push(span);
   }
   return { lowest: Number.POSITIVE_INFINITY, stuck };
 }

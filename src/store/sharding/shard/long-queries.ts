@@ -8,8 +8,9 @@ import { hasWaitedForDisk } from '../../../kernel/disk-waits.ts';
 import type { Span } from '../../api/span.ts';
 import type { Version } from '../../machine/mvcc/index-nodes.ts';
 import { KEYS_PER_LEAF, stepBudget } from '../../machine/txn/compare-scan.ts';
-import { decodeRequest, type GroupQuery, type QueryReplies } from '../messages.ts';
+import type { GroupQuery, QueryReplies } from '../messages.ts';
 import { beginEvaluation, continueEvaluation, type Evaluation, findingsOf } from '../txn/local-evaluation.ts';
+import { decodeRequest } from '../txn/request-cache.ts';
 import type { GroupMachine } from './machine.ts';
 
 export type ScanQuery = GroupQuery & { readonly type: 'vote' | 'count' };

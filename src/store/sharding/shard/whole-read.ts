@@ -13,8 +13,9 @@ import { readRange } from '../../machine/mvcc/range.ts';
 import { evaluateReadOnly } from '../../machine/txn/read-only.ts';
 import { ResponseBuilder } from '../../machine/txn/response.ts';
 import { isReadOnly } from '../../machine/validate.ts';
-import { decodeRequest, type QueryReplies, type ReadQuery } from '../messages.ts';
+import type { QueryReplies, ReadQuery } from '../messages.ts';
 import { estimateBytes } from '../pages.ts';
+import { decodeRequest } from '../txn/request-cache.ts';
 import type { GroupMachine } from './machine.ts';
 
 /** Bounds the work that the page's budget does not see: compares, sorts, and index leaves without live keys. */

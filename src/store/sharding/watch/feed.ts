@@ -4,6 +4,7 @@ import { rowKey } from '../../machine/mvcc/row.ts';
 import type { ChangesQuery } from '../messages.ts';
 import type { EventBatch } from '../router/changes.ts';
 import { BATCH_BYTES } from '../router/changes.ts';
+import { SortedSpans } from '../txn/sorted-spans.ts';
 import { type Cover, extendCover } from './cover.ts';
 import type { Watcher } from './watcher.ts';
 
@@ -96,8 +97,7 @@ export class Feed {
   incompleteWatchers({ stuck, skipped }: EventBatch): Iterable<Watcher> {
     const spans = [...this.stuck, ...stuck, ...(skipped === null ? [] : [skipped])];
     if (spans.length === 0) return this.uncovered;
-    return [...this.watchers].filter(
-      (one) => this.uncovered.has(one) || spans.some((span) => overlap(span, one.watch.span)),
-    );
+    const sorted = new SortedSpans(spans);
+    return [...this.watchers].filter((one) => this.uncovered.has(one) || sorted.overlapsSpan(one.watch.span));
   }
 }
