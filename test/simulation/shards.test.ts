@@ -4,12 +4,7 @@ import { replayTrace } from '../../src/exports/kernel.ts';
 import type { Moment } from '../../src/exports/protocols.ts';
 import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
 import { type Lock, readWriteSetOf } from '../../src/store/api/read-write-set.ts';
-import {
-  decodeRequest,
-  type GroupQuery,
-  type RoutedRequest,
-  type SplitCommand,
-} from '../../src/store/sharding/messages.ts';
+import type { GroupQuery, RoutedRequest, SplitCommand } from '../../src/store/sharding/messages.ts';
 import type { ShardableNodeOptions } from '../../src/store/sharding/node.ts';
 import { Admission } from '../../src/store/sharding/shard/admission.ts';
 import type { GroupMachine } from '../../src/store/sharding/shard/machine.ts';
@@ -17,6 +12,7 @@ import { GroupReplica } from '../../src/store/sharding/shard/replica.ts';
 import { SplitState } from '../../src/store/sharding/split/split-state.ts';
 import { DeduplicationTable } from '../../src/store/sharding/txn/deduplication.ts';
 import { Participant } from '../../src/store/sharding/txn/participant.ts';
+import { decodeRequest } from '../../src/store/sharding/txn/request-cache.ts';
 import { InstrumentedGroup } from '../../src/store/verification/scenarios/shards/instrumented.ts';
 import { instrumentedNode } from '../../src/store/verification/scenarios/shards/protocol.ts';
 import { storeProtocol, storeTrial } from '../../src/store/verification/scenarios/system.ts';

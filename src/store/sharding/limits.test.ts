@@ -6,7 +6,7 @@ import { fromByteString } from '../api/byte-string.ts';
 import { DEDUPLICATION_TTL_MS } from '../api/deduplication-ttl.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
 import { Versions } from '../machine/mvcc/versions.ts';
-import { put, range, remove, txn } from '../machine/requests.ts';
+import { put, range, txn } from '../machine/requests.ts';
 import { ByHand } from './by-hand.fixture.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';
 import { DEFAULT_SHARDING_LIMITS as LIMITS } from './limits.ts';
@@ -17,19 +17,6 @@ import { singleKeySpan } from './txn/read-write-set.ts';
 import { type Cover, covers, extendCover } from './watch/cover.ts';
 
 const LONG_KEYS = [...'abc\xff'].map((letter) => letter.repeat(100_000));
-
-test('a transaction has 4,096 compares and operations at most, however they are nested', () => {
-  const cluster = new SimulatedCluster({ paranoid: false });
-  cluster.grow(2);
-  cluster.settle();
-  const inner = txn(
-    [],
-    Array.from({ length: 63 }, (_, at) => remove(fromByteString(`${at}`))),
-  );
-  assert.equal(cluster.call(txn([], Array(64).fill(inner))).type, 'txn');
-  const response = cluster.call(txn([], Array(64).fill(inner), [txn([], [])]));
-  assert.equal(response.type === 'refused' && response.code, 'tooManyOperations');
-});
 
 test("a client that acknowledges nothing loses its own oldest deduplication records and nobody else's, also after a split", () => {
   const ticket = (client: string, sequence: number) => ({ client, sequence, acknowledged: 0 });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../../../src/exports/coterie.ts';
 import { VERSION } from '../../../src/kernel/version.ts';
-import { BASE_FORMAT } from '../../../src/runtimes/host/directory/format.ts';
+import { BASE_FORMAT, FORMAT_0_11 } from '../../../src/runtimes/host/directory/format.ts';
 import { unpack, unpackRelease } from '../../releases/archives.ts';
 import { describeKeys, ROOT } from '../../releases/contents.ts';
 import { MAIN } from '../../support/paths.ts';
@@ -132,7 +132,7 @@ for (const fixture of ['three-members', 'merged']) {
     assert.equal((await eventually(() => greetingOf(a))).release, VERSION);
 
     await restart(c, MAIN);
-    await untilLoggedFormat(c, BASE_FORMAT);
+    await untilLoggedFormat(c, fixture === 'merged' ? FORMAT_0_11 : BASE_FORMAT);
     await assertHas(c, 'unfinished');
     await using store = connect(c.client, AS_ROOT);
     const isLasting = ({ key, lease }) => key !== 'unfinished' && lease === '0';

@@ -13,6 +13,7 @@ import {
   FORMAT_0_5,
   FORMAT_0_6,
   FORMAT_0_7,
+  FORMAT_0_11,
 } from '../../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../../src/store/client/connection.ts';
 import { type Commit, unpack } from '../../releases/archives.ts';
@@ -39,7 +40,7 @@ import { storedGroups } from '../../releases/stored-groups.ts';
 import { MAIN } from '../../support/paths.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { PATIENCE_MS, until } from '../../support/until.ts';
-import { untilLoggedFormat } from './logged-format.ts';
+import { greetingOf, untilLoggedFormat } from './logged-format.ts';
 
 /** The data names the client addresses of another run, which must not be dialled. */
 export const OPTIONS = { discover: false, timeoutMs: PATIENCE_MS };
@@ -52,8 +53,9 @@ export async function serve(t: TestContext, count: number, data: string): Promis
   return cluster;
 }
 
-/** Checks all but the keys and their history, and that the cluster moves to this version's format. */
-export async function verifyFeatures({ endpoints, nodes }: TestCluster, { minor }: Writer): Promise<void> {
+/** Checks all but the keys and their history, and that the cluster moves to the format that it needs. */
+export async function verifyFeatures(cluster: TestCluster, { minor }: Writer): Promise<void> {
+  const { endpoints, nodes } = cluster;
   const options = { ...OPTIONS, ...(minor >= 2 && ROOT) };
   await using store = connect(endpoints, options);
   const leases = connectNatively(endpoints, options);
@@ -75,9 +77,13 @@ export async function verifyFeatures({ endpoints, nodes }: TestCluster, { minor 
     async () => (await store.get(SHORT_LIVED)) === null || undefined,
     () => `${SHORT_LIVED} does not expire`,
   );
+  const format = (await greetingOf(cluster.node('a')))?.isGrown ? FORMAT_0_11 : BASE_FORMAT;
   for (const node of nodes) {
-    assert.equal(await node.format(), BASE_FORMAT);
-    await untilLoggedFormat(node, BASE_FORMAT);
+    await untilLoggedFormat(node, format);
+    await until(
+      async () => (await node.format()) === format || undefined,
+      () => `the directory of ${node.name} must get format ${format}`,
+    );
   }
 }
 

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
-import { open } from '../../../src/exports/coterie.ts';
+import { connect, open } from '../../../src/exports/coterie.ts';
 import { BASE_FORMAT } from '../../../src/runtimes/host/directory/format.ts';
-import { enableSharding, serveMember } from '../../../src/store/server/served.fixture.ts';
+import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../src/store/server/served.fixture.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { execute } from '../../support/command.ts';
 import { ROOT } from '../../support/paths.ts';
@@ -21,7 +21,7 @@ const { version, commit } = RELEASE_0_10;
 
 const formatOf = async (directory: string) => (await readJson(directory, 'identity.json')).format;
 
-/** The kinds of store. `create` runs in this version, before the first deploy. */
+/** The kinds of store that can be rolled back, which a sharded one cannot. `create` runs in this version, before the first deploy. */
 const KINDS = {
   embedded: {},
   shared: { options: { shared: true } },
@@ -34,15 +34,9 @@ const KINDS = {
       assert.equal(code, 0, stderr);
     },
   },
-  sharded: {
-    async create(directory: string) {
-      await using served = await serveMember({ directory });
-      await enableSharding([served], ['indexes-1/', 'leases-2/']);
-    },
-  },
 };
 
-for (const kind of sample(Object.keys(KINDS), (each) => each === 'embedded' || each === 'sharded')) {
+for (const kind of sample(Object.keys(KINDS), (each) => each === 'embedded')) {
   test(`${version} and this version open each other's ${kind} store, also after a kill`, async (t) => {
     const { create, options = {} } = KINDS[kind];
     const { checkout: released } = await unpackRelease(commit);
@@ -78,4 +72,24 @@ test(`${version} restores a backup of this version, and this version opens the r
   assert.equal(code, 0, stderr);
   await using restored = await open(directory);
   assert.equal((await restored.get('saved'))?.valueText, 'yes');
+});
+
+test(`${version} refuses a sharded directory of this version, and restores its backup`, async (t) => {
+  const parent = temporaryDirectory(t);
+  const [directory, file, restored] = ['data', 'store.backup', 'restored'].map((name) => join(parent, name));
+  {
+    await using served = await serveMember({ directory });
+    await enableSharding([served], ['m']);
+    await using store = connect(served.address, LONG_TIMEOUT);
+    await store.transact((tx) => {
+      for (let at = 0; at < 5_000; at += 1) tx.put(`${'az'[at % 2]}/${at}`, '');
+    });
+    await store.backup(file);
+  }
+  const release = await unpackRelease(commit);
+  await assert.rejects(release.open(directory), /a later version of coterie wrote .*format 12/);
+  const { code, stderr } = await execute(process.execPath, [release.main, 'restore', file, '--data', restored]);
+  assert.equal(code, 0, stderr);
+  await using store = await release.open(restored);
+  assert.equal(await store.count({ prefix: 'z/' }), 2_500);
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../../src/exports/coterie.ts';
-import { BASE_FORMAT } from '../../../src/runtimes/host/directory/format.ts';
+import { BASE_FORMAT, FORMAT_0_11 } from '../../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../../src/store/client/connection.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers } from '../../releases/contents.ts';
@@ -42,7 +42,8 @@ export function testRollingUpgrades(old: Writer): void {
   // Outside the hunt, a single group is left to upgrade.test.ts, and to released-data.long.test.ts for every release.
   for (const isSharded of sample([false, true], (each) => each)) {
     const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
-    test(`${cluster} is upgraded under load, and may go back during and after the upgrade`, (t) =>
+    const when = isSharded ? 'during' : 'during and after';
+    test(`${cluster} is upgraded under load, and may go back ${when} the upgrade`, (t) =>
       upgrade(t, old, { isSharded, isLong: true }));
   }
 }
@@ -129,7 +130,7 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
     await restart(a, CURRENT);
   } else await restart(c, CURRENT, 'kill');
   await restart(b, CURRENT);
-  for (const node of nodes) await untilLoggedFormat(node, BASE_FORMAT);
+  for (const node of nodes) await untilLoggedFormat(node, isSharded ? FORMAT_0_11 : BASE_FORMAT);
   if (isLong) await restart(c, CURRENT, 'kill');
 
   await Promise.all([oldLoad.stop(), newLoad.stop(), gets.stop()]);
@@ -153,8 +154,8 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
   } finally {
     await leases.close();
   }
-  // After a kill, the release has to replay the log that this version wrote for each group.
-  await (isSharded ? a.kill() : a.stop());
+  if (isSharded) return; // its format has ended the rollback
+  await a.stop();
   a.program = release.main;
   await a.start();
   for (const node of isLong ? [b, c] : []) {

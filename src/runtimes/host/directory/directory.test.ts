@@ -100,8 +100,8 @@ test('the data of another version are refused, and it is said how to carry them 
     assert.ok(error instanceof DirectoryError && error.code === 'directoryFormat');
     return error.message.replaceAll(path, 'DIR');
   };
-  assert.match(await refused({ format: 2 }), /^an earlier version .*\(format 2, expected 11\).*'coterie migrate'/);
-  assert.match(await refused({ format: 99 }), /^a later version .*\(format 99, expected 11\)\. Start that version, or/);
+  assert.match(await refused({ format: 2 }), /^an earlier version .*\(format 2, expected 12\).*'coterie migrate'/);
+  assert.match(await refused({ format: 99 }), /^a later version .*\(format 99, expected 12\)\. Start that version, or/);
 });
 
 test('a directory that another version is using is reported as in use', async (t) => {

@@ -31,17 +31,10 @@ test('400 jobs with a group fit a transaction, and the error for too many names 
   refusal(700)(await refused.promise);
 });
 
-test('150 jobs with a group fit a transaction on shards, and the error for too many names groups', async () => {
+test('400 jobs with a group fit a transaction on shards too', async () => {
   await using served = await serveMember();
   await enableSharding([served], ['m']);
   await using store = connect(served.address, LONG_TIMEOUT);
-  await add(store, grouped(150));
-  await assert.rejects(add(store, grouped(200)), { code: 'tooManyOperations', message: /200 jobs with a group/ });
-  await assert.rejects(
-    add(
-      store,
-      jobs(2_000, () => ({})),
-    ),
-    without('tooManyOperations'),
-  );
+  await add(store, grouped(400));
+  await assert.rejects(add(store, grouped(700)), { code: 'requestTooLarge', message: /700 jobs with a group/ });
 });

@@ -7,7 +7,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FORMAT } from '../../../runtimes/host/directory/format.ts';
+import { BASE_FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { makeDirectory, replaceDurably, syncDirectory } from '../../../runtimes/host/disk.ts';
 import { rename } from '../../../runtimes/host/rename.ts';
 
@@ -27,7 +27,7 @@ export async function stageOf(directory: string): Promise<'format2' | 'committed
 export async function commit(directory: string): Promise<void> {
   await makeDirectory(join(directory, ORIGINAL));
   replaceDurably(join(directory, ORIGINAL, IDENTITY), await readFile(join(directory, IDENTITY), 'utf8'));
-  replaceDurably(join(directory, IDENTITY), `${JSON.stringify({ format: FORMAT, migrating: true })}\n`);
+  replaceDurably(join(directory, IDENTITY), `${JSON.stringify({ format: BASE_FORMAT, migrating: true })}\n`);
 }
 
 export async function moveIntoPlace(directory: string): Promise<void> {

@@ -4,9 +4,6 @@ import { membershipOf } from '../../../replication/membership/membership.ts';
 import { serveMember } from '../served.fixture.ts';
 import { upgradeClusterWhenReady } from './upgrade.ts';
 
-/** Stands for a later format that only sharded stores need. */
-const formatFor = ({ core }) => (core.machine.isSharded ? 12 : 11);
-
 /** The leader `a`, whose peers announce these formats. 0 stands for a peer that is not connected. */
 function leaderOf({ format, peers = {}, isSharded = false, isLeader = true, kind }) {
   const timers = new Set<() => void>();
@@ -30,7 +27,7 @@ function leaderOf({ format, peers = {}, isSharded = false, isLeader = true, kind
       },
     },
   };
-  const observer = upgradeClusterWhenReady(context, kind, formatFor);
+  const observer = upgradeClusterWhenReady(context, kind);
   /** Lets two intervals pass: one to raise the format, and one to notice it. */
   const settle = () => {
     for (const _ of [1, 2]) for (const callback of [...timers]) callback();

@@ -4,7 +4,7 @@
  * etcd allows 128 compares, and nested transactions cannot pass a result to their parent. But an invalid operation in
  * any branch that runs makes it refuse the whole request. So the compares are spread over nested transactions whose
  * failure branch reads at a revision that will never exist. The writes follow in nested transactions of their own.
- * That leaves space for over 30,000 compares. A sharded store also limits the total of compares and operations.
+ * That leaves space for over 30,000 compares.
  */
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
