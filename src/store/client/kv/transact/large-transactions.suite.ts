@@ -9,7 +9,7 @@ const keysOf = (length: number): string[] => Array.from({ length }, (_, at) => `
 
 /** The part of `storeSuite` for transactions with more writes than one list of operations may have. */
 export function largeTransactionsSuite(current: () => Store): void {
-  // The larger number needs deeper nesting, and is still within the limit of a sharded store.
+  // The larger number needs deeper nesting.
   for (const count of [1_024, 1_099])
     it(`commits ${count} writes at one revision, and only if none of as many reads has changed`, async (t) => {
       collectWarnings(t);
