@@ -63,14 +63,29 @@ test('a sharded cluster keeps its limit beside a member of 0.10, and refuses 0.1
   await assert.rejects(restart(c, previous.main), /a later version of coterie wrote .*format 12/);
   await restart(c, MAIN);
   await addToAll(atOldMember, 5_000);
+});
 
-  const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const flags = ['--peer', peer, '--join', a.client];
-  const joiner = new TestNode({ name: 'd', client, calls: 0 }, temporaryDirectory(t), flags);
-  t.after(() => joiner.kill());
+test('a sharded store refuses a joiner of 0.10 with the reason, and admits it once it is upgraded', async (t) => {
+  const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  const nodes: TestNode[] = [];
+  t.after(() => Promise.all(nodes.map((node) => node.kill())));
+  for (const [index, name] of ['a', 'b'].entries()) {
+    const flags = ['--peer', addresses[2 + index], ...(index > 0 ? ['--join', addresses[0]] : [])];
+    nodes.push(new TestNode({ name, client: addresses[index], calls: 0 }, temporaryDirectory(t), flags));
+  }
+  const [founder, joiner] = nodes;
+  await founder.start();
+  await grow([founder.client]);
+  await untilLoggedFormat(founder, FORMAT_0_11);
+
   joiner.fork(previous.main, joiner.flags);
-  await a.complaint(/node "d" reads formats up to 11, but the cluster of node "." has format 12: upgrade node "d"/);
-  await addToAll(store, 5_000);
+  await joiner.complaint(/node "b" reads formats up to 11, but the cluster of node "a" has format 12: upgrade node/);
+  await using store = connect(founder.client, OPTIONS);
+  await store.put('refused', '');
+  await joiner.kill();
+  await joiner.start();
+  await using atJoiner = connect(joiner.client, OPTIONS);
+  await addToAll(atJoiner, 5_000);
 });
 
 test('a large transaction commits during and right after `shards grow`', async (t) => {

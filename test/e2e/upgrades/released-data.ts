@@ -39,7 +39,7 @@ import { operatorOf } from '../../releases/operator.ts';
 import { storedGroups } from '../../releases/stored-groups.ts';
 import { MAIN } from '../../support/paths.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
-import { PATIENCE_MS, until } from '../../support/until.ts';
+import { eventually, PATIENCE_MS, until } from '../../support/until.ts';
 import { greetingOf, untilLoggedFormat } from './logged-format.ts';
 
 /** The data names the client addresses of another run, which must not be dialled. */
@@ -77,7 +77,7 @@ export async function verifyFeatures(cluster: TestCluster, { minor }: Writer): P
     async () => (await store.get(SHORT_LIVED)) === null || undefined,
     () => `${SHORT_LIVED} does not expire`,
   );
-  const format = (await greetingOf(cluster.node('a')))?.isGrown ? FORMAT_0_11 : BASE_FORMAT;
+  const format = (await eventually(() => greetingOf(cluster.node('a')))).isGrown ? FORMAT_0_11 : BASE_FORMAT;
   for (const node of nodes) {
     await untilLoggedFormat(node, format);
     await until(

@@ -84,7 +84,8 @@ test(`${version} refuses a sharded directory of this version, and restores its b
     await store.transact((tx) => {
       for (let at = 0; at < 5_000; at += 1) tx.put(`${'az'[at % 2]}/${at}`, '');
     });
-    await store.backup(file);
+    const { code, stderr } = await runRecorded(['backup', file, '--endpoints', served.address]);
+    assert.equal(code, 0, stderr);
   }
   const release = await unpackRelease(commit);
   await assert.rejects(release.open(directory), /a later version of coterie wrote .*format 12/);
