@@ -91,7 +91,7 @@ test('a decoded part is kept, and a mutation of it is not missed', async () => {
   assert.deepEqual(await updated('e/', parse, before, (old) => ({ ...old, n: 2 })), { ...before, n: 2 });
   assert.deepEqual((await updated('e/', parse, before, (old) => ({ ...old, set: [...old.set, 'b'] }))).set, ['a', 'b']);
   const add = (old) => old.set.add('b') && old;
-  await assert.rejects(updated('e/', parse, before, add));
+  await assert.rejects(updated('e/', parse, before, add), { name: 'ZodError' });
 });
 
 test('a field that the schema computes again in place gets its new value', async () => {
