@@ -158,7 +158,8 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     if (typeof optionsOrWork === 'function') {
       if (work !== undefined)
         throw new InvalidArgumentError('lock() takes its options before the function: write lock(name, options, work)');
-      return this.lock(name, {}, optionsOrWork);
+      // Bun's stack follows only `await`, and a transaction needs it to refuse the writes of `work`.
+      return await this.lock(name, {}, optionsOrWork);
     }
     checkOptions('lock()', optionsOrWork, LOCK_OPTIONS);
     if (work !== undefined) requireFunction('the work of lock()', work);

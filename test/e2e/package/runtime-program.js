@@ -20,7 +20,8 @@ const STEPS = {
       await tx.get('k');
       return store.put('k', '');
     };
-    const bodies = [() => store.put('k', ''), async () => store.queue('q').add(1), putAfterRead];
+    const putInLock = (tx) => store.lock('lock', () => putAfterRead(tx));
+    const bodies = [() => store.put('k', ''), async () => store.queue('q').add(1), putAfterRead, putInLock];
     const codes = await Promise.all(bodies.map((body) => store.transact(body).catch(({ code }) => code)));
     const deposit = (tx) =>
       ['sum'].forEach(async (key) => {

@@ -46,7 +46,7 @@ for (const { name, command, skip } of RUNTIMES) {
     test("a transaction refuses its function's writes without tx, and checks its reads", async (t) => {
       const program = project.start(t, command);
       await program.call('open', ':memory:');
-      assert.deepEqual(await program.call('callWithoutTx'), [...Array(3).fill('invalidArgument'), 5]);
+      assert.deepEqual(await program.call('callWithoutTx'), [...Array(4).fill('invalidArgument'), 5]);
       await program.call('close');
       await program.end();
     });

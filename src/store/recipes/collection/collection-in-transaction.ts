@@ -190,7 +190,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
       await Promise.all([fetched, this.#writer.prefetch(transaction, key, put.json)]);
       return put;
     };
-    return this.#write(prepare(), (put) => writeIf(this.#writer, transaction, key, put, entry));
+    return this.#write(key, prepare(), (put) => writeIf(this.#writer, transaction, key, put, entry));
   }
 
   #delete(given: string, passed: Omit<ConditionOptions, 'signal'>, surplus: unknown): Promise<boolean> {
@@ -199,7 +199,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const entry = expectedEntry(options);
     this.#overlaps.checkWrite(key, null);
     const fetched = this.#writer.read(this.#transaction, key, null);
-    return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, entry));
+    return this.#write(key, fetched, () => writeIf(this.#writer, this.#transaction, key, null, entry));
   }
 
   #update(
@@ -220,7 +220,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
       // Most updates keep their unique values. Only an update that must wait anyway has time for this guess.
       if (isWaiting && kv !== null) await this.#writer.prefetch(transaction, key, jsonOrText(kv));
     };
-    return this.#write(prepare(), async () => {
+    return this.#write(key, prepare(), async () => {
       const kv = await read();
       const inner: UpdateOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
       const checkedChange = (value: Output | null) => transaction.runFunction(() => change(value));
@@ -245,10 +245,12 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   }
 
   /** @param prepared  work that need not wait for earlier writes, such as fetching the key into the transaction's cache */
-  #write<Prepared, R>(prepared: Promise<Prepared>, write: (prepared: Prepared) => Promise<R>): Promise<R> {
+  #write<Prepared, R>(key: string, prepared: Promise<Prepared>, write: (prepared: Prepared) => Promise<R>): Promise<R> {
     const order = this.#order();
     const written = Promise.allSettled([order.last, prepared]).then(async () => write(await prepared));
+    const endAnnouncement = this.#transaction.announceWrite(this.#codec.prefix + key);
     const onEnded = (): void => {
+      endAnnouncement();
       order.pending -= 1;
     };
     order.pending += 1;

@@ -79,6 +79,30 @@ for (const [name, read] of Object.entries(READS)) {
   });
 }
 
+test("a read of an entry is refused while an unawaited write to it is in progress, but not in an update's function", async () => {
+  await using store = await openWithUsers();
+  const users = usersOf(store.namespace('tenant/'));
+  await users.put('u', { n: 0 });
+  const writes = [
+    (own) => own.put('u', { n: 1 }),
+    (own) => own.delete('u'),
+    (own) => own.update('u', () => ({ n: 1 })),
+  ];
+  for (const write of writes) {
+    const stale = store.transact(async (tx) => {
+      void write(users.in(tx));
+      await users.get('u');
+    });
+    await assert.rejects(stale, { code: 'invalidArgument', message: /has written the key/ }, String(write));
+  }
+  await store.transact(async (tx) => {
+    await users.in(tx).put('u', { n: 1 }, { ifAbsent: true });
+    await users.get('u');
+    await users.in(tx).update('u', async () => ({ n: await users.count() }));
+    await users.index('n').get(7);
+  });
+});
+
 test('a read that names a revision or a consistency is neither checked nor refused', async () => {
   await using store = await openWithUsers();
   const { revision } = await store.put('k', '');
@@ -236,13 +260,23 @@ test('the reads of queues, workers and watches are not checked', async () => {
 
 test('a function that overwrites its own read in every run is rejected, and not retried forever', async () => {
   await using store = await open(':memory:');
-  for (const read of [(tx) => tx.get('k'), () => store.get('k')]) {
-    const endless = store.transact(async (tx) => {
-      await read(tx);
-      await store.outsideTransaction(() => store.increment('k'));
-      tx.put('result', '');
-    });
-    await assert.rejects(endless, { code: 'invalidArgument', message: /reads the key "k" and then changes it/ });
-  }
+  const endless = store.transact(async (tx) => {
+    await store.get('k');
+    await store.outsideTransaction(() => store.increment('k'));
+    tx.put('result', '');
+  });
+  await assert.rejects(endless, { code: 'invalidArgument', message: /reads the key "k" without tx and then changes/ });
   assert.equal(await store.get('result'), null);
+});
+
+test('conflicts on reads through tx have no limit, whoever causes them', async () => {
+  await using store = await open(':memory:');
+  let runs = 0;
+  await store.transact(async (tx) => {
+    runs += 1;
+    await tx.get('k');
+    if (runs <= 11) await store.outsideTransaction(() => store.increment('k'));
+    tx.put('result', '');
+  });
+  assert.equal(runs, 12);
 });

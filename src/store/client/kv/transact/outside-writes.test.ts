@@ -60,6 +60,42 @@ test('each kind of write without tx is refused with the right call, and writes n
   assert.equal((await store.commit({})).revision, revision);
 });
 
+test('a refusal fails the transaction, unless its function awaits and catches it', async () => {
+  await using store = await open(':memory:');
+  const writes = [
+    () => store.put('k', ''),
+    () => store.delete('k'),
+    () => store.commit({ success: [op.put('k', '')] }),
+    () => store.queue('q').add(1),
+    () => store.collection('c/', ANY_JSON).put('k', 1),
+    () => store.transact((tx) => tx.put('k', '')),
+  ];
+  for (const write of writes) {
+    for (const next of [() => {}, (tx) => tx.get('unrelated')]) {
+      const unawaited = store.transact(async (tx) => {
+        tx.put('half', '');
+        write().catch(() => {});
+        await next(tx);
+      });
+      await assert.rejects(unawaited, { code: 'invalidArgument' }, String(write));
+    }
+    await store.transact(() => assert.rejects(write(), { code: 'invalidArgument' }));
+  }
+  assert.equal(await store.get('half'), null);
+});
+
+test('the commit does not wait for the transaction of a task that the function has started', async () => {
+  await using store = await open(':memory:');
+  const [started, committed] = [Promise.withResolvers(), Promise.withResolvers()];
+  const task = () => store.transact(() => Promise.all([started.resolve(), committed.promise]));
+  const outer = store.transact(async (tx) => {
+    tx.put('k', '');
+    globalThis.setImmediate(task);
+    await started.promise;
+  });
+  await outer.then(committed.resolve);
+});
+
 test('tasks that a function only starts or wakes, coordination recipes and other stores may write', async () => {
   await using store = await open(':memory:');
   await using other = await open(':memory:');

@@ -1,4 +1,4 @@
-/** Notices a function that invalidates its own reads by a write outside its transaction, and so would be retried forever. */
+/** Notices a function that invalidates its reads without `tx` by a write outside its transaction, and so would be retried forever. */
 import { withCallerStack } from '../caller-stack.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
@@ -23,9 +23,8 @@ export class OwnConflicts {
   }
 
   /** @throws InvalidArgumentError if another run is pointless */
-  async afterConflict(attempt: Attempt): Promise<void> {
-    const { outside } = attempt;
-    const suspects = outside?.hasWrites ? attempt.compares().filter((each) => outside.hasWrittenTo(each)) : [];
+  async afterConflict({ outside }: Attempt): Promise<void> {
+    const suspects = outside?.overwrittenCompares() ?? [];
     const [first] = suspects;
     // The write may have come before the read.
     if (first === undefined || (await allHold(this.#store, suspects, this.#options))) {
@@ -36,7 +35,7 @@ export class OwnConflicts {
     this.#inARow += 1;
     if (this.#inARow < OWN_CONFLICTS_MAX) return;
     const keys = `${first.end.length === 0 ? '' : 'the range from '}${nameKey(this.#store, first)}`;
-    const problem = `the transaction cannot commit, because its function reads ${keys} and then changes it outside the transaction`;
+    const problem = `the transaction cannot commit, because its function reads ${keys} without tx and then changes it outside the transaction`;
     const remedy =
       'make the write part of the transaction, or move the read into store.outsideTransaction(() => …) too';
     throw withCallerStack(

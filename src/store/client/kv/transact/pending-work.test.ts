@@ -58,6 +58,12 @@ test('a call that fails in such a callback fails the whole transaction', async (
   assert.equal(await store.get('done/first'), null);
 });
 
+test('a refused read in such a callback fails the whole transaction', async () => {
+  await using store = await open(':memory:');
+  const { error } = await transactEach(store, () => store.get('done/first'));
+  assert.equal(error?.code, 'invalidArgument');
+});
+
 test('a callback that resumes after the commit gets an error that names forEach', async () => {
   await using store = await open(':memory:');
   const { errors } = await transactEach(store, async (tx, key) => {
