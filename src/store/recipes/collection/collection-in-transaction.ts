@@ -6,6 +6,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { OptionTypes } from '../../../kernel/options.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { checkOptions, itemOptions, refuseOptions, requireFunction } from '../../client/kv/options/check-options.ts';
 import { wholeTransaction } from '../../client/kv/transact/prefixed-transaction.ts';
@@ -100,6 +101,7 @@ const LIST = keyListCall('collection.in(tx).list', { pageSize: 'number' });
 /** The types lack these methods, but JavaScript can call them. */
 const BULK_REFUSALS = { deleteMany: refuseBulkCall, updateMany: refuseBulkCall };
 
+const encoder = new TextEncoder();
 const orders = new WeakMap<object, WriteOrder>();
 /** Calls that the function of an `update` makes have their own order, or they would wait for that `update` forever. */
 const orderInUpdate = new AsyncLocalStorage<UpdateOrder>();
@@ -248,7 +250,9 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   #write<Prepared, R>(key: string, prepared: Promise<Prepared>, write: (prepared: Prepared) => Promise<R>): Promise<R> {
     const order = this.#order();
     const written = Promise.allSettled([order.last, prepared]).then(async () => write(await prepared));
-    const endAnnouncement = this.#transaction.announceWrite(this.#codec.prefix + key);
+    // Unlike `toKey`, this cannot throw. An invalid key makes the write itself reject.
+    const name = toByteString(encoder.encode(this.#codec.prefix + key));
+    const endAnnouncement = this.#transaction.announceWrite(name);
     const onEnded = (): void => {
       endAnnouncement();
       order.pending -= 1;

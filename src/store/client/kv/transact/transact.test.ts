@@ -8,6 +8,7 @@ import { calmCluster } from '../../calm.fixture.ts';
 import { collectWarnings } from '../warnings.fixture.ts';
 
 const times = (length, call) => Promise.all(Array.from({ length }, (_, index) => call(index)));
+const schema = { '~standard': { version: 1, vendor: 'test', validate: async (value) => ({ value }) } };
 
 /** Resolves with the number of runs that one increment took. */
 async function countRuns(store, key, options = {}) {
