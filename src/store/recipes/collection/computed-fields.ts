@@ -17,7 +17,7 @@ import {
   showsFields,
   withPart,
 } from './json-parts.ts';
-import { anotherValue, type Parse, TRIALS_MAX, type Trial, tryRead } from './schema-trial.ts';
+import { anotherValue, MEANINGLESS, type Parse, TRIALS_MAX, type Trial, tryRead } from './schema-trial.ts';
 
 /** Bounds what is remembered of a schema, because the names of fields can come from data. */
 const SHAPES_MAX = 1_024;
@@ -72,7 +72,8 @@ export class ComputedFields {
       }
       shape ??= this.#latest.get(place) ?? UNEXAMINED;
       for (const name of shape.computed) computed.add(keyOf([...path, name]));
-      for (const [name, part] of Object.entries(object.output)) {
+      for (const name of Object.keys(object.output)) {
+        const part = object.output[name];
         if (typeof part !== 'object' || shape.computed.includes(name)) continue;
         addObjects(objects, ownField(input, name), part, [...path, name], `${place}.${shape.isRecord ? '*' : name}`);
       }
@@ -83,7 +84,7 @@ export class ComputedFields {
   #known(object: OutputObject): Shape | undefined {
     const { place, input, output } = object;
     const isGiven = (name: string): boolean => ownField(input, name) !== undefined;
-    if (this.#latest.get(place) === RECORD && Object.keys(output).every(isGiven)) return RECORD;
+    if (this.#latest.get(place) === RECORD && (input === output || Object.keys(output).every(isGiven))) return RECORD;
     return this.#shapes.get(nameOf(object));
   }
 
@@ -106,9 +107,15 @@ function addObjects(objects: OutputObject[], input: unknown, output: unknown, pa
   }
 }
 
+/** An empty field makes another shape, because a schema may compute nothing from it, as in `sealed && decrypt(sealed)`. */
 function nameOf({ place, input, output }: OutputObject): string {
   let name = place;
-  for (const field of Object.keys(output)) name += (ownField(input, field) === undefined ? '\0' : '\x01') + field;
+  for (const field of Object.keys(output)) {
+    const part = output[field];
+    if (part === undefined) continue;
+    name += (input !== output && ownField(input, field) === undefined ? '\0' : '\x01') + field;
+    if (part === null || part === '') name += '\x02';
+  }
   return name;
 }
 
@@ -149,22 +156,36 @@ class ObjectTrials {
     if ((await read(others)) === undefined) return false;
 
     const isLookedFor = (await this.#namesRead(others)).has(name);
-    const [complete, changed] = [output[name], anotherValue(output[name])].map((part) => ({ ...others, [name]: part }));
-    for (const fields of [complete, changed] as Fields[]) {
+    const complete = { ...others, [name]: output[name] };
+    // A strict schema refuses its computed fields.
+    if ((await read(complete)) === undefined) return !isLookedFor;
+    const [leaf = []] = leavesOf(output[name], [name]);
+    const changed = Object(withPart(complete, leaf, anotherValue(partAt(complete, leaf))));
+    for (const fields of [complete, changed]) {
       const before = await read(fields);
-      // A strict schema refuses its computed fields. Any other refusal shows that the schema checks this field.
-      if (before === undefined) return fields === complete && !isLookedFor;
+      if (before === undefined) return await this.#followsOthers(name, others, false);
       // The second read with the field rules out a value that changes by itself, such as the current time.
       if (!isSame(before, await read(others)) && isSame(before, await read(fields))) return false;
     }
 
     // The schema ignores the value, which it also does for a fallback.
     if (!isLookedFor && ownField(input, name) === undefined) return true;
-    if (!(await this.#namesRead(changed as Fields)).has(name)) return true;
+    if (!(await this.#namesRead(changed)).has(name)) return true;
+    const canBeFallback = isLookedFor && (await read({ ...others, [name]: MEANINGLESS })) !== undefined;
+    return await this.#followsOthers(name, others, !canBeFallback);
+  }
+
+  /**
+   * Whether a change of another field overrides the given value of this one.
+   * @param countsThrow  whether it is enough that the schema then throws, as a decryption does
+   */
+  async #followsOthers(name: string, others: Fields, countsThrow: boolean): Promise<boolean> {
+    const shown = this.#object.output[name];
+    const complete = { ...others, [name]: shown };
     for (const leaf of leavesOf(others, []).slice(0, TRIALS_MAX)) {
-      const trial = await this.#run(withPart(others, leaf, anotherValue(partAt(others, leaf))));
-      if (trial.type === 'threw' && !isLookedFor) return true; // as a decryption does
-      if (trial.type === 'accepted' && !isSame(ownField(trial.output, name), output[name])) return true;
+      const trial = await this.#run(withPart(complete, leaf, anotherValue(partAt(others, leaf))));
+      if (trial.type === 'threw' && countsThrow) return true;
+      if (trial.type === 'accepted' && !isSame(ownField(trial.output, name), shown)) return true;
     }
     return false;
   }

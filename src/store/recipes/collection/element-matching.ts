@@ -6,6 +6,7 @@ import { hasToJson, isFields, ownField } from './json-parts.ts';
  * guess from the contents, so callers check their result by reading it back.
  */
 export function sourcesOf(input: readonly unknown[], output: readonly unknown[]): (number | undefined)[] {
+  if (input === output) return [...input.keys()];
   const isSameLength = input.length === output.length;
   const signatureOf = signatures(input[0], output[0]);
   const [given, shown] = [input.map(signatureOf), output.map(signatureOf)];

@@ -1,6 +1,6 @@
-/** Finds the element of a stored array from which each element of an update's result comes. */
-import { equalsJson, isFields, ownField, snapshot } from './json-parts.ts';
-import { allParts, type StoredPart } from './stored-parts.ts';
+/** Finds the stored objects from which the array elements and the new objects of an update's result come. */
+import { type Fields, isFields, ownField, snapshot } from './json-parts.ts';
+import { hasHiddenParts, hidesValues, type StoredPart } from './stored-parts.ts';
 
 type Origins = (StoredPart | undefined)[];
 
@@ -23,7 +23,11 @@ export function originsOf(stored: readonly StoredPart[], after: readonly unknown
   const gone = [...new Set(stored).difference(new Set(origins))].filter(({ seen }) => isFields(seen));
   const hasNew = origins.some((origin, at) => origin === undefined && isFields(after[at]) && !hasOwnId(after[at]));
   const moved = origins.filter((origin, at) => origin !== certain[at] && origin !== stored[at]);
-  return hasNew && gone.length > 0 && [...gone, ...moved].some(hidesValues) ? null : origins;
+  if (!hasNew || gone.length === 0) return origins;
+  if ([...gone, ...moved].some(hidesValues)) return null;
+  // Such an element hides nothing, but tells which fields are computed or decoded.
+  const unused = new Set<StoredPart | undefined>(gone);
+  return origins.map((origin, at) => origin ?? (unused.has(stored[at]) ? stored[at] : undefined));
 }
 
 function withEqualElements(stored: readonly StoredPart[], after: readonly unknown[], certain: Origins): Origins | null {
@@ -41,14 +45,25 @@ function withEqualElements(stored: readonly StoredPart[], after: readonly unknow
   return origins;
 }
 
-function hidesValues(part: StoredPart | undefined): boolean {
-  if (part === undefined) return false;
-  const hasRoundedNumber = !equalsJson(part.json, part.stored);
-  return hasRoundedNumber || allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback');
-}
-
 function differ(parts: Origins): boolean {
   return new Set(parts.map((part) => JSON.stringify(part?.stored))).size > 1;
+}
+
+/** Whether an object has another `id` than the stored one in its place, whose hidden values it must not get. */
+export function isReplaced(stored: StoredPart | undefined, after: unknown): boolean {
+  const [old, id] = [idOf(stored?.seen), idOf(after)];
+  return old !== undefined && id !== undefined && old !== id && hidesValues(stored);
+}
+
+/** Returns a removed object that has hidden parts, and of which one of the `added` objects may be a deep copy. */
+export function findCopied(removed: readonly StoredPart[], added: readonly Fields[]): StoredPart | undefined {
+  const hiding = removed.filter((part) => isFields(part.seen) && hasHiddenParts(part));
+  if (hiding.length === 0) return undefined;
+  const identityOf = (value: unknown): string | undefined => idOf(value) ?? contentsOf(snapshot(value));
+  const byIdentity = Map.groupBy(added, identityOf);
+  return hiding.find(({ seen }) =>
+    byIdentity.get(identityOf(seen))?.some((copy) => Object.keys(Object(seen)).every((name) => name in copy)),
+  );
 }
 
 function idOf(element: unknown): string | undefined {

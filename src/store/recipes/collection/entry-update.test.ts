@@ -211,3 +211,96 @@ test('an update of an entry that expires must keep, remove or renew the expiry',
   });
   assert.equal((await leases()).length, 2);
 });
+
+const lists = ({ current, done }) => ({ current: current && { n: current.n }, done: done.map(({ n }) => ({ n })) });
+
+test('an object that moves takes its unknown fields along if it is spread, and is refused if it is a deep copy', async () => {
+  const before = { current: { n: 1, owner: 'Ada' }, done: [] };
+  const finish = (copy) => (old) => ({ current: null, done: [copy(old.current)] });
+  assert.deepEqual(
+    await updated(
+      'k/',
+      lists,
+      before,
+      finish((task) => ({ ...task, n: 2 })),
+    ),
+    {
+      current: null,
+      done: [{ n: 2, owner: 'Ada' }],
+    },
+  );
+  await assert.rejects(updated('k/', lists, before, finish(structuredClone)), UNCLEAR);
+});
+
+test('an object keeps its unknown fields if another one is spread into it', async () => {
+  const counter = z.object({ n: z.number() });
+  const { parse } = counter.extend({ live: counter, draft: counter });
+  const before = { n: 1, coupon: 'X', live: { n: 1, views: 9 }, draft: { n: 2, author: 'Ada' } };
+  const publish = (old) => ({ ...old, ...old.draft, live: { ...old.live, ...old.draft } });
+  assert.deepEqual(await updated('k/', parse, before, publish), { ...before, n: 2, live: { n: 2, views: 9 } });
+});
+
+test('an object with another id gets no unknown fields of the one that it replaces', async () => {
+  const { parse } = z.object({ owner: z.object({ id: z.string() }) });
+  const before = { owner: { id: 'ada', email: 'ada@example.com' } };
+  assert.deepEqual(await updated('k/', parse, before, () => ({ owner: { id: 'bob' } })), { owner: { id: 'bob' } });
+});
+
+test('an old name whose value equals the default does not outlast a change', async () => {
+  const renamed = z
+    .object({ tier: z.string().optional(), plan: z.string().optional() })
+    .transform(({ tier, plan = tier ?? 'free' }) => ({ plan })).parse;
+  for (const before of [{ tier: 'free' }, { tier: 'free', plan: 'free' }])
+    assert.deepEqual(await updated('l/', renamed, { ...before, x: 1 }, () => ({ plan: 'pro' })), { plan: 'pro', x: 1 });
+});
+
+test('a renamed object keeps an unknown field that is empty, or equals another, and gains no field under its new name', async () => {
+  const user = ({ address, home = address, n }) => ({ home: { city: home.city, floor: home.floor }, n });
+  for (const unknown of [[], 'Oslo']) {
+    const before = { address: { city: 'Oslo', unknown }, n: 1 };
+    assert.deepEqual(await updated('l/', user, before, (old) => ({ ...old, n: 2 })), { ...before, n: 2 });
+    await assert.rejects(
+      updated('l/', user, before, (old) => ({ ...old, home: { ...old.home, floor: 2 } })),
+      UNCLEAR,
+    );
+  }
+});
+
+test('an entry that the schema upgrades by its version number is stored in the new version', async () => {
+  const Current = z.object({ version: z.literal(2), cents: z.number() });
+  const First = z.object({ version: z.literal(1), price: z.number() });
+  const renaming = z.union([Current, First.transform(({ price }) => ({ version: 2, cents: 100 * price }))]);
+  const converting = z.preprocess((old) => (old.version === 2 ? old : { version: 2, cents: 100 * old.cents }), Current);
+  for (const [{ parse }, name] of [
+    [renaming, 'price'],
+    [converting, 'cents'],
+  ]) {
+    const raise = (old) => ({ ...old, cents: old.cents + 1 });
+    assert.deepEqual(await updated('m/', parse, { version: 1, [name]: 5, x: 1 }, raise), {
+      version: 2,
+      cents: 501,
+      x: 1,
+    });
+  }
+});
+
+test('an array whose duplicates and blanks the schema removes is kept as it is stored, and can be changed', async () => {
+  const tags = z.array(z.string().trim().toLowerCase()).transform((all) => [...new Set(all.filter(Boolean))]);
+  const { parse } = z.object({ tags, n: z.number() });
+  const before = { tags: ['A', 'a ', '', 'B'], n: 1 };
+  assert.deepEqual(await updated('n/', parse, before, (old) => ({ ...old, n: 2 })), { ...before, n: 2 });
+  const add = (old) => ({ ...old, tags: [...old.tags, 'c'] });
+  assert.deepEqual((await updated('n/', parse, before, add)).tags, ['a', 'b', 'c']);
+});
+
+test('a strict element that has a computed field can be spread', async () => {
+  const { parse } = z.array(z.strictObject({ n: z.number() }).transform(({ n }) => ({ n, twice: 2 * n })));
+  assert.deepEqual(await updated('o/', parse, [{ n: 1 }], ([line]) => [{ ...line, n: 2 }]), [{ n: 2 }]);
+});
+
+test('a computed field that 0.10 has stored is removed when its value changes', async () => {
+  const opened = ({ hex }) => ({ hex, plain: Buffer.from(hex, 'hex').toString() });
+  assert.deepEqual(await updated('p/', opened, { hex: '61', plain: 'a' }, (old) => ({ ...old, hex: '62' })), {
+    hex: '62',
+  });
+});

@@ -17,24 +17,24 @@ import {
   equalsJson,
   isFields,
   isSame,
+  keyOf,
   ownField,
   type Path,
   partAt,
   patternOf,
   snapshot,
-  withoutFields,
-  withPart,
+  withParts,
 } from './json-parts.ts';
-import { tryRead } from './schema-trial.ts';
+import { areTooMany, fieldsInUse, groupsOf, readAlike, TRIALS_MAX, tryRead } from './schema-trial.ts';
 import { isUnknown, Kept } from './stored-form.ts';
-import { allParts, classify, fieldsInUse, findLossyRename, type StoredPart, storedParts } from './stored-parts.ts';
+import { allParts, classify, findLossyRename, type StoredPart, storedParts } from './stored-parts.ts';
 import { ThreeWayMerge, UnclearUpdate } from './three-way-merge.ts';
 import type { EncodedValue, ValueEncoder } from './value-encoder.ts';
 
 const UNCLEAR =
   'the entry has stored values that this schema does not show, and the update could lose or misplace them';
 const UNCLEAR_ADVICE =
-  'Change an array element as in { ...element }, or update the entry with the newest schema. To discard those values, use put() or migrate()';
+  'Change or move an object as in { ...element }, or update the entry with the newest schema. To discard those values, use put() or migrate()';
 
 /**
  * @param output  what the schema makes of `text`
@@ -66,7 +66,9 @@ export async function updateEntry(
   const changed = differences(root.seen, snapshot(returned));
   const update = new EntryUpdate(encoder, root, merge, computed, changed);
   // An old name must not stay behind if the function has changed the value that it had.
-  const canKeep = renamed === undefined || changed.every((path) => isSame(partAt(json, path), partAt(root.seen, path)));
+  const wasShownAsStored = (path: Path): boolean =>
+    partAt(json, path.slice(0, -1)) !== undefined && isSame(partAt(json, path), partAt(root.seen, path));
+  const canKeep = renamed === undefined || changed.every(wasShownAsStored);
   try {
     if (!canRename) throw unclear(encoder, renamed.path);
     return await update.attempt(returned, { storesAdded: true, keepsOldNames: false });
@@ -123,7 +125,10 @@ class EntryUpdate {
       if (!keepsOldNames) for (const part of await this.#inUse(parts, validated.json)) givenUp.add(part);
       if (givenUp.size === 0) return await encoder.encode(validated);
       for (const { path, isInChangedFallback } of givenUp) if (isInChangedFallback) throw new UnclearUpdate(path);
-      const corrected = givenUp.values().reduce((value, { path, kept }) => withPart(value, path, kept.seen), merged);
+      const corrected = withParts(
+        merged,
+        Array.from(givenUp, ({ path, kept }) => [path, kept.seen]),
+      );
       return await encoder.encode(await encoder.validate(corrected));
     } catch (error) {
       throw error instanceof UnclearUpdate ? unclear(encoder, error.path) : error;
@@ -150,11 +155,15 @@ class EntryUpdate {
 
   /** Returns the parts that no longer read as the function has seen them, as when it has raised their limit. */
   async #altered(parts: readonly KeptPart[]): Promise<KeptPart[]> {
-    const varying = new Set(this.#computed.values().map((key) => patternOf(JSON.parse(key))));
-    const isAltered = ({ path, kept, output }: KeptPart): boolean =>
-      !isUnknown(kept) &&
-      output !== undefined &&
-      differences(kept.seen, snapshot(output), (inner) => varying.has(patternOf(inner)), path).length > 0;
+    const computed = new Set(this.#computed.values().map((key) => patternOf(JSON.parse(key))));
+    const varying = new Set<string>();
+    const isAltered = ({ path, kept, output }: KeptPart): boolean => {
+      const isIgnored = (inner: Path): boolean =>
+        varying.has(patternOf(inner)) || (inner !== path && computed.has(patternOf(inner)));
+      return (
+        !isUnknown(kept) && output !== undefined && differences(kept.seen, snapshot(output), isIgnored, path).length > 0
+      );
+    };
     if (!parts.some(isAltered)) return [];
     const again = await tryRead(this.#encoder.forms.parse, this.#root.json);
     for (const path of differences(this.#root.seen, snapshot(again.output))) varying.add(patternOf(path));
@@ -168,7 +177,42 @@ class EntryUpdate {
   async #inUse(parts: readonly KeptPart[], json: unknown): Promise<KeptPart[]> {
     const { parse } = this.#encoder.forms;
     const unknown = parts.filter(({ kept }) => isUnknown(kept) && kept.offered === undefined);
-    const withoutChanges = withoutFields(json, this.#changed);
-    return [...(await fieldsInUse(parse, json, unknown)), ...(await fieldsInUse(parse, withoutChanges, unknown))];
+    if (unknown.length === 0) return [];
+    const withoutChanges = withParts(
+      json,
+      this.#changed.map((path) => [path, undefined]),
+    );
+    const inUse = [
+      ...(await fieldsInUse(parse, json, unknown)),
+      ...(await fieldsInUse(parse, withoutChanges, unknown)),
+      ...(await this.#otherNames(unknown, json)),
+    ];
+    if (areTooMany(inUse)) throw new UnclearUpdate([]);
+    return inUse;
+  }
+
+  /** Returns the fields that could hold the new value of a changed field. Their own value may have read like its default. */
+  async #otherNames(unknown: readonly KeptPart[], json: unknown): Promise<KeptPart[]> {
+    const { parse } = this.#encoder.forms;
+    const parentOf = (path: Path): string => keyOf(path.slice(0, -1));
+    const byParent = Map.groupBy(unknown, ({ path }) => parentOf(path));
+    const changes = this.#changed.map((path) => ({ path, siblings: byParent.get(parentOf(path)) ?? [] }));
+    const found: KeptPart[][] = [];
+    for (const group of groupsOf(changes.filter(({ siblings }) => siblings.length > 0)).slice(0, TRIALS_MAX)) {
+      const moves = group.flatMap(({ path, siblings }) => [
+        [path, undefined] as const,
+        ...siblings.map((sibling) => [sibling.path, partAt(json, path)] as const),
+      ]);
+      const moved = withParts(json, moves);
+      if (await readAlike(parse, json, moved))
+        found.push(
+          await fieldsInUse(
+            parse,
+            moved,
+            group.flatMap(({ siblings }) => siblings),
+          ),
+        );
+    }
+    return found.flat();
   }
 }

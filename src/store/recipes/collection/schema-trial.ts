@@ -5,7 +5,7 @@
 import { isStackOverflow } from '../../../kernel/data/nesting.ts';
 import type { SchemaIssue } from '../../client/kv/errors.ts';
 import type { SchemaResult, StandardSchema } from '../standard-schema.ts';
-import { differences, keyOf, type Path } from './json-parts.ts';
+import { differences, keyOf, type Path, withParts } from './json-parts.ts';
 
 export type Parse = (json: unknown) => Promise<SchemaResult<unknown>>;
 
@@ -28,6 +28,9 @@ export function trialParser(schema: StandardSchema<unknown, unknown> & Partial<Z
 
 /** Bounds the trial runs for one question about a value, whose names and sizes can come from data. */
 export const TRIALS_MAX = 64;
+
+/** A schema can only reject this, or replace it with a fallback. */
+export const MEANINGLESS: unknown = [[null, 0]];
 
 export type Trial =
   | { readonly type: 'accepted'; readonly output: unknown }
@@ -61,6 +64,40 @@ export async function readAlike(parse: Parse, a: unknown, b: unknown): Promise<b
   // Reading `a` before and after `b` also finds the current time, which changes only now and then.
   const generated = new Set(differences(first.output, (await tryRead(parse, a)).output).map(keyOf));
   return differing.every((path) => generated.has(keyOf(path)));
+}
+
+interface Located {
+  readonly path: Path;
+}
+
+/** Groups the parts that a schema most likely treats alike: one place in an array's elements, or in a large record's values. */
+export function groupsOf<Part extends Located>(parts: readonly Part[], depth: number = 0): Part[][] {
+  const { here = [], deeper = [] } = Object.groupBy(parts, ({ path }) => (path.length === depth ? 'here' : 'deeper'));
+  const byStep = Map.groupBy(deeper, ({ path }) => (typeof path[depth] === 'number' ? 0 : path[depth]));
+  const branches = byStep.size > TRIALS_MAX ? [deeper] : [...byStep.values()];
+  const groups = branches.flatMap((branch) => groupsOf(branch, depth + 1));
+  return here.length > 0 ? [here, ...groups] : groups;
+}
+
+/** Whether there are too many different fields to try each. `fieldsInUse` then returns all of them, or none. */
+export function areTooMany(fields: readonly Located[]): boolean {
+  return new Set(fields.map(({ path }) => path.at(-1))).size > TRIALS_MAX || groupsOf(fields).length > TRIALS_MAX;
+}
+
+/** Returns the `fields` without which `value` would read differently. It bisects, because most often there is none. */
+export async function fieldsInUse<Field extends Located>(
+  parse: Parse,
+  value: unknown,
+  fields: readonly Field[],
+): Promise<Field[]> {
+  const inUseAmong = async (groups: readonly Field[][]): Promise<Field[]> => {
+    const removals = groups.flat().map(({ path }) => [path, undefined] as const);
+    if (groups.length === 0 || (await readAlike(parse, value, withParts(value, removals)))) return [];
+    if (groups.length === 1 || groups.length > TRIALS_MAX) return groups.flat();
+    const middle = Math.floor(groups.length / 2);
+    return [...(await inUseAmong(groups.slice(0, middle))), ...(await inUseAmong(groups.slice(middle)))];
+  };
+  return await inUseAmong(groupsOf(fields));
 }
 
 /** Returns a different value that a schema is likely to accept in the same place, if the value is a primitive. */

@@ -228,3 +228,56 @@ test('the defaults of a large record are stored, also if the schema copies each 
   await carts.put('a', Object.fromEntries(Array.from({ length: 100 }, (_, at) => [at, {}])));
   assert.deepEqual(await carts.get('a'), await carts.get('a'));
 });
+
+test('a computed field is not stored after an entry in which it was empty', async () => {
+  const sealed = encrypt('secret');
+  for (const empty of [undefined, null, '']) {
+    const fields = { sealed: z.string().nullish(), plain: z.string().nullish() };
+    const schema = z
+      .object(fields)
+      .transform((all) => ({ ...all, plain: all.sealed ? decrypt(all.sealed) : all.plain }));
+    for (const plain of [undefined, 'secret']) {
+      await stored(schema, { sealed: empty ?? null, plain: plain && empty });
+      assert.deepEqual(await stored(schema, { sealed, plain }), { sealed });
+    }
+  }
+});
+
+test('a computed field is not stored if the schema also declares its type', async () => {
+  const sealed = encrypt('ada@example.com');
+  for (const [declared, wrap] of [
+    [z.string(), (text) => text],
+    [z.array(z.string()), (text) => [text]],
+    [z.object({ text: z.string() }), (text) => ({ text })],
+  ]) {
+    const schema = z
+      .object({ sealed: z.string(), plain: declared.optional() })
+      .transform((value) => ({ ...value, plain: wrap(decrypt(value.sealed)) }));
+    assert.deepEqual(await stored(schema, { sealed }), { sealed });
+  }
+  const Stock = z
+    .object({ n: z.number(), level: z.enum(['low', 'high']).optional() })
+    .transform(({ n }) => ({ n, level: n > 0 ? 'high' : 'low' }));
+  assert.deepEqual(await stored(Stock, { n: 0 }), { n: 0 });
+});
+
+test('an update does not run the schema once for each key of a record', async () => {
+  const record = (value) => Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`Player ${at}`, value]));
+  const Renamed = z.preprocess(({ points, score = points }) => ({ score }), z.object({ score: z.number() }));
+  for (const [scores, before, after] of [
+    [z.record(z.string(), Renamed), { points: 1 }, { score: 1 }],
+    [z.record(z.string(), Renamed), { score: 1, newer: 1 }],
+    [z.record(z.string(), z.string().toLowerCase()), 'A'],
+    [z.record(z.string().toLowerCase(), z.number()), 1],
+  ]) {
+    let runs = 0;
+    const games = store.collection(
+      'games/',
+      z.object({ n: z.number(), scores }).refine(() => ++runs),
+    );
+    await store.put('games/a', JSON.stringify({ n: 0, scores: record(before) }));
+    await games.update('a', (game) => ({ ...game, n: 1 }));
+    assert.deepEqual((await store.get('games/a')).json(), { n: 1, scores: record(after ?? before) });
+    assert.ok(runs < 30, `${runs} runs`);
+  }
+});

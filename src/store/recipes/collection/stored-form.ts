@@ -9,6 +9,7 @@ import type { StandardSchema } from '../standard-schema.ts';
 import { ComputedFields } from './computed-fields.ts';
 import { sourcesOf } from './element-matching.ts';
 import {
+  contains,
   differences,
   equalsJson,
   hasToJson,
@@ -79,8 +80,11 @@ export class StoredForms {
   /** Returns the paths of the computed fields of `output`, by `keyOf`. */
   computedFields(json: unknown, output: unknown): Promise<ReadonlySet<string>> {
     return this.#computed.find(json, output, async () => {
-      const { value } = new Draft({ given: json, json, output }, new Set(), () => true);
-      return (await tryRead(this.parse, value)).type === 'accepted' ? JSON.parse(JSON.stringify(value)) : json;
+      for (const isStoredAsGiven of [false, true]) {
+        const { value } = new Draft({ given: json, json, output }, new Set(), () => isStoredAsGiven);
+        if ((await tryRead(this.parse, value)).type === 'accepted') return JSON.parse(JSON.stringify(value));
+      }
+      return json;
     });
   }
 
@@ -89,6 +93,13 @@ export class StoredForms {
     const { given, json, output } = validated;
     const computed = await this.computedFields(json, output);
     if (computed.size === 0 && equalsJson(json, output)) return { value: given };
+    // Most other writes only gain defaults.
+    if (
+      computed.size === 0 &&
+      contains(output, given) &&
+      equalsJson(output, (await tryRead(this.parse, output)).output)
+    )
+      return { value: output };
 
     const omitted = new Set([...computed].filter((key) => !isIndexed(JSON.parse(key))));
     const asGiven = new Set<string>();

@@ -5,6 +5,7 @@
 import { sourcesOf } from './element-matching.ts';
 import type { ExactJson } from './exact-numbers.ts';
 import {
+  contains,
   equalsJson,
   isFields,
   isSame,
@@ -13,16 +14,22 @@ import {
   ownField,
   type Path,
   partAt,
-  patternOf,
   showsFields,
   snapshot,
-  withoutFields,
   withPart,
+  withParts,
 } from './json-parts.ts';
-import { anotherValue, type Parse, readAlike, TRIALS_MAX, tryRead } from './schema-trial.ts';
-
-/** A schema can only reject this, or replace it with a fallback. */
-const MEANINGLESS = [[null, 0]];
+import {
+  anotherValue,
+  areTooMany,
+  fieldsInUse,
+  groupsOf,
+  MEANINGLESS,
+  type Parse,
+  readAlike,
+  TRIALS_MAX,
+  tryRead,
+} from './schema-trial.ts';
 
 export interface StoredPart {
   /**
@@ -31,8 +38,9 @@ export interface StoredPart {
    * - `fallback`: the schema shows something else in its place, or leaves out some of its elements
    * - `unknown`: a field that the schema ignores
    * - `renamed`: a field that the schema reads, and shows under another name
+   * - `outdated`: a converted value, such as a version number, whose stored form does not fit the output around it
    */
-  type: 'shown' | 'computed' | 'fallback' | 'unknown' | 'renamed';
+  type: 'shown' | 'computed' | 'fallback' | 'unknown' | 'renamed' | 'outdated';
   /** Where the part is stored. */
   readonly path: Path;
   /** Undefined if the schema has added the part. */
@@ -72,16 +80,28 @@ export function storedParts(
       const inner = [json[source], Object(stored)[source], output[at], Object(seen)[at]];
       return [at, partOf(inner, [...path, source], [...outputPath, at])] as const;
     });
-    return { ...part, type: lacksElements(json, sources) ? 'fallback' : 'shown', parts: new Map(elements) };
+    return {
+      ...part,
+      type: lacksElements(json, sources, Object(seen)) ? 'fallback' : 'shown',
+      parts: new Map(elements),
+    };
   };
   return partOf([json, exact?.stored ?? json, output, snapshot(output)], [], []);
 }
 
-/** The removal of duplicates hides nothing. */
-function lacksElements(json: readonly unknown[], sources: readonly (number | undefined)[]): boolean {
+/** The removal of blank strings and of duplicates hides nothing, also if those differ in case or in surrounding spaces. */
+function lacksElements(
+  json: readonly unknown[],
+  sources: readonly (number | undefined)[],
+  seen: readonly unknown[],
+): boolean {
   if (json.length === sources.length) return false;
-  const shown = new Set(sources.map((source = -1) => JSON.stringify(json[source])));
-  return json.some((element) => !shown.has(JSON.stringify(element)));
+  const fold = (element: unknown): unknown =>
+    typeof element === 'string' ? element.trim().toLowerCase() : JSON.stringify(element);
+  const shown = new Set(
+    ['', ...seen.filter((each) => typeof each === 'string'), ...sources.map((source = -1) => json[source])].map(fold),
+  );
+  return json.some((element) => !shown.has(fold(element)));
 }
 
 /** Lists `part` and the parts within it, outer ones first. */
@@ -89,64 +109,81 @@ export function allParts(part: StoredPart): StoredPart[] {
   return [part, ...[...(part.parts?.values() ?? [])].flatMap(allParts)];
 }
 
-/** Finds the renamed fields and the fallbacks with trial runs, and sets their type. */
+/** Finds the renamed fields, the outdated values and the fallbacks with trial runs, and sets their type. */
 export async function classify(parse: Parse, root: StoredPart): Promise<void> {
   const parts = allParts(root);
   const hidden = parts.filter(({ type }) => type === 'unknown');
   for (const part of await fieldsInUse(parse, root.json, hidden)) part.type = 'renamed';
 
-  const fallbacks = new Map<string, unknown>();
-  for (const part of parts) {
-    if (part.type !== 'shown' || part.json === undefined || contains(part.seen, part.json)) continue;
-    const pattern = patternOf(part.path);
-    if (!fallbacks.has(pattern) && fallbacks.size < TRIALS_MAX) {
-      const { output } = await tryRead(parse, withPart(root.json, part.path, MEANINGLESS));
-      fallbacks.set(pattern, partAt(output, part.path));
+  const differing = parts.filter(
+    ({ type, json, seen }) => type === 'shown' && json !== undefined && !contains(seen, json),
+  );
+  for (const group of groupsOf(differing).slice(0, TRIALS_MAX)) {
+    const path = group[0]?.path ?? [];
+    const fallback = partAt((await tryRead(parse, withPart(root.json, path, MEANINGLESS))).output, path);
+    for (const part of group.filter(({ seen }) => isSame(fallback, seen))) {
+      part.type = 'fallback';
+      // Without such a field the part would read differently, but only because it would be valid.
+      for (const inner of allParts(part)) if (inner.type === 'renamed') inner.type = 'unknown';
     }
-    if (!isSame(fallbacks.get(pattern), part.seen)) continue;
-    part.type = 'fallback';
-    // Without such a field the part would read differently, but only because it would be valid.
-    for (const inner of allParts(part)) if (inner.type === 'renamed') inner.type = 'unknown';
   }
+  for (const part of await outdatedAmong(parse, root, differing)) part.type = 'outdated';
 }
 
-/** Whether the schema has at most added fields to what is stored. */
-export function contains(seen: unknown, json: unknown): boolean {
-  if (Array.isArray(json))
-    return Array.isArray(seen) && seen.length === json.length && json.every((each, at) => contains(seen[at], each));
-  if (!isFields(json)) return seen === json;
-  return isFields(seen) && Object.entries(json).every(([name, part]) => contains(ownField(seen, name), part));
-}
-
-/** Returns the `fields` without which `value` would read differently. It bisects, because most often there is none. */
-export async function fieldsInUse<Field extends { readonly path: Path }>(
-  parse: Parse,
-  value: unknown,
-  fields: readonly Field[],
-): Promise<Field[]> {
-  const inUseAmong = async (groups: readonly Field[][]): Promise<Field[]> => {
-    const paths = groups.flat().map(({ path }) => path);
-    if (groups.length === 0 || (await readAlike(parse, value, withoutFields(value, paths)))) return [];
-    if (groups.length === 1) return groups.flat();
-    const middle = Math.floor(groups.length / 2);
-    return [...(await inUseAmong(groups.slice(0, middle))), ...(await inUseAmong(groups.slice(middle)))];
-  };
-  return await inUseAmong([...Map.groupBy(fields, ({ path }) => patternOf(path)).values()]);
+/** Returns the converted values that change other parts of the schema's output when they are put back into it. */
+async function outdatedAmong(parse: Parse, root: StoredPart, differing: readonly StoredPart[]): Promise<StoredPart[]> {
+  const converted = differing.filter(({ path, seen }) => typeof seen !== 'object' && partAt(root.seen, path) === seen);
+  if (converted.length === 0 || !isSame((await tryRead(parse, root.seen)).output, root.seen)) return [];
+  const outdated: StoredPart[][] = [];
+  for (const group of groupsOf(converted).slice(0, TRIALS_MAX)) {
+    const { output } = await tryRead(
+      parse,
+      withParts(
+        root.seen,
+        group.map(({ path, json }) => [path, json]),
+      ),
+    );
+    if (
+      !isSame(
+        withParts(
+          snapshot(output),
+          group.map(({ path, seen }) => [path, seen]),
+        ),
+        root.seen,
+      )
+    )
+      outdated.push(group);
+  }
+  return outdated.flat();
 }
 
 /** Returns a renamed field whose new form lacks something, such as a nested field that the schema does not know. */
 export async function findLossyRename(parse: Parse, root: StoredPart): Promise<StoredPart | undefined> {
   const renamed = allParts(root).filter(({ type }) => type === 'renamed');
-  const shown = new Set(renamed.length > 0 ? leavesOf(root.seen, []).map((path) => partAt(root.seen, path)) : []);
-  const tried = new Set<string>();
-  for (const part of renamed) {
-    if (!equalsJson(part.json, part.stored)) return part;
-    for (const path of leavesOf(part.json, part.path)) {
-      const leaf = partAt(root.json, path);
-      if ((typeof leaf === 'string' && shown.has(leaf)) || tried.has(patternOf(path))) continue;
-      if (tried.add(patternOf(path)).size > TRIALS_MAX) return part;
-      if (await readAlike(parse, root.json, withPart(root.json, path, anotherValue(leaf)))) return part;
-    }
+  if (renamed.length === 0) return undefined;
+  const rounded = renamed.find(({ json, stored }) => !equalsJson(json, stored));
+  if (rounded !== undefined || areTooMany(renamed)) return rounded ?? renamed[0];
+
+  const byValue = (value: unknown): Map<unknown, Path[]> =>
+    Map.groupBy(leavesOf(value, []), (path) => partAt(value, path));
+  const [stored, shown] = [byValue(root.json), byValue(root.seen)];
+  const isShown = (leaf: unknown): boolean =>
+    typeof leaf === 'string' && (shown.get(leaf)?.length ?? 0) >= (stored.get(leaf)?.length ?? 0);
+  const leaves = renamed.flatMap((part) => leavesOf(part.json, part.path).map((path) => ({ path, part })));
+  const groups = groupsOf(leaves.filter(({ path }) => !isShown(partAt(root.json, path))));
+  if (groups.length > TRIALS_MAX) return renamed[0];
+  for (const { path, part } of groups.flatMap((group) => group.slice(0, 1))) {
+    const changed = withPart(root.json, path, anotherValue(partAt(root.json, path)));
+    if (await readAlike(parse, root.json, changed)) return part;
   }
   return undefined;
+}
+
+export function hasHiddenParts(part: StoredPart): boolean {
+  return allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback');
+}
+
+/** Whether a part contains values or digits that the function of an update cannot see. */
+export function hidesValues(part: StoredPart | undefined): boolean {
+  return part !== undefined && (!equalsJson(part.json, part.stored) || hasHiddenParts(part));
 }

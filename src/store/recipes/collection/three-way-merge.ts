@@ -2,12 +2,14 @@
  * Merges three versions of an entry: what is stored, what the function of an update has seen, and what it has returned.
  * A part that the function has left alone becomes `Kept`. The merge never runs the schema.
  *
- * The function can move, spread and mutate objects, so the merge follows them by their identity, and by a mark.
+ * The function can move, spread and mutate objects, so the merge follows them by their identity, and by a mark: a
+ * symbol, which spreading copies and JSON omits.
  */
 import { LOSSLESS_JSON } from '../../client/kv/json-value.ts';
-import { originsOf } from './element-origins.ts';
+import { findCopied, isReplaced, originsOf } from './element-origins.ts';
 import type { ExactJson } from './exact-numbers.ts';
 import {
+  contains,
   equalsJson,
   type Fields,
   isFields,
@@ -19,10 +21,7 @@ import {
   snapshot,
 } from './json-parts.ts';
 import { Kept } from './stored-form.ts';
-import { contains, type StoredPart } from './stored-parts.ts';
-
-/** Marks an object with its `StoredPart`. Spreading the object copies the mark, and JSON omits it. */
-const ORIGIN = Symbol('origin');
+import { allParts, hidesValues, type StoredPart } from './stored-parts.ts';
 
 /** The update would lose a stored value that the function cannot see, or could attach it to the wrong part. */
 export class UnclearUpdate extends Error {
@@ -48,10 +47,13 @@ export class ThreeWayMerge {
   readonly changedFallbacks: Map<unknown, StoredPart> = new Map();
   readonly #root: StoredPart;
   readonly #spellings: ExactJson['spellings'] | undefined;
-  /** By the objects and arrays of `argument`. */
+  /** By the objects and arrays of `argument`, and by their marks. */
   readonly #origins = new Map<unknown, StoredPart>();
   /** The arrays with hidden elements that the function has not looked at. */
   readonly #unread = new Set<StoredPart>();
+  /** The stored parts that the merge has found in the result, and the objects of the result that are new. */
+  readonly #found = new Set<StoredPart>();
+  readonly #new: Fields[] = [];
   #options: MergeOptions = { storesAdded: true, isIndexed: () => false };
 
   constructor(root: StoredPart, exact: ExactJson | null) {
@@ -63,14 +65,21 @@ export class ThreeWayMerge {
   /** @throws UnclearUpdate */
   merge(returned: unknown, options: MergeOptions = this.#options): unknown {
     this.#options = options;
-    return this.#part(this.#root, returned, false);
+    const merged = this.#part(this.#root, returned, false);
+    if (this.#new.length === 0) return merged;
+    const copied = findCopied(
+      allParts(this.#root).filter((part) => !this.#found.has(part)),
+      this.#new,
+    );
+    if (copied !== undefined) throw new UnclearUpdate(copied.path);
+    return merged;
   }
 
   /** Whether the function has left a part alone. Equal is not enough, because parts that look alike can hide other values. */
   isUntouched(origin: StoredPart, after: unknown): boolean {
     const isInPlace = (part: StoredPart, value: unknown): boolean => {
       if (part.parts === null) return true;
-      const followed = this.#originOf(value);
+      const followed = this.#originOf(value, part);
       if (followed === undefined ? part.type === 'fallback' : followed !== part) return false;
       return part.parts.entries().every(([step, inner]) => isInPlace(inner, Object(value)[step]));
     };
@@ -86,8 +95,12 @@ export class ThreeWayMerge {
     for (const [step, inner] of parts)
       if (inner.parts !== null) Reflect.set(copy, step, this.#copy(inner, isHidingArray));
     this.#origins.set(copy, part);
-    if (isFields(copy) && (isElementOfHidingArray || type === 'fallback' || parts.values().some(hidesElements)))
-      Reflect.set(copy, ORIGIN, part);
+    const needsMark = part === this.#root ? type === 'fallback' : isElementOfHidingArray || hidesValues(part);
+    if (isFields(copy) && (needsMark || parts.values().some(hidesElements))) {
+      const mark = Symbol('origin');
+      this.#origins.set(mark, part);
+      Reflect.set(copy, mark, true);
+    }
     if (hidesElements(part)) this.#noteReads(copy, part);
     return copy;
   }
@@ -104,10 +117,12 @@ export class ThreeWayMerge {
 
   /** @param isInKnownObject  whether the part is a field of an object that the function has spread or mutated */
   #part(here: StoredPart | undefined, after: unknown, isInKnownObject: boolean): unknown {
-    const followed = this.#originOf(after);
-    const origin = followed ?? here;
+    const followed = this.#originOf(after, here);
+    const origin = followed ?? (here === this.#root || !isReplaced(here, after) ? here : undefined);
     if (origin === undefined) return this.#added(after);
+    if (isFields(after)) this.#found.add(origin);
     const { type, json, stored, seen, parts, path } = origin;
+    if (type === 'outdated' && this.#options.storesAdded) return this.#added(after);
     if (parts !== null && type === 'shown' && this.#options.storesAdded && !isRearranged(origin))
       return this.#container(origin, after);
     if (type === 'fallback' && parts !== null && followed === undefined) {
@@ -116,6 +131,7 @@ export class ThreeWayMerge {
       if (hidesElements(origin) || equalsJson(seen, snapshot(after))) throw new UnclearUpdate(path);
     }
     if (!this.isUntouched(origin, after)) return this.#container(origin, after);
+    if (parts !== null) for (const inner of allParts(origin)) this.#found.add(inner);
     if (type === 'computed' && this.#options.isIndexed(path)) return undefined;
     if (json !== undefined) return type === 'shown' && equalsJson(stored, seen) ? stored : new Kept(stored, seen);
     if (type === 'computed' || seen === undefined) return undefined;
@@ -135,14 +151,17 @@ export class ThreeWayMerge {
   /** A new part can contain parts that come from elsewhere, and long numbers from other fields. */
   #added(after: unknown): unknown {
     if (Array.isArray(after)) return after.map((element) => this.#part(undefined, element, false));
-    if (showsFields(after)) return mapFields(after, (field) => this.#part(undefined, field, false));
+    if (showsFields(after)) {
+      this.#new.push(after);
+      return mapFields(after, (field) => this.#part(undefined, field, false));
+    }
     const [spelling, other] = (typeof after === 'number' && this.#spellings?.get(after)) || [];
     if (other !== undefined) throw new UnclearUpdate([]);
     return spelling === undefined ? after : new Kept(LOSSLESS_JSON.rawJSON(spelling), after);
   }
 
   #fields(origin: StoredPart, parts: ReadonlyMap<string | number, StoredPart>, after: Fields): Fields {
-    const isKnown = this.#originOf(after) === origin;
+    const isKnown = this.#originOf(after, origin) === origin;
     const fields = Object.keys({ ...Object(origin.json), ...after }).map((name) => {
       const [part, field] = [parts.get(name), ownField(after, name)];
       if (part?.type === 'unknown' || (part?.type === 'renamed' && !this.#options.storesAdded))
@@ -159,8 +178,12 @@ export class ThreeWayMerge {
     return origins.map((origin, at) => this.#part(origin?.json === undefined ? undefined : origin, after[at], false));
   }
 
-  #originOf(value: unknown): StoredPart | undefined {
-    return this.#origins.get(value) ?? (isFields(value) ? (value[ORIGIN] as StoredPart | undefined) : undefined);
+  /** An object into which several have been spread is the one that was `here`, if that is among them or is the entry. */
+  #originOf(value: unknown, here?: StoredPart): StoredPart | undefined {
+    if (this.#origins.has(value) || !isFields(value)) return this.#origins.get(value);
+    const marked = Object.getOwnPropertySymbols(value).flatMap((mark) => this.#origins.get(mark) ?? []);
+    if (here === this.#root || marked.some((part) => part === here)) return marked.find((part) => part === here);
+    return marked.at(-1);
   }
 }
 
@@ -176,6 +199,10 @@ function hidesElements({ type, json, parts }: StoredPart): boolean {
 
 /** Whether the schema has sorted an array, or has removed its duplicates. */
 function isRearranged({ json, parts }: StoredPart): boolean {
-  if (!Array.isArray(json) || parts === null || parts.values().some((part) => part.json === undefined)) return false;
-  return json.length !== parts.size || parts.entries().some(([at, { path }]) => path.at(-1) !== at);
+  if (!Array.isArray(json) || parts === null) return false;
+  if (json.length > parts.size) return true;
+  return (
+    parts.values().every((part) => part.json !== undefined) &&
+    parts.entries().some(([at, { path }]) => path.at(-1) !== at)
+  );
 }

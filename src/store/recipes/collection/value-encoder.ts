@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { InvalidValueError, type SchemaIssue } from '../../client/kv/errors.ts';
 import { toLossyJson } from '../../client/kv/json-value.ts';
 import { explainOverflow } from './deep-values.ts';
-import type { Path } from './json-parts.ts';
+import { equalsJson, type Path } from './json-parts.ts';
 import type { StoredForms, ValidatedValue } from './stored-form.ts';
 
 export interface ParsedValue {
@@ -59,8 +59,9 @@ export class ValueEncoder {
         const asGiven = await parse(given);
         if (asGiven.issues !== undefined || !isDeepStrictEqual(asGiven.value, result.value)) throw damage;
       }
-      // The schema may have changed its own copy.
-      return { given, text, json: JSON.parse(text), output: result.value };
+      // The schema may have changed its own copy of the JSON. Most often its output is the same, and can serve as both.
+      const output = result.value;
+      return { given, text, json: damage === null && equalsJson(given, output) ? output : JSON.parse(text), output };
     } catch (error) {
       throw explainOverflow(error, this.key, text);
     }
