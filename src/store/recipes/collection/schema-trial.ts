@@ -72,8 +72,3 @@ export function anotherValue(value: unknown): unknown {
   const other = [...value.slice(middle), ...value.slice(0, middle)].find((each) => each !== value[middle]);
   return other === undefined ? `${value}1` : value.slice(0, middle) + other + value.slice(middle + 1);
 }
-
-export async function tryParse(parse: Parse, value: unknown): Promise<{ readonly value: unknown } | null> {
-  const trial = await tryRead(parse, value);
-  return trial.type === 'accepted' ? { value: trial.output } : null;
-}

@@ -71,3 +71,25 @@ test('the duplicates of a large collection can be corrected during a build, and 
   await usersOf().index('email').build();
   assert.equal(await usersOf().index('email').count(), 1_004);
 });
+
+test('a transaction can look up by the index that its own write has built', async () => {
+  for (const store of [connect(), connect().namespace('tenant/')]) {
+    await store.put('u/old', '{"email":"old"}');
+    const found = await store.transact(async (tx) => {
+      await usersOf(store).in(tx).put('new', { email: 'new' });
+      return await usersOf(store).in(tx).index('email').count();
+    });
+    assert.equal(found, 2);
+  }
+});
+
+test('the first write builds an index on a default that the entries lack, and leaves them as they are', async () => {
+  await fill(3);
+  const users = connect().collection('u/', User.extend({ team: z.string().default('t') }), {
+    indexes: { email: { fields: ['team', 'email'], unique: true } },
+  });
+  await assert.rejects(users.put('twin', { email: '1' }), { code: 'uniqueViolation' });
+  await users.put('new', { email: 'x' });
+  assert.equal(await users.index('email').count({ where: { team: 't' } }), 4);
+  assert.deepEqual((await root.get('u/1')).json(), { email: '1' });
+});

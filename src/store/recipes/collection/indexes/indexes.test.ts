@@ -162,7 +162,7 @@ test('a build reports each problem, and finishes once they are corrected', async
   const [email, problems] = [lower.index('email'), []];
   const building = email.build({ onProblem: ({ key, type }) => problems.push(`${key} ${type}`) });
   await assert.rejects(building, { code: 'indexBuildFailed', message: /'b': duplicate of the email of 'a'/ });
-  assert.deepEqual(problems.sort(), ['b duplicate', 'c changedBySchema', 'd changedBySchema', 'e notIndexable']);
+  assert.deepEqual(problems.sort(), ['b duplicate', 'c changedBySchema', 'e notIndexable']);
   await assert.rejects(email.get('x'), { code: 'indexNotReady' });
   for (const key of ['b', 'c']) await lower.update(key, (user) => ({ ...user, age: 1 }));
   await email.build({ onProblem: ({ key }) => lower.put(key, { email: key }) });

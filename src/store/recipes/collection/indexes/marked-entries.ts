@@ -12,6 +12,7 @@ import type { EntryCodec } from '../entry-codec.ts';
 import type { Reader } from '../snapshot.ts';
 import { fieldOf } from './field-paths.ts';
 import { type IndexLayout, REWRITE } from './layout.ts';
+import { withCanonicalTimes } from './times.ts';
 
 /** Each lookup reads all of these entries. */
 const FILLED_ENTRIES_MAX = 1_000;
@@ -68,7 +69,8 @@ export function filledRowKeys(
   const lacking = index.definition.fields.filter((field) => fieldOf(json, field) === undefined);
   const [stored, read] = [json, output].map((value) => lacking.map((field) => index.encodedValues(value, field)));
   if (isDeepStrictEqual(stored, read) || read?.some((values) => values?.length === 0)) return null;
-  return index.encodedRowKeys(entryKey, output);
+  // No write has checked the spelling of a time that is stored under another name.
+  return index.encodedRowKeys(entryKey, withCanonicalTimes(index.definition.fields, output));
 }
 
 function tooManyError(index: IndexLayout): Error {

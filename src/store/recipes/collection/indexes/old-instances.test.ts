@@ -250,11 +250,44 @@ test('a marker expires with its entry, a stale one is ignored, and a build or a 
   assert.equal(await markerCount(), 0);
 });
 
-test('a build marks the entries that lack an optional field, and names the migration for a missing default', async () => {
-  await open(Old).put('k', { n: 0 });
-  await assert.rejects(open(New, onA).index('a').build(), { code: 'indexBuildFailed', message: /migrate\(/ });
-  await open(Old.extend({ a: z.string().optional() }), onA)
-    .index('a')
-    .build();
-  assert.equal(await open(New, onA).index('a').count(), 1);
+test('a build stores the default of an entry that is older than the index, or marks the entry if there is none', async () => {
+  for (const [schema, stored] of [
+    [New, { n: 0, a: 'm' }],
+    [Old.extend({ a: z.string().optional() }), { n: 0 }],
+  ]) {
+    await root.delete({ all: true });
+    await open(Old).put('k', { n: 0 });
+    await open(schema, onA).index('a').build();
+    assert.deepEqual([(await root.get('c/k')).json(), await open(New, onA).index('a').count()], [stored, 1]);
+  }
+});
+
+test('a count of rows leaves out a row that is reserved for the default of another schema', async () => {
+  const old = open(Old.extend({ a: z.string().optional() }), uniqueAN);
+  await open(New, uniqueAN).put('new', { n: 0 });
+  await old.put('old', { n: 1 });
+  assert.equal(await old.index('a').count({ verify: false }), 1);
+});
+
+test('no value that a schema derives from an entry is recorded as its default', async () => {
+  const Contact = z.object({ contact: z.object({ email: z.email() }), a: z.string().optional() });
+  for (const derive of [({ a, contact }) => a ?? contact.email, ({ contact }) => contact.email.split('@')[1]]) {
+    await root.delete({ all: true });
+    const schema = Contact.transform((value) => ({ ...value, a: derive(value) }));
+    const current = open(schema, { a: { fields: ['a'], unique: true } });
+    await current.put('k', { contact: { email: 'administrator@example.com' } });
+    assert.deepEqual((await definition()).fills, [{ field: 'a', missing: 'a', type: 'computed' }]);
+  }
+});
+
+test('an entry is found by its stored value, and not by a fallback, until a migration replaces that value', async () => {
+  const schema = Old.extend({ a: z.enum(['m']).catch('m') });
+  const current = open(schema, onA);
+  const countOf = (a) => current.index('a').count({ where: { a } });
+  await current.index('a').build();
+  await open(z.any()).put('k', { n: 0, a: 'other' });
+  assert.deepEqual([await countOf('other'), await countOf('m')], [1, 0]);
+  await assert.rejects(current.index('a').build(), { code: 'indexBuildFailed', message: /fallback/ });
+  await current.migrate((stored) => schema.parse(stored));
+  assert.deepEqual([await countOf('other'), await countOf('m')], [0, 1]);
 });

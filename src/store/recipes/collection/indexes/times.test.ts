@@ -183,3 +183,23 @@ test('the recommended schema sorts, reads back as a Date and refuses null', asyn
   for (const wrong of [null, 0, '2030-01-01T12:00:00', new Date('never')])
     await assert.rejects(typed.put('k', { at: wrong }), { code: 'invalidValue' });
 });
+
+test('a unique index refuses a time that an older entry has without milliseconds', async () => {
+  const bookingAt = (time) => ({ slot: { at: time }, room: 1 });
+  await putOld({ old: bookingAt('2030-01-01T12:00:00Z') });
+  await assert.rejects(bookings.put('twin', bookingAt(NOON)), { code: 'uniqueViolation', otherKey: 'old' });
+  await bookings.put('old', bookingAt(NOON));
+  assert.equal(await slot.count({ verify: false }), 1);
+});
+
+test('a time that an old instance writes under its former name is sorted and unique in any spelling', async () => {
+  const Renamed = z.any().transform(({ when, at = when }) => ({ at }));
+  const current = store.collection('r/', Renamed, { indexes: { at: { fields: ['at'], unique: true } } });
+  const [old, index] = [store.collection('r/', z.any()), current.index('at')];
+  await current.put('noon', { at: NOON });
+  await assert.rejects(old.put('twin', { when: '2030-01-01T13:00:00+01:00' }), { code: 'uniqueViolation' });
+  await old.put('evening', { when: '2030-01-01T09:00:00-08:00' });
+  assert.deepEqual(await keysOf(index, { from: NOON }), ['noon', 'evening']);
+  await old.put('precise', { when: '2030-01-01T09:00:00.000001-08:00' });
+  assert.deepEqual([await keysOf(index, { to: NOON }), await index.deleteMany({ to: NOON })], [[], 0]);
+});

@@ -4,7 +4,7 @@
  */
 import { LOSSLESS_JSON } from '../../../client/kv/json-value.ts';
 import type { EncodedValue } from '../entry-codec.ts';
-import { type Parse, tryParse } from '../schema-trial.ts';
+import { type Parse, tryRead } from '../schema-trial.ts';
 import { fieldOf, withField } from './field-paths.ts';
 import type { IndexLayout } from './layout.ts';
 
@@ -31,8 +31,8 @@ export async function withOutputOf<Put extends EncodedValue>(
     fields.reduce((json, field) => withField(json, field, fieldOf(put.output, field)), withDigits),
   );
   const json: unknown = JSON.parse(text);
-  const read = await tryParse(parse, json);
-  return read === null ? put : { ...put, text, json, output: read.value };
+  const read = await tryRead(parse, json);
+  return read.type === 'accepted' ? { ...put, text, json, output: read.output } : put;
 }
 
 function keepDigits(_name: string, value: unknown, { source }: { readonly source: string }): unknown {
