@@ -18,7 +18,7 @@ import { asWrite } from '../client/kv/transact/outside-writes.ts';
 import { CollectionCaches } from '../recipes/collection/caches.ts';
 import { type Collection, StoredCollection } from '../recipes/collection/collection.ts';
 import type { AnyIndexDefinition, CollectionOptions } from '../recipes/collection/indexes/types.ts';
-import type { RegisterCollection } from '../recipes/collection/overlap-guard.ts';
+import type { RegisterCollection } from '../recipes/collection/overlap-check.ts';
 import { type CronOptions, cron, type Run } from '../recipes/cron/cron.ts';
 import { type CronStatus, removeCron, triggerCron } from '../recipes/cron/cron-admin.ts';
 import { type ListOptions, listCrons, listQueues } from '../recipes/listing.ts';
@@ -42,7 +42,7 @@ import type { StandardSchema } from '../recipes/standard-schema.ts';
 import { StoredTopic, type Topic, type TopicOptions } from '../recipes/topic/topic.ts';
 import { type ClearOptions, clearNamespace } from './namespaces/clear.ts';
 import { nestedPrefix, OpenNamespaces } from './namespaces/open-namespaces.ts';
-import { CollectionGuard, checkClear } from './namespaces/overlaps.ts';
+import { CollectionOverlaps, checkClear } from './namespaces/overlaps.ts';
 import { UsedPrefixes } from './namespaces/used-prefixes.ts';
 import type { Store } from './store.ts';
 
@@ -243,7 +243,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   ): Collection<Input, Output, Indexes> {
     const { collections, prefixes } = this.#shared;
     const register: RegisterCollection = (indexes) =>
-      new CollectionGuard(prefixes, this.prefix, prefix, schema, indexes);
+      new CollectionOverlaps(prefixes, this.prefix, prefix, schema, indexes);
     return new StoredCollection(this, prefix, schema, options, collections, register);
   }
 

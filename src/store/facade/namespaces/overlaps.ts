@@ -13,11 +13,11 @@ import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { inNamespace } from '../../client/kv/scope.ts';
 import { type Selection, toKeyRange } from '../../client/kv/selection.ts';
 import type { IndexLayout } from '../../recipes/collection/indexes/layout.ts';
-import type { OverlapGuard } from '../../recipes/collection/overlap-guard.ts';
+import type { OverlapCheck } from '../../recipes/collection/overlap-check.ts';
 import { RESERVED_PREFIXES } from '../../recipes/names.ts';
 import type { Use, UsedPrefixes } from './used-prefixes.ts';
 
-export class CollectionGuard implements OverlapGuard {
+export class CollectionOverlaps implements OverlapCheck {
   readonly #used: UsedPrefixes;
   readonly #own: Use;
   readonly #schema: object;

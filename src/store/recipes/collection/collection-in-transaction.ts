@@ -18,7 +18,7 @@ import type { IndexDefinitions } from './indexes/definitions.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { IndexReader } from './indexes/types.ts';
 import { keyOrdering } from './key-ordering.ts';
-import type { OverlapGuard } from './overlap-guard.ts';
+import type { OverlapCheck } from './overlap-check.ts';
 import {
   type EntryCountOptions,
   type FilterOptions,
@@ -112,7 +112,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   readonly #codec: EntryCodec<Input, Output>;
   readonly #writer: EntryWriter;
   readonly #definitions: IndexDefinitions;
-  readonly #overlaps: OverlapGuard;
+  readonly #overlaps: OverlapCheck;
   readonly #scope: ReadScope = {
     optionTypes: {},
     open: () => this.#order().last.then(() => this.#transaction.view().then(transactionReader)),
@@ -124,13 +124,13 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     codec: EntryCodec<Input, Output>,
     writer: EntryWriter,
     definitions: IndexDefinitions,
-    guard: OverlapGuard,
+    overlaps: OverlapCheck,
   ) {
     this.#transaction = transaction;
     this.#codec = codec;
     this.#writer = writer;
     this.#definitions = definitions;
-    this.#overlaps = guard;
+    this.#overlaps = overlaps;
   }
 
   get(key: string, surplus?: unknown, array?: unknown): Promise<Entry<Output> | null> {

@@ -4,7 +4,7 @@ import type { Selection } from '../../client/kv/selection.ts';
 import type { BulkTarget } from './bulk.ts';
 import type { IndexLayout } from './indexes/layout.ts';
 
-export interface OverlapGuard {
+export interface OverlapCheck {
   /**
    * @param put  null for a delete
    * @throws InvalidArgumentError if the write would bypass the indexes of another collection
@@ -15,34 +15,34 @@ export interface OverlapGuard {
 }
 
 /** Tells the client about a collection with these declared indexes. */
-export type RegisterCollection = (indexes: readonly IndexLayout[]) => OverlapGuard;
+export type RegisterCollection = (indexes: readonly IndexLayout[]) => OverlapCheck;
 
 /** For the CLI and the console, which find the owner of a key in the stored definitions. */
-export const NO_GUARD: OverlapGuard = { checkWrite() {}, bulkError: () => null };
+export const NO_OVERLAP_CHECK: OverlapCheck = { checkWrite() {}, bulkError: () => null };
 
-export function checkBulk(guard: OverlapGuard, keys: Selection): void {
-  const error = guard.bulkError(keys);
+export function checkBulk(overlaps: OverlapCheck, keys: Selection): void {
+  const error = overlaps.bulkError(keys);
   if (error !== null) throw error;
 }
 
 /** Makes a bulk call by key check its range before it changes an entry. */
-export function guardedByKey(guard: OverlapGuard, target: BulkTarget): BulkTarget {
+export function checkedByKey(overlaps: OverlapCheck, target: BulkTarget): BulkTarget {
   return {
     ...target,
     async *entryKeys(keys, options) {
-      checkBulk(guard, keys);
+      checkBulk(overlaps, keys);
       yield* target.entryKeys(keys, options);
     },
   };
 }
 
 /** A range of an index can name any entry. So if the collection overlaps anything, the call reads its rows twice. */
-export function guardedByIndex(guard: OverlapGuard, prefix: string, target: BulkTarget): BulkTarget {
+export function checkedByIndex(overlaps: OverlapCheck, prefix: string, target: BulkTarget): BulkTarget {
   return {
     ...target,
     async *entryKeys(rows, options) {
-      if (guard.bulkError({ prefix }) !== null) {
-        for await (const key of target.entryKeys(rows, options)) checkBulk(guard, { key });
+      if (overlaps.bulkError({ prefix }) !== null) {
+        for await (const key of target.entryKeys(rows, options)) checkBulk(overlaps, { key });
       }
       yield* target.entryKeys(rows, options);
     },
