@@ -291,3 +291,14 @@ test('an entry is found by its stored value, and not by a fallback, until a migr
   await current.migrate((stored) => schema.parse(stored));
   assert.deepEqual([await countOf('other'), await countOf('m')], [0, 1]);
 });
+
+test('a field that the schema fills in for only some values of one shape is found after a build', async () => {
+  const schema = Old.extend({ a: z.string().optional() }).transform((old) => (old.n > 0 ? { a: 'm', ...old } : old));
+  const index = open(schema, onA).index('a');
+  await index.build();
+  await open(Old).put('unfilled', { n: 0 });
+  assert.equal(await index.count(), 0);
+  await open(Old).put('filled', { n: 1 });
+  await index.build();
+  assert.deepEqual(await keysOf(index.list()), ['filled']);
+});
