@@ -64,7 +64,7 @@ export function indexTests(current: () => Store): void {
     const first = await tag.page({ where, limit: 1 });
     const last = await tag.page({ where, cursor: first.cursor });
     assert.deepEqual([keysOf(first), keysOf(last), await rowCount()], ['b', 'a', 203]);
-    await articles.update('a', (article) => ({ ...article, tags: ['y', 'z'] }));
+    await articles.update('a', (article) => ({ ...article, tags: ['y', 'z'] }), { keepTtl: false });
     await plain.put('m', { tags: ['x'], at: 0 });
     assert.deepEqual([keysOf(await tag.page({ where })), await tag.count({ where: { tags: 'm1' } })], ['b', 0]);
     await tag.build();
@@ -141,7 +141,8 @@ export function indexTests(current: () => Store): void {
         [entry.lease, entry.lease],
       );
     };
-    for (const options of [{ lease }, { ttlMs: 60_000 }, {}]) await users.update('a', () => value, options).then(check);
+    for (const options of [{ lease }, { ttlMs: 60_000 }, { keepTtl: false }])
+      await users.update('a', () => value, options).then(check);
     await current().put('leased/a', JSON.stringify(value), { lease });
     await Promise.all([users.index('email').build(), users.index('team').build()]).then(check);
   });
