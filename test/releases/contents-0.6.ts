@@ -79,7 +79,7 @@ async function verifyIndexes(view: Namespace): Promise<void> {
 
   await tasks.put('plan', { title: 'Plan', owner: 'ann', tags: ['home'] });
   const rowsOf = (index) =>
-    Array.fromAsync(view.range({ prefix: `_coterie/index/tasks%2F/` })).then(
+    Array.fromAsync(view.range({ prefix: `_coterie/index/tasks%2F/v2/` })).then(
       (rows) => rows.filter(({ keyText }) => keyText.includes(`/${index}/`)).length,
     );
   assert.deepEqual([await rowsOf('byTag'), await rowsOf('byDue')], [3, 4], 'a write replaces the old rows');

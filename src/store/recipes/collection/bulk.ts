@@ -104,13 +104,9 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     const { onInvalid, repair } = parsed.options;
     const decide: BulkCall['decide'] = async (key, kv) => {
       let isStoredValueValid = false;
-      const changeValue = async (value: Output | null): Promise<Input> => {
+      const changeValue = (value: Output | null): Input | Promise<Input> => {
         isStoredValueValid = true;
-        const changed = await change(value as Output, key); // null only if the schema accepts that
-        if (changed !== undefined) return changed;
-        throw new InvalidArgumentError(
-          `the function of updateMany() must return the new value of '${kv.keyText}': got undefined. To leave an entry as it is, return the value that the function was given`,
-        );
+        return change(value as Output, key); // null only if the schema accepts that
       };
       try {
         const encoded = await this.#codec.updated(key, kv, changeValue, repair);

@@ -57,7 +57,9 @@ test('a password that the schema hashes is stored as its hash, or is refused', a
   const Twice = z.object({ password: z.string().transform(hash) });
   const Salted = z.object({ password: z.string().transform(async (text) => hash(text + randomUUID())) });
   const Split = z.object({ password: z.string().transform((text) => ({ salt: '', digest: hash(text) })) });
-  for (const schema of [Plain, Twice, Salted, Split, Twice.transform((user) => new User(user))])
+  const Binary = z.object({ password: z.string().transform((text) => createHash('sha256').update(text).digest()) });
+  const Bytes = Binary.transform(({ password }) => ({ password: new Uint8Array(password) }));
+  for (const schema of [Binary, Bytes, Plain, Twice, Salted, Split, Twice.transform((user) => new User(user))])
     await assertRefused(schema, { password: 'pw' });
   await assertRefused(Twice, { password: 'pw' }, /^c\/k: password: .*before the write/);
 });
@@ -75,6 +77,7 @@ test('each decoded part is stored as given only if its own output would not read
   const schema = z.object({
     flag: z.stringbool(),
     big: z.coerce.bigint(),
+    bytes: z.base64().transform((text) => Uint8Array.fromBase64(text)),
     set: z.array(z.string()).transform((all) => new Set(all)),
     list: z.string().transform((text) => text.split(',')),
     day: z.iso.date().transform((day) => new Date(day)),
@@ -87,7 +90,7 @@ test('each decoded part is stored as given only if its own output would not read
     at: z.coerce.date(),
     name: z.string().trim(),
   });
-  const asGiven = { flag: 'yes', big: '7', set: ['a'], list: 'a,b', day: '2027-01-08', none: null };
+  const asGiven = { flag: 'yes', big: '7', bytes: 'AAE=', set: ['a'], list: 'a,b', day: '2027-01-08', none: null };
   assert.deepEqual(await stored(schema, { ...asGiven, size: '5', at: '2027-01-08T01:00+01:00', name: ' a', x: 0 }), {
     ...asGiven,
     size: 5,

@@ -2,7 +2,8 @@
  * What a write stores: the schema's output, without its computed fields, provided that the schema reads it back the same.
  *
  * A part that the schema decodes into another type, such as a bigint or a `Set`, is stored as it was given if its output
- * does not read back. That never applies to a string or an object, which could be the hash of what was given.
+ * does not read back. That never applies to what could be a hash: a string, an object, or bytes that the given text does not
+ * spell.
  */
 import { toLossyJson } from '../../client/kv/json-value.ts';
 import type { StandardSchema } from '../standard-schema.ts';
@@ -207,9 +208,19 @@ function isDecoded(input: unknown, output: unknown): boolean {
   if (typeof output === 'string' || showsFields(output)) return false;
   // Such a default is probably the current time, which would seem to read back within the same millisecond.
   if (input === undefined && output instanceof Date) return false;
+  if (typeof input === 'string' && (ArrayBuffer.isView(output) || output instanceof ArrayBuffer))
+    return isEncodingOf(input, output);
   if (Array.isArray(output)) return !Array.isArray(input);
   if (output === null) return input !== null;
   return typeof output === 'object' || typeof output !== typeof input || !hasJsonForm(output);
+}
+
+/** Tells decoded bytes from a hash. */
+function isEncodingOf(text: string, binary: ArrayBufferView | ArrayBuffer): boolean {
+  const bytes = ArrayBuffer.isView(binary)
+    ? Buffer.from(binary.buffer, binary.byteOffset, binary.byteLength)
+    : Buffer.from(binary);
+  return (['utf8', 'base64', 'hex'] as const).some((encoding) => bytes.equals(Buffer.from(text, encoding)));
 }
 
 function hasJsonForm(output: unknown): boolean {

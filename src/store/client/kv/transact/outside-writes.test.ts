@@ -142,3 +142,25 @@ test('the function of collection.update has no tx, and so may write', async () =
   await store.collection('c/', ANY_JSON).update('k', () => store.increment('ids'));
   assert.equal((await store.get('c/k')).json(), 1);
 });
+
+test('a write without tx is refused in a callback that has waited for tx, and the transaction fails', async () => {
+  await using store = await open(':memory:');
+  const accounts = store.collection('a/', ANY_JSON);
+  await accounts.put('to', 0);
+  const { revision } = await store.commit({});
+  for (const read of [
+    (tx) => tx.get('a/to'),
+    (tx) => Array.fromAsync(tx.range({ prefix: 'a/' })),
+    (tx) => accounts.in(tx).get('to'),
+  ]) {
+    const transfer = (tx) => {
+      tx.put('a/from', '90');
+      void (async () => {
+        await read(tx);
+        await accounts.put('to', 10).catch(() => {});
+      })();
+    };
+    await assert.rejects(store.transact(transfer), { code: 'invalidArgument', message: /in\(tx\)\.put/ });
+  }
+  assert.equal((await store.commit({})).revision, revision);
+});

@@ -203,3 +203,21 @@ test('a time that an old instance writes under its former name is sorted and uni
   await old.put('precise', { when: '2030-01-01T09:00:00.000001-08:00' });
   assert.deepEqual([await keysOf(index, { to: NOON }), await index.deleteMany({ to: NOON })], [[], 0]);
 });
+
+test('a bound that is not an ISO time is refused among times, and allowed among other strings', async () => {
+  await bookings.put('noon', { at: NOON });
+  const past = new Date('2020-06-01');
+  for (const to of [String(past), past.toUTCString(), '6/1/2020', 'undefined', '2030-01-01 23:00:00', `${+past}`]) {
+    for (const call of [
+      () => at.deleteMany({ to }),
+      () => at.page({ to }),
+      () => at.count({ from: to, verify: false }),
+    ])
+      await assert.rejects(call, { code: 'invalidArgument', message: /must be a Date or an ISO time/ }, to);
+  }
+  for (const to of ['2031', '2030-02', '2030-01-02', '2030-01-01T13', '2030-01-01\uffff'])
+    assert.deepEqual(await keysOf(at, { from: '', to }), ['noon']);
+  const notes = store.collection('n/', z.any(), { indexes });
+  for (const [key, text] of Object.entries({ a: NOON, b: 'soon' })) await notes.put(key, { at: text });
+  assert.equal(await notes.index('at').count({ to: 'undefined' }), 2);
+});
