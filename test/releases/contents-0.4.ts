@@ -26,7 +26,8 @@ export async function writeContents04(store: Store): Promise<void> {
 
   const tickets = store.collection('tickets/', Ticket);
   await tickets.put('1', { title: 'No sound' });
-  await tickets.put('2', { title: 'Größe', status: 'closed', assignee: 'ann' });
+  const assigned = store.collection('tickets/', Ticket.extend({ assignee: z.string() }));
+  await assigned.put('2', { title: 'Größe', status: 'closed', assignee: 'ann' });
   await tickets.put('3', { title: 'Draft' }, { ttlMs: MONTH_MS });
 }
 
