@@ -16,7 +16,9 @@ const ODD_VALUES = [undefined, '', null, 0, WRONG_TYPE];
 async function finish(result) {
   if (result?.[Symbol.asyncIterator]) {
     const iterator = result[Symbol.asyncIterator]();
-    await Promise.race([iterator.next(), setImmediate()]).finally(() => iterator.return());
+    const first = iterator.next();
+    await Promise.race([first, setImmediate()]).finally(() => iterator.return());
+    await first;
   }
   await result?.[Symbol.asyncDispose]?.();
 }

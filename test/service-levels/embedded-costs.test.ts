@@ -15,16 +15,16 @@ const BUDGETS = [
   { name: 'get', calls: 1, requests: 1, rows: 0, parses: 1 },
   { name: 'lookup', calls: 1, requests: 2, rows: 0, parses: 1 },
   { name: 'page', calls: 1, requests: 1, rows: 0, parses: 50 },
-  { name: 'index-page', calls: 1, requests: 4, rows: 0, parses: 51 },
+  { name: 'index-page', calls: 1, requests: 3, rows: 0, parses: 51 },
   { name: 'unverified-count', calls: 1, requests: 1, rows: 0, parses: 0 },
   { name: 'scan', calls: 1, requests: 3, rows: 0, parses: ENTRIES },
-  { name: 'load', calls: 1, requests: 5, rows: 750, parses: 500 },
-  { name: 'put', calls: 1, requests: 2, rows: 3, parses: 2 },
-  { name: 'puts', calls: 48, requests: 96, rows: 144, parses: 96 },
+  { name: 'load', calls: 1, requests: 5, rows: 750, parses: 250 },
+  { name: 'put', calls: 1, requests: 2, rows: 3, parses: 1 },
+  { name: 'puts', calls: 48, requests: 96, rows: 144, parses: 48 },
   { name: 'job', calls: 1, requests: 3, rows: 10, parses: 2 },
   { name: 'job', calls: 48, requests: 53, rows: 339, parses: 96 },
-  { name: 'checkout', calls: 1, requests: 6, rows: 17, parses: 10 },
-  { name: 'checkout', calls: 48, requests: 244, rows: 816, parses: 480 },
+  { name: 'checkout', calls: 1, requests: 6, rows: 17, parses: 8 },
+  { name: 'checkout', calls: 48, requests: 243, rows: 816, parses: 384 },
 ];
 
 test('each operation of an embedded store takes exactly its requests, rows written and JSON parses', async (t) => {

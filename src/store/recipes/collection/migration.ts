@@ -78,6 +78,10 @@ export class Migration {
   async run(target: BulkTarget, query: Bounds & MigrateOptions): Promise<number> {
     const { range, options } = parseQuery(target, MIGRATE, query);
     requireDefinedSelectors(MIGRATE.name, query);
+    if (query.prefix === '')
+      throw new InvalidArgumentError(
+        'in migrate(), "prefix" is empty: give it a value, or leave it out for all entries',
+      );
     const entryKeys = range.keys === null ? [] : target.entryKeys(range.keys, { signal: options.signal });
     return await asWrite(this.#store, 'collection.migrate()', () => this.#migrateAll(entryKeys, options));
   }
