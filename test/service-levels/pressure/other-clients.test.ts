@@ -13,7 +13,7 @@ const KEY = Buffer.from('a/key');
 
 for (const topology of TOPOLOGIES) {
   const run = (body: (regions: Regions) => Promise<void>) =>
-    Regions.run({ topology, protocol: 'grpc', seed: 1, leader: 'a', links: LINKS }, body);
+    Regions.run({ topology, protocol: 'grpc', seed: 2, leader: 'a', links: LINKS }, body);
 
   test(`small writes do not wait behind another gRPC client's excess of large ones: ${topology}`, () =>
     run(async (regions) => {
