@@ -93,3 +93,20 @@ test('the first write builds an index on a default that the entries lack, and le
   assert.equal(await users.index('email').count({ where: { team: 't' } }), 4);
   assert.deepEqual((await root.get('u/1')).json(), { email: '1' });
 });
+
+test('a write that stores the definitions refuses only the lookups without tx that would find its entry', async () => {
+  const store = connect();
+  const users = usersOf(store, User.partial());
+  const byEmail = users.index('email');
+  // The first write registers the index, and the second a shape that lacks the field.
+  for (const [key, user] of Object.entries({ a: { email: 'ada' }, b: { visits: 1 } })) {
+    await store.transact(async (tx) => {
+      await users.in(tx).put(key, user);
+      assert.equal(await byEmail.get('eve'), null);
+      assert.equal(await byEmail.count({ where: { email: 'eve' }, verify: false }), 0);
+      await assert.rejects(users.page(), { code: 'invalidArgument' });
+      if (key === 'a') await assert.rejects(byEmail.get('ada'), { code: 'invalidArgument' });
+    });
+  }
+  assert.equal(await users.count(), 2);
+});
