@@ -215,8 +215,11 @@ test('a bound that is not an ISO time is refused among times, and allowed among 
     ])
       await assert.rejects(call, { code: 'invalidArgument', message: /must be a Date or an ISO time/ }, to);
   }
-  for (const to of ['2031', '2030-02', '2030-01-02', '2030-01-01T13', '2030-01-01\uffff'])
+  for (const to of ['2031', '2030-02', '2030-01-02', '2030-01-01T13', '2030-01-01\uffff', '\uffff', '~'])
     assert.deepEqual(await keysOf(at, { from: '', to }), ['noon']);
+  const days = store.collection('d/', z.object({ at: z.iso.date() }), { indexes });
+  await days.put('a', { at: '2030-01-01' });
+  await assert.rejects(days.index('at').deleteMany({ to: String(past) }), { code: 'invalidArgument' });
   const notes = store.collection('n/', z.any(), { indexes });
   for (const [key, text] of Object.entries({ a: NOON, b: 'soon' })) await notes.put(key, { at: text });
   assert.equal(await notes.index('at').count({ to: 'undefined' }), 2);
