@@ -112,3 +112,21 @@ test('an update keeps an indexed value for which its schema has only a fallback'
   await old.update('k', (each) => ({ ...each, a: 'paid', in: { tags: each.in.tags.slice(1) } }));
   assert.deepEqual(await stored('k'), { a: 'paid', in: { tags: ['new'] }, views: 1 });
 });
+
+test('both versions can write and look up while a unique field of more than 1,000 entries is renamed', async () => {
+  await store.transact((tx) => {
+    for (let at = 0; at <= 1_000; at += 1) tx.put(`c/${at}`, JSON.stringify({ a: `v${at}` }));
+  });
+  const Stored = z.object({ a: z.string().optional(), b: z.string().optional() });
+  const First = Stored.transform(({ a, b }) => ({ a: a ?? b, b: a ?? b }));
+  const Second = Stored.transform(({ a, b }) => ({ a: b ?? a, b: b ?? a }));
+  const [first, second] = [open(First, uniqueA), open(Second, { b: { fields: ['b'], unique: true } })];
+  await first.index('a').build();
+  await second.index('b').build();
+  await first.update('1', (old) => ({ ...old, a: 'first' }));
+  await second.update('2', (old) => ({ ...old, b: 'second' }));
+  assert.equal((await second.index('b').get('first')).key, '1');
+  assert.equal((await first.index('a').get('second')).key, '2');
+  await assert.rejects(first.put('twin', { a: 'second' }), { code: 'uniqueViolation' });
+  await assert.rejects(second.put('twin', { b: 'first' }), { code: 'uniqueViolation' });
+});
