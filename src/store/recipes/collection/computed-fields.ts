@@ -15,12 +15,15 @@ import {
   type Path,
   partAt,
   showsFields,
+  snapshot,
   withPart,
 } from './json-parts.ts';
-import { anotherValue, MEANINGLESS, type Parse, TRIALS_MAX, type Trial, tryRead } from './schema-trial.ts';
+import { anotherValue, MEANINGLESS, namesRead, type Parse, TRIALS_MAX, type Trial, tryRead } from './schema-trial.ts';
 
 /** Bounds what is remembered of a schema, because the names of fields can come from data. */
 const SHAPES_MAX = 1_024;
+/** A number from here on may be a time, in seconds or milliseconds. */
+const EPOCH_TIME_MIN = 1e9;
 
 /** An object in a schema's output. */
 interface OutputObject {
@@ -153,6 +156,7 @@ class ObjectTrials {
     const { input, output } = this.#object;
     const { [name]: _, ...others } = this.#fields;
     const read = async (fields: Fields): Promise<unknown> => ownField((await this.#run(fields)).output, name);
+    if (await this.#isOverwrittenTime(name, others)) return true;
     if ((await read(others)) === undefined) return false;
 
     const isLookedFor = (await this.#namesRead(others)).has(name);
@@ -173,6 +177,18 @@ class ObjectTrials {
     if (!(await this.#namesRead(changed)).has(name)) return true;
     const canBeFallback = isLookedFor && (await read({ ...others, [name]: MEANINGLESS })) !== undefined;
     return await this.#followsOthers(name, others, !canBeFallback);
+  }
+
+  /** Finds `updatedAt: Date.now()`. The other trials would take it for a constant until the clock happens to tick. */
+  async #isOverwrittenTime(name: string, others: Fields): Promise<boolean> {
+    const times = timesAround(snapshot(this.#object.output[name]));
+    if (times === null) return false;
+    const readMs = async (given: unknown): Promise<number> => {
+      const time = snapshot(ownField((await this.#run({ ...others, [name]: given })).output, name));
+      return typeof time === 'number' ? time : Date.parse(String(time));
+    };
+    const [later, earlier] = times;
+    return (await readMs(later)) <= (await readMs(earlier));
   }
 
   /**
@@ -197,24 +213,15 @@ class ObjectTrials {
     return trial.type === 'accepted' ? { ...trial, output: partAt(trial.output, path) } : trial;
   }
 
-  /** Returns the names that the schema reads from the object, whether or not the object has them. */
-  async #namesRead(fields: Fields): Promise<ReadonlySet<string>> {
+  #namesRead(fields: Fields): Promise<ReadonlySet<string>> {
     const { path } = this.#object;
-    const names = new Set<string>();
-    const noting =
-      <Result>(trap: (target: object, name: string | symbol) => Result) =>
-      (target: object, name: string | symbol): Result => {
-        if (typeof name === 'string' && !(name in Object.prototype) && name !== 'then') names.add(name);
-        return trap(target, name);
-      };
-    const handler = {
-      get: noting(Reflect.get),
-      has: noting(Reflect.has),
-      getOwnPropertyDescriptor: noting(Reflect.getOwnPropertyDescriptor),
-    };
-    const observing: Parse = (json) =>
-      this.#parse(withPart(json, path, new Proxy(Object(partAt(json, path)), handler)));
-    await tryRead(observing, withPart(this.#base, path, fields));
-    return names;
+    return namesRead(this.#parse, withPart(this.#base, path, fields), path);
   }
+}
+
+/** Returns a much later and a much earlier time in the same form, or null if the value does not look like a time. */
+function timesAround(value: unknown): readonly [later: unknown, earlier: unknown] | null {
+  if (typeof value === 'number') return value < EPOCH_TIME_MIN ? null : [2 * value, Math.floor(value / 2)];
+  if (typeof value !== 'string' || !/^\d{4}-\d\d-\d\dT/.test(value)) return null;
+  return [`2400${value.slice(4)}`, `2000${value.slice(4)}`];
 }

@@ -52,7 +52,7 @@ async function changeKeepingDigits(
 
 /** Returns the part as it is stored, with `Kept` in place of what the schema does not show. */
 function keepingHidden({ type, json, stored, seen, parts }: StoredPart): unknown {
-  if (type === 'unknown' || type === 'fallback') return new Kept(stored, seen);
+  if (type === 'unknown' || type === 'fallback' || type === 'opaque') return new Kept(stored, seen);
   if (parts === null)
     return type === 'shown' && typeof json === 'number' && json !== stored ? new Kept(stored, seen) : stored;
   const byStep = new Map(parts.values().map((part) => [part.path.at(-1), part]));

@@ -304,3 +304,60 @@ test('a computed field that 0.10 has stored is removed when its value changes', 
     hex: '62',
   });
 });
+
+test('a renamed array that the schema hides stays as it is stored, and cannot be replaced', async () => {
+  const roles = z.array(z.enum(['user'])).catch([]);
+  const renaming = z.preprocess(
+    ({ groups, ...rest }) => ({ roles: groups, ...rest }),
+    z.object({ roles, n: z.number() }),
+  );
+  const joining = z
+    .object({ groups: roles, roles, n: z.number() })
+    .transform(({ groups, roles, n }) => ({ roles: roles.length > 0 ? roles : groups, n }));
+  for (const { parse } of [renaming, joining]) {
+    const before = { groups: ['admin'], n: 1 };
+    assert.deepEqual(await updated('q/', parse, before, (old) => ({ ...old, n: 2 })), { ...before, n: 2 });
+    for (const replaced of [[], ['user']])
+      await assert.rejects(
+        updated('q/', parse, before, (old) => ({ ...old, roles: replaced })),
+        UNCLEAR,
+      );
+    const promote = (old) => ({ ...old, roles: ['user'] });
+    assert.deepEqual(await updated('q/', parse, { newer: ['x'], n: 1 }, promote), {
+      newer: ['x'],
+      n: 1,
+      roles: ['user'],
+    });
+  }
+});
+
+test('an array with a default can be changed beside a renamed one that is stored under both names', async () => {
+  const list = z.array(z.string());
+  const { parse } = z
+    .object({ groups: list.optional(), roles: list.optional(), tags: list.default([]) })
+    .transform(({ groups, roles = groups, tags }) => ({ roles, tags }));
+  const before = { groups: ['a'], roles: ['b'] };
+  assert.deepEqual((await updated('q/', parse, before, (old) => ({ ...old, tags: ['c'] }))).tags, ['c']);
+});
+
+test('an object with unknown fields cannot be replaced if the schema shows it as an instance with private state', async () => {
+  class Money {
+    readonly #cents;
+    constructor(cents) {
+      this.#cents = cents;
+    }
+    toJSON() {
+      return { cents: this.#cents, label: `${this.#cents} cents` };
+    }
+  }
+  const price = z.object({ cents: z.number() }).transform(({ cents }) => new Money(cents));
+  const { parse } = z.object({ price, n: z.number() });
+  const raise = (old) => ({ ...old, price: new Money(2) });
+  const before = { price: { cents: 1, currency: 'EUR' }, n: 1 };
+  assert.deepEqual(await updated('r/', parse, before, (old) => ({ ...old, n: 2 })), { ...before, n: 2 });
+  await assert.rejects(updated('r/', parse, before, raise), UNCLEAR);
+  assert.equal((await updated('r/', parse, { price: new Money(1), n: 1 }, raise)).price.cents, 2);
+
+  const counts = z.record(z.string(), z.number()).transform((all) => new Map(Object.entries(all)));
+  assert.deepEqual(await updated('r/', counts.parse, { a: 1, b: 2 }, () => ({ a: 1 })), { a: 1 });
+});

@@ -204,14 +204,8 @@ class EntryUpdate {
         ...siblings.map((sibling) => [sibling.path, partAt(json, path)] as const),
       ]);
       const moved = withParts(json, moves);
-      if (await readAlike(parse, json, moved))
-        found.push(
-          await fieldsInUse(
-            parse,
-            moved,
-            group.flatMap(({ siblings }) => siblings),
-          ),
-        );
+      const candidates = group.flatMap(({ siblings }) => siblings);
+      if (await readAlike(parse, json, moved)) found.push(await fieldsInUse(parse, moved, candidates));
     }
     return found.flat();
   }

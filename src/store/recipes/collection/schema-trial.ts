@@ -5,7 +5,7 @@
 import { isStackOverflow } from '../../../kernel/data/nesting.ts';
 import type { SchemaIssue } from '../../client/kv/errors.ts';
 import type { SchemaResult, StandardSchema } from '../standard-schema.ts';
-import { differences, keyOf, type Path, withParts } from './json-parts.ts';
+import { differences, keyOf, type Path, partAt, withPart, withParts } from './json-parts.ts';
 
 export type Parse = (json: unknown) => Promise<SchemaResult<unknown>>;
 
@@ -64,6 +64,24 @@ export async function readAlike(parse: Parse, a: unknown, b: unknown): Promise<b
   // Reading `a` before and after `b` also finds the current time, which changes only now and then.
   const generated = new Set(differences(first.output, (await tryRead(parse, a)).output).map(keyOf));
   return differing.every((path) => generated.has(keyOf(path)));
+}
+
+/** Returns the names that the schema reads from the object at `path`, whether or not the object has them. */
+export async function namesRead(parse: Parse, value: unknown, path: Path): Promise<ReadonlySet<string>> {
+  const names = new Set<string>();
+  const noting =
+    <Result>(trap: (target: object, name: string | symbol) => Result) =>
+    (target: object, name: string | symbol): Result => {
+      if (typeof name === 'string' && !(name in Object.prototype) && name !== 'then') names.add(name);
+      return trap(target, name);
+    };
+  const handler = {
+    get: noting(Reflect.get),
+    has: noting(Reflect.has),
+    getOwnPropertyDescriptor: noting(Reflect.getOwnPropertyDescriptor),
+  };
+  await tryRead((json) => parse(withPart(json, path, new Proxy(Object(partAt(json, path)), handler))), value);
+  return names;
 }
 
 interface Located {

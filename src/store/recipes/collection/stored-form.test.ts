@@ -284,3 +284,38 @@ test('an update does not run the schema once for each key of a record', async ()
     assert.ok(runs < 30, `${runs} runs`);
   }
 });
+
+test('a time that the schema always overwrites counts as computed, whenever the clock ticks', async () => {
+  for (const [declared, spell] of [
+    [z.number(), (ms) => ms],
+    [z.iso.datetime(), (ms) => new Date(ms).toISOString()],
+    [z.coerce.date(), (ms) => new Date(ms)],
+  ]) {
+    for (const msPerRun of [0, 0.1, 0.3, 1]) {
+      let ms = Date.parse('2030-01-01');
+      const now = () => {
+        ms += msPerRun;
+        return spell(Math.floor(ms));
+      };
+      const stamped = (at) => z.object({ n: z.number(), at }).transform((all) => ({ ...all, at: now() }));
+      for (const value of [{ n: 1 }, { n: 1, at: now() }])
+        assert.deepEqual(await stored(stamped(declared.optional()), value), { n: 1 });
+      for (const at of [declared.default(now), declared.catch(now)])
+        assert.ok('at' in (await stored(z.object({ at }), {})));
+      assert.ok('at' in (await stored(stamped(declared), { n: 1, at: now() })));
+    }
+  }
+});
+
+test('text that the schema decodes into bytes is stored as given, in each common spelling', async () => {
+  for (const [text, bytes] of [
+    ['0xabcd', [0xab, 0xcd]],
+    ['abcd-ef01', [0xab, 0xcd, 0xef, 0x01]],
+    ['data:image/png;base64,AAE=', [0, 1]],
+    ['-_8', [0xfb, 0xff]],
+    ['é', [0xe9]],
+  ]) {
+    const schema = z.object({ text: z.string().transform(() => Uint8Array.from(bytes)) });
+    assert.deepEqual(await stored(schema, { text }), { text });
+  }
+});

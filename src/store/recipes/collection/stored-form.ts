@@ -220,7 +220,14 @@ function isEncodingOf(text: string, binary: ArrayBufferView | ArrayBuffer): bool
   const bytes = ArrayBuffer.isView(binary)
     ? Buffer.from(binary.buffer, binary.byteOffset, binary.byteLength)
     : Buffer.from(binary);
-  return (['utf8', 'base64', 'hex'] as const).some((encoding) => bytes.equals(Buffer.from(text, encoding)));
+  const digits = text.replace(/^(?:0x|data:[^,]*,)/, '');
+  return [
+    Buffer.from(text, 'utf8'),
+    Buffer.from(text, 'latin1'),
+    Buffer.from(text, 'base64'),
+    Buffer.from(digits, 'base64'),
+    Buffer.from(digits.replaceAll('-', ''), 'hex'),
+  ].some((decoded) => bytes.equals(decoded));
 }
 
 function hasJsonForm(output: unknown): boolean {

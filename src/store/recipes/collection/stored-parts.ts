@@ -25,6 +25,7 @@ import {
   fieldsInUse,
   groupsOf,
   MEANINGLESS,
+  namesRead,
   type Parse,
   readAlike,
   TRIALS_MAX,
@@ -39,8 +40,9 @@ export interface StoredPart {
    * - `unknown`: a field that the schema ignores
    * - `renamed`: a field that the schema reads, and shows under another name
    * - `outdated`: a converted value, such as a version number, whose stored form does not fit the output around it
+   * - `opaque`: it stands for hidden values that no changed form of it could keep
    */
-  type: 'shown' | 'computed' | 'fallback' | 'unknown' | 'renamed' | 'outdated';
+  type: 'shown' | 'computed' | 'fallback' | 'unknown' | 'renamed' | 'outdated' | 'opaque';
   /** Where the part is stored. */
   readonly path: Path;
   /** Undefined if the schema has added the part. */
@@ -109,7 +111,7 @@ export function allParts(part: StoredPart): StoredPart[] {
   return [part, ...[...(part.parts?.values() ?? [])].flatMap(allParts)];
 }
 
-/** Finds the renamed fields, the outdated values and the fallbacks with trial runs, and sets their type. */
+/** Finds the renamed fields, the fallbacks, and the outdated and opaque parts with trial runs, and sets their type. */
 export async function classify(parse: Parse, root: StoredPart): Promise<void> {
   const parts = allParts(root);
   const hidden = parts.filter(({ type }) => type === 'unknown');
@@ -128,6 +130,51 @@ export async function classify(parse: Parse, root: StoredPart): Promise<void> {
     }
   }
   for (const part of await outdatedAmong(parse, root, differing)) part.type = 'outdated';
+
+  // One trial answers for all objects in one place that have the same names.
+  const objects = parts.filter(({ type, json }) => type === 'shown' && isFields(json));
+  const namesIn = ({ json }: StoredPart): string => keyOf(Object.keys(Object(json)));
+  const shapes = groupsOf(objects).flatMap((group) => [...Map.groupBy(group, namesIn).values()]);
+  for (const [first, ...others] of shapes.slice(0, TRIALS_MAX)) {
+    if (first === undefined) continue;
+    const isOpaque = await hasUnknownFieldsInInstance(parse, root, first);
+    const names = await renamedFallbacksIn(parse, root, first);
+    for (const object of [first, ...others]) {
+      if (isOpaque) object.type = 'opaque';
+      for (const field of names.flatMap((name) => object.parts?.get(name) ?? [])) field.type = 'opaque';
+    }
+  }
+}
+
+/** An instance with private state does not show which fields the schema knows, so this notes the names that it reads. */
+async function hasUnknownFieldsInInstance(parse: Parse, root: StoredPart, object: StoredPart): Promise<boolean> {
+  const { path, json, output, seen, parts } = object;
+  if (parts !== null || typeof output !== 'object' || output === null) return false;
+  const unseen = Object.keys(Object(json)).filter((name) => ownField(seen, name) === undefined);
+  if (unseen.length === 0) return false;
+  const read = await namesRead(parse, root.json, path);
+  return unseen.some((name) => !read.has(name));
+}
+
+/**
+ * Returns the names of the arrays that seem filled in, but may be a fallback for an array under an older name. That one seems
+ * unknown, but the schema looks for it, and would show the same if it had the new name.
+ */
+async function renamedFallbacksIn(parse: Parse, root: StoredPart, object: StoredPart): Promise<string[]> {
+  const fields = [...(object.parts?.values() ?? [])];
+  const nameOf = ({ path }: StoredPart): string => String(path.at(-1));
+  const filled = fields.filter(({ json, output }) => json === undefined && Array.isArray(output));
+  const hidden = fields.filter(({ type, json }) => type === 'unknown' && Array.isArray(json) && json.length > 0);
+  if (filled.length === 0 || hidden.length === 0) return [];
+  const removals = hidden.map(({ path }) => [path, undefined] as const);
+  const without = withParts(root.json, removals);
+  const lookedFor = await namesRead(parse, without, object.path);
+  const older = hidden.find((field) => lookedFor.has(nameOf(field)));
+  if (older === undefined) return [];
+  const names: string[] = [];
+  for (const field of filled.slice(0, TRIALS_MAX))
+    if (await readAlike(parse, root.json, withPart(without, field.path, older.json))) names.push(nameOf(field));
+  return names;
 }
 
 /** Returns the converted values that change other parts of the schema's output when they are put back into it. */
@@ -136,23 +183,10 @@ async function outdatedAmong(parse: Parse, root: StoredPart, differing: readonly
   if (converted.length === 0 || !isSame((await tryRead(parse, root.seen)).output, root.seen)) return [];
   const outdated: StoredPart[][] = [];
   for (const group of groupsOf(converted).slice(0, TRIALS_MAX)) {
-    const { output } = await tryRead(
-      parse,
-      withParts(
-        root.seen,
-        group.map(({ path, json }) => [path, json]),
-      ),
-    );
-    if (
-      !isSame(
-        withParts(
-          snapshot(output),
-          group.map(({ path, seen }) => [path, seen]),
-        ),
-        root.seen,
-      )
-    )
-      outdated.push(group);
+    const asStored = group.map(({ path, json }) => [path, json] as const);
+    const asSeen = group.map(({ path, seen }) => [path, seen] as const);
+    const { output } = await tryRead(parse, withParts(root.seen, asStored));
+    if (!isSame(withParts(snapshot(output), asSeen), root.seen)) outdated.push(group);
   }
   return outdated.flat();
 }
@@ -180,7 +214,7 @@ export async function findLossyRename(parse: Parse, root: StoredPart): Promise<S
 }
 
 export function hasHiddenParts(part: StoredPart): boolean {
-  return allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback');
+  return allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback' || type === 'opaque');
 }
 
 /** Whether a part contains values or digits that the function of an update cannot see. */

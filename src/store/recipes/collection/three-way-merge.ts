@@ -78,7 +78,8 @@ export class ThreeWayMerge {
   /** Whether the function has left a part alone. Equal is not enough, because parts that look alike can hide other values. */
   isUntouched(origin: StoredPart, after: unknown): boolean {
     const isInPlace = (part: StoredPart, value: unknown): boolean => {
-      if (part.parts === null) return true;
+      // A new array may be meant to clear what is hidden.
+      if (part.parts === null) return part.type !== 'opaque' || !Array.isArray(value) || value === part.output;
       const followed = this.#originOf(value, part);
       if (followed === undefined ? part.type === 'fallback' : followed !== part) return false;
       return part.parts.entries().every(([step, inner]) => isInPlace(inner, Object(value)[step]));
@@ -135,12 +136,12 @@ export class ThreeWayMerge {
     if (type === 'computed' && this.#options.isIndexed(path)) return undefined;
     if (json !== undefined) return type === 'shown' && equalsJson(stored, seen) ? stored : new Kept(stored, seen);
     if (type === 'computed' || seen === undefined) return undefined;
-    return this.#options.storesAdded ? this.#added(after) : new Kept(undefined, seen);
+    return this.#options.storesAdded && type !== 'opaque' ? this.#added(after) : new Kept(undefined, seen);
   }
 
   #container(origin: StoredPart, after: unknown): unknown {
     const { parts, type, json, path } = origin;
-    if (hidesElements(origin)) throw new UnclearUpdate(path);
+    if (type === 'opaque' || hidesElements(origin)) throw new UnclearUpdate(path);
     if (parts !== null && Array.isArray(json) && Array.isArray(after)) return this.#elements(origin, parts, after);
     if (parts === null || !isFields(json) || !showsFields(after)) return this.#added(after);
     const merged = this.#fields(origin, parts, after);
