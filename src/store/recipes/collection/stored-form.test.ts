@@ -319,3 +319,15 @@ test('text that the schema decodes into bytes is stored as given, in each common
     assert.deepEqual(await stored(schema, { text }), { text });
   }
 });
+
+test('a put stores its value as it was at the call, also in a part that is stored as given', async () => {
+  const lists = store.collection(
+    'lists/',
+    z.object({ set: z.array(z.number()).transform((all) => new Set(all)), name: z.string().trim() }),
+  );
+  const value = { set: [1], name: ' a' };
+  const written = lists.put('k', value);
+  value.set.push(2);
+  await written;
+  assert.deepEqual((await store.get('lists/k')).json(), { set: [1], name: 'a' });
+});
