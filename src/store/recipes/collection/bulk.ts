@@ -25,11 +25,11 @@ import { type EntryTest, entryTest, keysOfKeptEntries } from './bulk-filter.ts';
 import type { BulkFilterOptions, BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts';
 import { type Entry, type EntryCodec, jsonOrText } from './entry-codec.ts';
 import type { EntryPut, EntryWriter } from './entry-writer.ts';
-import { isSameJsonValue } from './exact-numbers.ts';
 import { isSameKey } from './indexes/layout.ts';
 import { isFields } from './json-parts.ts';
 import { parseQuery, type QueryCall, type QueryTarget } from './parse-query.ts';
 import type { UncheckedQuery } from './query-range.ts';
+import { isSameJsonValue } from './values/exact-numbers.ts';
 
 /** The entries of a collection, selected by key or by an index. */
 export interface BulkTarget extends QueryTarget {

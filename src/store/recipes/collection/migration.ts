@@ -15,9 +15,9 @@ import { type BulkTarget, keyOfEntry, requireDefinedSelectors } from './bulk.ts'
 import type { BulkOptions } from './bulk-types.ts';
 import type { EncodedValue, EntryCodec } from './entry-codec.ts';
 import type { EntryWriter } from './entry-writer.ts';
-import { isSameJsonValue } from './exact-numbers.ts';
 import { parseQuery, type QueryCall } from './parse-query.ts';
 import type { Bounds } from './query-range.ts';
+import { isSameJsonValue } from './values/exact-numbers.ts';
 
 export interface MigrateOptions extends Omit<BulkOptions, 'all'> {
   /** Called, and awaited, for each problem. If it corrects or deletes the entry, the problem does not fail the migration. */

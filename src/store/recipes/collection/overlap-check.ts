@@ -14,7 +14,7 @@ export interface OverlapCheck {
   bulkError(keys: Selection): InvalidArgumentError | null;
 }
 
-/** Tells the client about a collection with these declared indexes. */
+/** Registers a collection with these declared indexes in its client. */
 export type RegisterCollection = (indexes: readonly IndexLayout[]) => OverlapCheck;
 
 /** For the CLI and the console, which find the owner of a key in the stored definitions. */

@@ -28,7 +28,7 @@ export async function commitGuarded(
     return succeeded ? hasChanged(results) : 'guardFailed';
   }
   const compares = [...guard.compares, compare.modRevision(entryKey).equals(expected?.revision ?? 0)];
-  // The failure branch tells which of the two conditions has failed.
+  // The failure branch shows which of the two conditions has failed.
   const failure = guard.compares.length === 0 ? [] : [op.txn({ compares: guard.compares })];
   const { succeeded, results } = await store.commit({ compares, success, failure }, options);
   if (succeeded) return hasChanged(results);

@@ -4,7 +4,7 @@
  */
 import { LOSSLESS_JSON } from '../../../client/kv/json-value.ts';
 import type { EncodedValue } from '../entry-codec.ts';
-import { type Parse, tryRead } from '../schema-trial.ts';
+import { type Parse, tryRead } from '../values/schema-trial.ts';
 import { fieldOf, withField } from './field-paths.ts';
 import type { IndexLayout } from './layout.ts';
 

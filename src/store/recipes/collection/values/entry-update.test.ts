@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
-import { open } from '../../../exports/coterie.ts';
+import { open } from '../../../../exports/coterie.ts';
 
 /** Returns the stored JSON after an update. */
 async function updated(prefix, parse, stored, change) {

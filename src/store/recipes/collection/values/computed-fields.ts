@@ -4,7 +4,7 @@
  *
  * Each field costs a few trial runs, so the answer is remembered for each object's place and set of field names.
  */
-import { sourcesOf } from './element-matching.ts';
+
 import {
   type Fields,
   isFields,
@@ -17,7 +17,8 @@ import {
   showsFields,
   snapshot,
   withPart,
-} from './json-parts.ts';
+} from '../json-parts.ts';
+import { sourcesOf } from './element-matching.ts';
 import { anotherValue, MEANINGLESS, namesRead, type Parse, TRIALS_MAX, type Trial, tryRead } from './schema-trial.ts';
 
 /** Bounds what is remembered of a schema, because the names of fields can come from data. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { z } from 'zod';
-import { open } from '../../../exports/coterie.ts';
+import { open } from '../../../../exports/coterie.ts';
 
 const store = await open(':memory:');
 after(() => store.close());

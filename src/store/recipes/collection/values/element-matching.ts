@@ -1,5 +1,5 @@
 /** Matches the elements of an array with those of the schema's output for it, which may be sorted or filtered. */
-import { hasToJson, isFields, ownField } from './json-parts.ts';
+import { hasToJson, isFields, ownField } from '../json-parts.ts';
 
 /**
  * Returns the position in `input` from which each element of `output` comes, or undefined if that is unknown. It is a

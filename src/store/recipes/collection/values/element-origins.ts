@@ -1,5 +1,5 @@
 /** Finds the stored objects from which the array elements and the new objects of an update's result come. */
-import { type Fields, isFields, ownField, snapshot } from './json-parts.ts';
+import { type Fields, isFields, ownField, snapshot } from '../json-parts.ts';
 import { hasHiddenParts, hidesValues, type StoredPart } from './stored-parts.ts';
 
 type Origins = (StoredPart | undefined)[];
@@ -25,7 +25,7 @@ export function originsOf(stored: readonly StoredPart[], after: readonly unknown
   const moved = origins.filter((origin, at) => origin !== certain[at] && origin !== stored[at]);
   if (!hasNew || gone.length === 0) return origins;
   if ([...gone, ...moved].some(hidesValues)) return null;
-  // Such an element hides nothing, but tells which fields are computed or decoded.
+  // Such an element hides nothing, but shows which fields are computed or decoded.
   const unused = new Set<StoredPart | undefined>(gone);
   return origins.map((origin, at) => origin ?? (unused.has(stored[at]) ? stored[at] : undefined));
 }

@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import { type } from 'arktype';
 import * as v from 'valibot';
 import { z } from 'zod';
-import { open } from '../../../exports/coterie.ts';
+import { open } from '../../../../exports/coterie.ts';
 
 const store = await open(':memory:');
 after(() => store.close());

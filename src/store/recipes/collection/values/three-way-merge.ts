@@ -5,9 +5,7 @@
  * The function can move, spread and mutate objects, so the merge follows them by their identity, and by a mark: a
  * symbol, which spreading copies and JSON omits.
  */
-import { LOSSLESS_JSON } from '../../client/kv/json-value.ts';
-import { findCopied, isReplaced, originsOf } from './element-origins.ts';
-import type { ExactJson } from './exact-numbers.ts';
+import { LOSSLESS_JSON } from '../../../client/kv/json-value.ts';
 import {
   contains,
   equalsJson,
@@ -19,7 +17,9 @@ import {
   type Path,
   showsFields,
   snapshot,
-} from './json-parts.ts';
+} from '../json-parts.ts';
+import { findCopied, isReplaced, originsOf } from './element-origins.ts';
+import type { ExactJson } from './exact-numbers.ts';
 import { Kept } from './stored-form.ts';
 import { allParts, hidesValues, type StoredPart } from './stored-parts.ts';
 
@@ -106,7 +106,7 @@ export class ThreeWayMerge {
     return copy;
   }
 
-  /** Tells `roles: []` from `roles: old.roles.filter(…)`. A proxy in place of the array would break `structuredClone`. */
+  /** Distinguishes `roles: []` from `roles: old.roles.filter(…)`. A proxy in place of the array would break `structuredClone`. */
   #noteReads(array: object, part: StoredPart): void {
     this.#unread.add(part);
     const get = (prototype: object, name: PropertyKey): unknown => {

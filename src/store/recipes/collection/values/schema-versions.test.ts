@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { seedCount } from '../../../../test/support/seeds.ts';
-import { open } from '../../../exports/coterie.ts';
+import { seedCount } from '../../../../../test/support/seeds.ts';
+import { open } from '../../../../exports/coterie.ts';
 import { OLD_STATUSES, SCHEMA_VERSIONS, STATUSES, seal } from './schema-versions.fixture.ts';
 
 const STEPS = 250;

@@ -2,8 +2,7 @@
  * Compares a stored entry with what its schema shows of it, part by part. The two differ after a change of the schema,
  * after an import, and where 0.10 or earlier has stored a schema's input.
  */
-import { sourcesOf } from './element-matching.ts';
-import type { ExactJson } from './exact-numbers.ts';
+
 import {
   contains,
   equalsJson,
@@ -18,7 +17,9 @@ import {
   snapshot,
   withPart,
   withParts,
-} from './json-parts.ts';
+} from '../json-parts.ts';
+import { sourcesOf } from './element-matching.ts';
+import type { ExactJson } from './exact-numbers.ts';
 import {
   anotherValue,
   areTooMany,
