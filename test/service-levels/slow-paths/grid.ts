@@ -90,7 +90,6 @@ const MISSES = new Map([
   ['puts, round trips of 2000 ms, timeout 7000 ms, 50 a second, grpc', 50],
   ['puts, syncs of 1500 ms, timeout 7000 ms, 200 a second, native', 28],
   ['puts, syncs of 1500 ms, timeout 7000 ms, 50 a second, grpc', 65],
-  ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 92],
   ['gets in a shard, round trips of 400 ms, timeout 1000 ms, 40 a second, grpc', 93],
   ['gets in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 70],
   ['transactions across shards, syncs of 400 ms, timeout 1000 ms, 120 a second, native', 34],
@@ -107,6 +106,7 @@ const SEED_COUNT = 12;
 const MEANS = new Map([
   ['puts in a shard, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 83],
   ['puts in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 37],
+  ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 70],
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, native', 24],
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 93],
   ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 65],
