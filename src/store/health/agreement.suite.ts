@@ -12,6 +12,7 @@ import type { MemberStatus } from '../api/member-status.ts';
 import { listen, send } from '../console/console.fixture.ts';
 import { put } from '../machine/requests.ts';
 import { LONG_TIMEOUT, type Served } from '../server/served.fixture.ts';
+import { joinAddress, viewOfMember } from './cluster-view.ts';
 import { type Finding, suggestionsAt } from './finding.ts';
 
 /** The member `a` serves the pages and writes the log. */
@@ -169,6 +170,8 @@ export async function enter(t: TestContext, state: State, cluster: readonly Serv
     const { code, stdout } = await runRecorded(['status', '--json', '--endpoints', a.address]);
     return code === 0 && new Set(JSON.parse(stdout).members.map(({ revision }) => revision)).size === 1;
   });
+  // A problem is logged once, and its remedy has an address only if the member has advertised one by then.
+  await eventually(() => joinAddress(viewOfMember(a.member.status(), Date.now())) === a.address);
   for (const served of cluster) {
     const { member, monitor } = served;
     if (state.stopped?.includes(member.name)) await served[Symbol.asyncDispose]();
