@@ -162,7 +162,7 @@ export class Migration {
   async #requireRepeatable(key: string, { text }: EncodedValue): Promise<void> {
     const refusal = (what: string, cause?: unknown): InvalidArgumentError =>
       new InvalidArgumentError(
-        `the function of migrate() must return an entry that it has already changed as it is, so that the call is safe to repeat. But it would ${what} its own result for '${this.#codec.prefix}${key}', which was not stored. Tell old entries from new ones, for example by the name of a field`,
+        `the function of migrate() must leave a migrated entry unchanged, so that the call is safe to repeat. But it would ${what} its own result for '${this.#codec.prefix}${key}', which was not stored. Distinguish old entries from new ones, for example by the name of a field`,
         { cause },
       );
     const again = await this.#convert(key, text).catch((cause: unknown) => Promise.reject(refusal('fail on', cause)));
