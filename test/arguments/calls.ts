@@ -62,9 +62,9 @@ const closing =
 
 /** Stands for the store, as the argument of an adapter. */
 const STORE = Symbol('store');
-const adapter = (create, accepts = { prefix: [''] }) => [
+const adapter = (create, accepts = { prefix: [''] }, required = {}) => [
   (store, given, ...rest) => create(given === STORE ? store : given, ...rest),
-  [STORE, options()],
+  [STORE, options(required)],
   accepts,
 ];
 
@@ -109,7 +109,7 @@ export const CALLS = {
   CoterieSessions: adapter((...given) => new CoterieSessions(...given)),
   KeyvCoterie: adapter((...given) => new KeyvCoterie(...given)),
   runCoordinator: adapter(runCoordinator),
-  createConsole: adapter(createConsole, {}),
+  createConsole: adapter(createConsole, { 1: NOT_UNDEFINED, authorize: NOT_UNDEFINED }, { authorize: () => true }),
 
   'op.get': [(_, ...given) => op.get(...given), ['k', options()], READ_SHAPE],
   'op.count': [(_, ...given) => op.count(...given), ['k', options()], {}],

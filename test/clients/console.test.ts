@@ -11,6 +11,8 @@ import { skipWithoutClients } from '../support/tools.ts';
 const skip = skipWithoutClients();
 const manual = readFileSync(new URL('../../docs/operations/console.md', import.meta.url), 'utf8');
 
+const userOf = async (request) => (request.headers.admin === 'yes' ? { role: 'admin' } : null);
+
 function linesAfter(comment: string): string {
   const lines = new RegExp(`^// ${comment}.*\n((?:[^\`\n].*\n)+)`, 'm').exec(manual)?.[1];
   return (lines ?? assert.fail(`the manual has no lines for ${comment}`)).replace(/^import .*/gm, '');
@@ -22,7 +24,7 @@ for (const name of ['Express', 'Fastify', 'Hono'])
       const { frameworks } = await import('./frameworks.js');
       await using store = await open(':memory:');
       const server = await frameworks[name](hasParsers, (given: object) => {
-        const scope = { ...given, store, createConsole };
+        const scope = { ...given, store, createConsole, userOf };
         new Function(...Object.keys(scope), linesAfter('Any framework') + linesAfter(name))(...Object.values(scope));
       });
       t.after(() => server.close());
@@ -30,7 +32,7 @@ for (const name of ['Express', 'Fastify', 'Hono'])
       const [base, admin] = [`${origin}/admin/store/`, { admin: 'yes', origin }];
       const post = (target = '', body = '') =>
         send(base + target, { ...admin, 'content-type': 'text/plain' }, 'POST', body);
-      assert.equal((await send(`${base}keys`)).status, 401);
+      assert.equal((await send(`${base}keys`)).status, 403);
       assert.equal((await send(base.slice(0, -1), admin)).headers['location'], './store/');
       assert.match((await send(base, admin)).text, /No problems/);
 

@@ -6,15 +6,11 @@ import express from 'express';
 import fastify from 'fastify';
 import { Hono } from 'hono';
 
-const isAdmin = (header) => header === 'yes';
-
 export const frameworks = {
   async Express(hasParsers, mount) {
     const app = express();
     if (hasParsers) app.use(express.json(), express.urlencoded(), express.text());
-    const requireAdmin = (request, response, next) =>
-      isAdmin(request.get('admin')) ? next() : response.sendStatus(401);
-    mount({ app, requireAdmin });
+    mount({ app });
     return listening(app.listen(0, '127.0.0.1'));
   },
   async Fastify(hasParsers, mount) {
@@ -23,9 +19,7 @@ export const frameworks = {
       app.addContentTypeParser('application/x-www-form-urlencoded', { parseAs: 'string' }, async (_, body) =>
         Object.fromEntries(new URLSearchParams(body)),
       );
-    const requireAdmin = async (request, reply) =>
-      isAdmin(request.headers.admin) ? undefined : reply.code(401).send();
-    mount({ app, requireAdmin });
+    mount({ app });
     await app.listen({ port: 0, host: '127.0.0.1' });
     return app.server;
   },
@@ -38,8 +32,7 @@ export const frameworks = {
           .then(() => c.req.text())
           .then(() => next()),
       );
-    const requireAdmin = async (c, next) => (isAdmin(c.req.header('admin')) ? next() : c.text('', 401));
-    mount({ app, requireAdmin, RESPONSE_ALREADY_SENT });
+    mount({ app, RESPONSE_ALREADY_SENT });
     return listening(serve({ fetch: app.fetch, port: 0, hostname: '127.0.0.1' }));
   },
 };

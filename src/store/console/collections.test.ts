@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createConsole } from '../../exports/console.ts';
 import { connect, type Namespace, op, open } from '../../exports/coterie.ts';
 import { AuthRequest } from '../api/command_pb.ts';
 import { prefixEnd } from '../client/kv/bytes.ts';
@@ -11,7 +10,7 @@ import { ANY_JSON } from '../recipes/collection/indexes/catalog.ts';
 import { LONG_TIMEOUT, serveMember } from '../server/served.fixture.ts';
 import { hashPassword } from '../server/services/auth/passwords.ts';
 import { rowsOf, usersOf } from './collections.suite.ts';
-import { actionOf, linkTo, listen, type Reply, send, toForm, visitor } from './console.fixture.ts';
+import { actionOf, consoleForAll, linkTo, listen, type Reply, send, toForm, visitor } from './console.fixture.ts';
 
 /** Opens a page, and submits its form. */
 async function submit(base: string, page: string, text = '', headers = {}): Promise<Reply> {
@@ -88,7 +87,7 @@ test('a user without permission on index keys edits plain keys, and never bypass
   const mount = async (user: string): Promise<string> => {
     const client = connect(served.address, { ...LONG_TIMEOUT, user, password: 'password' });
     t.after(() => client.close());
-    return listen(t, createConsole(client, { allowWrites: true }));
+    return listen(t, consoleForAll(client, { allowWrites: true }));
   };
   await submit(await mount('full'), 'edit?key=app/users/ada', '{"email":"newest"}');
   assert.equal((await users.index('email').get('newest'))?.key, 'ada');
@@ -157,7 +156,7 @@ test('the console changes no index key, no index outside its namespace, and noth
     for (const action of ['save', 'delete'])
       assert.match((await visit(`action?do=${action}&${query}`, 'POST', '{}')).text, why);
   }
-  const readOnly = await listen(t, createConsole(store));
+  const readOnly = await listen(t, consoleForAll(store));
   assert.equal(linkTo(await send(`${readOnly}key?key=t1/users/ada`), 'Delete'), undefined);
   assert.equal((await send(`${readOnly}delete?key=t1/users/ada`)).status, 403);
   assert.match((await send(`${readOnly}collection?prefix=t1/users/&index=email&value0=a`)).text, / ada a /);

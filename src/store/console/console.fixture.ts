@@ -6,6 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { until } from '../../../test/support/until.ts';
 import type { Namespace } from '../../exports/coterie.ts';
+import { type ConsoleHandler, type ConsoleOptions, createConsole } from './handler.ts';
 import { respond } from './respond.ts';
 
 export interface Reply {
@@ -79,6 +80,10 @@ export async function failJob(
     async () => (await queue.get(id))?.state === 'failed' || undefined,
     () => `job ${id} to fail`,
   );
+}
+
+export function consoleForAll(store: Namespace, options: Partial<ConsoleOptions> = {}): ConsoleHandler {
+  return createConsole(store, { authorize: () => true, ...options });
 }
 
 export async function listen(t: TestContext, handler: RequestListener): Promise<string> {

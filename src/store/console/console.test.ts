@@ -14,7 +14,7 @@ import { hostCheckFor } from '../server/security.ts';
 import { serveMember } from '../server/served.fixture.ts';
 import { hashPassword } from '../server/services/auth/passwords.ts';
 import { clientSite } from '../server/services/http/site.ts';
-import { failJob, linkTo, listen, send } from './console.fixture.ts';
+import { consoleForAll, failJob, linkTo, listen, send } from './console.fixture.ts';
 import { memberConsole } from './member.ts';
 
 async function openWithConsole(t: TestContext, options: OpenConsoleOptions = {}): Promise<[Store, string]> {
@@ -29,7 +29,7 @@ const from = (base: string) => ({ origin: new URL(base).origin });
 test('only a POST from the console itself writes, and only if writes are enabled', async (t) => {
   const [store, own] = await openWithConsole(t, { allowWrites: true });
   const pause = 'action?do=pause&name=mail';
-  for (const base of [own, await listen(t, createConsole(store, { allowWrites: true }))]) {
+  for (const base of [own, await listen(t, consoleForAll(store, { allowWrites: true }))]) {
     assert.equal((await send(base + pause, from(base))).status, 405);
     const foreign = [
       {},
@@ -45,14 +45,14 @@ test('only a POST from the console itself writes, and only if writes are enabled
     assert.equal(await store.queue('mail').isPaused(), true);
     await store.queue('mail').resume();
   }
-  for (const base of [(await openWithConsole(t))[1], await listen(t, createConsole(store))])
+  for (const base of [(await openWithConsole(t))[1], await listen(t, consoleForAll(store))])
     assert.partialDeepStrictEqual(await send(base + pause, from(base), 'POST'), { status: 403 });
   assert.equal(await store.queue('mail').isPaused(), false);
 });
 
 test('other sites may link to a page, and may not load or frame it', async (t) => {
   const [store, own] = await openWithConsole(t);
-  for (const base of [own, await listen(t, createConsole(store))]) {
+  for (const base of [own, await listen(t, consoleForAll(store))]) {
     const crossSite = (mode: string, dest: string) =>
       send(`${base}keys`, { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': mode, 'sec-fetch-dest': dest });
     const page = await crossSite('navigate', 'document');
@@ -69,8 +69,8 @@ test('other sites may link to a page, and may not load or frame it', async (t) =
 
 test('a handler is mounted below a path, by its option or by a framework', async (t) => {
   await using store = await open(':memory:');
-  const atRoot = createConsole(store);
-  const byOption = await listen(t, createConsole(store, { path: '/admin/keys/' }));
+  const atRoot = consoleForAll(store);
+  const byOption = await listen(t, consoleForAll(store, { path: '/admin/keys/' }));
   const likeExpress = await listen(t, (request, response) => {
     const url = request.url?.slice('/admin/keys'.length) || '/';
     void atRoot(Object.assign(request, { originalUrl: request.url, url }), response);
@@ -86,14 +86,65 @@ test('a handler is mounted below a path, by its option or by a framework', async
   assert.equal((await send(`${byOption}admin/keys/keys`)).status, 503);
 });
 
+test('a handler needs the option authorize', async () => {
+  await using store = await open(':memory:');
+  for (const options of [undefined, {}, { authorize: undefined }, { authorize: true }, { allowedHosts: ['*'] }])
+    assert.throws(() => createConsole(store, options as never), { code: 'invalidArgument', message: /"authorize"/ });
+});
+
+test('a handler shows and changes nothing unless authorize gives true', async (t) => {
+  await using store = await open(':memory:');
+  const { revision } = await store.put('card', '4242');
+  const secret = new Error('secret');
+  const denials = [
+    [403, () => false],
+    [403, async () => false],
+    [403, () => undefined],
+    [403, () => 'true'],
+    [403, async () => ({ role: 'guest' })],
+    [500, () => Promise.reject(secret)],
+    [500, () => assert.fail(secret)],
+  ];
+  for (const [status, authorize] of denials) {
+    const base = await listen(t, createConsole(store, { path: '/admin', allowWrites: true, authorize }));
+    const replies = [
+      await send(`${base}admin`),
+      await send(`${base}admin/`),
+      await send(`${base}admin/value?key=card`),
+      await send(`${base}admin/action?do=delete&key=card&revision=${revision}`, { origin: base.slice(0, -1) }, 'POST'),
+    ];
+    for (const reply of replies) {
+      assert.equal(reply.status, status);
+      assert.match(reply.text, /"authorize"/);
+      assert.doesNotMatch(reply.markup, /4242|secret/);
+    }
+  }
+  assert.equal((await store.get('card'))?.valueText, '4242');
+});
+
+test('authorize decides each request below the path, and the other checks still apply', async (t) => {
+  await using store = await open(':memory:');
+  await store.put('card', '4242');
+  const authorize = t.mock.fn(async (request) => request.headers.cookie === 'admin');
+  const handler = createConsole(store, { path: '/admin', authorize });
+  const base = await listen(t, (request, response) => handler(request, response, () => response.end('shop')));
+  assert.equal((await send(`${base}shop`)).text, 'shop');
+  assert.equal(authorize.mock.callCount(), 0);
+  const url = `${base}admin/value?key=card`;
+  assert.equal((await send(url, { cookie: 'admin' })).text, '4242');
+  assert.equal((await send(url)).status, 403);
+  assert.equal((await send(url, { cookie: 'admin', host: 'rebound.test' })).status, 403);
+  assert.equal((await send(url, { cookie: 'admin', 'sec-fetch-site': 'cross-site' })).status, 403);
+});
+
 test('bad options and parameters get a clear error', async (t) => {
   const [store, base] = await openWithConsole(t);
   for (const console of [true, '8080', -1, {}, { port: 0, allowWrites: 'no' }])
     await assert.rejects(open(':memory:', { console } as never), { code: 'invalidArgument' });
   await assert.rejects(open(':memory:', { console: Number(new URL(base).port) }), { code: 'portInUse' });
   await assert.rejects(open(':memory:', { console: { port: 0, host: '0.0.0.0' } }), { code: 'insecure' });
-  assert.throws(() => createConsole(Promise.resolve(store) as never), /awaited result/);
-  assert.throws(() => createConsole(store, { path: 'admin' }), { code: 'invalidArgument' });
+  assert.throws(() => consoleForAll(Promise.resolve(store) as never), /awaited result/);
+  assert.throws(() => consoleForAll(store, { path: 'admin' }), { code: 'invalidArgument' });
   for (const target of [
     'key',
     'key?key=a&revision=x',

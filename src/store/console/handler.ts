@@ -8,6 +8,7 @@ import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import { checkCrossSite, hostCheck } from '../api/security/host-check.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { checkOptions } from '../client/kv/options/check-options.ts';
+import { requireStore } from '../facade/require-store.ts';
 import type { Namespace } from '../facade/store.ts';
 import type { ConsoleStore } from './context.ts';
 import { readForm } from './form.ts';
@@ -16,6 +17,11 @@ import { permittedInside, permittedKeys } from './permissions.ts';
 import { plain, respond } from './respond.ts';
 
 export interface ConsoleOptions {
+  /**
+   * Decides whether a request may use the console, and with it see everything that the store's user may read. Only
+   * `true` admits the request. Check a login: behind a proxy, every request seems to come from the same machine.
+   */
+  authorize(request: IncomingMessage): boolean | PromiseLike<boolean>;
   /**
    * The path at which the console is mounted, such as `/admin/store`. Express and Connect need none, because they
    * remove it from the request's URL. Default: `/`.
@@ -33,7 +39,12 @@ export interface ConsoleOptions {
 /** Answers a request, and never rejects. A request outside `path` goes to `next` if it is given, and otherwise gets a 404. */
 export type ConsoleHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => Promise<void>;
 
-const CONSOLE_OPTIONS: OptionTypes<ConsoleOptions> = { path: 'string', allowWrites: 'boolean', allowedHosts: 'custom' };
+const CONSOLE_OPTIONS: OptionTypes<ConsoleOptions> = {
+  authorize: 'function',
+  path: 'string',
+  allowWrites: 'boolean',
+  allowedHosts: 'custom',
+};
 const PERMISSIONS_MS_MAX = 2_000;
 const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
 
@@ -41,25 +52,28 @@ const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 
  * Returns a request handler that serves the web console of `store`, for `node:http`, Express, Fastify or Hono.
  * The console of a namespace shows and changes only that namespace.
  *
- * The handler authenticates nobody: whoever reaches it sees everything that `store` may read. Put your application's
- * own authentication in front of it. It holds no resources, so there is nothing to close.
+ * The handler holds no resources, so there is nothing to close.
  *
  * @example
  * ```ts
- * import { createServer } from 'node:http';
+ * import { createServer, type IncomingMessage } from 'node:http';
  * import { createConsole } from 'coterie/console';
  *
- * const server = createServer(createConsole(store, { path: '/admin' })).listen(0, '127.0.0.1');
+ * const adminSessions = new Set<string | undefined>(); // your login adds to this
+ * const authorize = (request: IncomingMessage) => adminSessions.has(request.headers.cookie);
+ * const server = createServer(createConsole(store, { path: '/admin', authorize })).listen(0, '127.0.0.1');
  * server.close();
  * ```
  */
-export function createConsole(store: Namespace, options: ConsoleOptions = {}): ConsoleHandler {
+export function createConsole(store: Namespace, options: ConsoleOptions): ConsoleHandler {
+  requireStore(store);
+  const consoleStore = store as ConsoleStore;
   checkOptions('createConsole()', options, CONSOLE_OPTIONS);
-  const { path = '/', allowWrites = false, allowedHosts = [] } = options;
-  if (!isConsoleStore(store))
+  if (options?.authorize === undefined)
     throw new InvalidArgumentError(
-      `store must be the awaited result of open() or connect(), or a namespace of it: got ${describe(store)}`,
+      'createConsole() needs the option "authorize": a function that takes the request, and returns true if its user may see the store',
     );
+  const { authorize, path = '/', allowWrites = false, allowedHosts = [] } = options;
   if (!/^\/(?!\/)[^?#]*$/.test(path))
     throw new InvalidArgumentError(`path must be a path such as "/admin": got ${describe(path)}`);
   const hostsProblem = allowedHostsProblem(allowedHosts);
@@ -77,15 +91,23 @@ export function createConsole(store: Namespace, options: ConsoleOptions = {}): C
     const host = header(':authority') ?? headers.host;
     const refusal = checkHost(host) ?? checkCrossSite({ method, host, header, isSecure: 'encrypted' in socket });
     if (refusal !== null) return plain(403, refusal);
+    const denial = await checkAuthorization(authorize, request);
+    if (denial !== null) return denial;
     const page = target.pathname.slice(mountPath.length + 1);
     // The links are relative, so the first page needs its trailing slash.
     if (page === '' && !whole.pathname.endsWith('/'))
       return plain(302, '', { location: `./${whole.pathname.split('/').at(-1)}/` });
     if (splitConsolePath(page).page.includes('/') && mountPath === '')
       return plain(404, 'page not found: if the console is mounted below a path, pass it as the option "path"\n');
-    const permitted = permittedKeys(await readPermissions(store.root));
-    const { isStandalone } = store;
-    const viewer = { store, user: null, ...permittedInside(permitted, store.prefix), allowWrites, isStandalone };
+    const permitted = permittedKeys(await readPermissions(consoleStore.root));
+    const { isStandalone, prefix } = consoleStore;
+    const viewer = {
+      store: consoleStore,
+      user: null,
+      ...permittedInside(permitted, prefix),
+      allowWrites,
+      isStandalone,
+    };
     return respond(viewer, method, page, target.searchParams, () => readForm(request));
   };
 
@@ -99,6 +121,19 @@ export function createConsole(store: Namespace, options: ConsoleOptions = {}): C
   };
 }
 
+/** Returns null if the request is admitted. The response leaves out what `authorize` has thrown, which may be a secret. */
+async function checkAuthorization(
+  authorize: ConsoleOptions['authorize'],
+  request: IncomingMessage,
+): Promise<ConsoleResponse | null> {
+  try {
+    if ((await authorize(request)) === true) return null;
+    return plain(403, 'you may not use this console: its "authorize" function did not return true\n');
+  } catch {
+    return plain(500, 'the "authorize" function of this console has thrown an error: catch and log it there\n');
+  }
+}
+
 /** If the roles cannot be read in time, every action is offered, and the store refuses those that are not permitted. */
 async function readPermissions(store: ConsoleStore): Promise<readonly Permission[] | null> {
   const timeout = new AbortController();
@@ -107,10 +142,6 @@ async function readPermissions(store: ConsoleStore): Promise<readonly Permission
     .queryPermissions(timeout.signal)
     .catch(() => null)
     .finally(cancel);
-}
-
-function isConsoleStore(store: Namespace): store is ConsoleStore {
-  return typeof store === 'object' && store !== null && 'queryLeases' in store;
 }
 
 function parseTarget(target: string): URL {

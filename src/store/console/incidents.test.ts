@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as fc from 'fast-check';
-import { createConsole } from '../../exports/console.ts';
 import { connect, open, type Store } from '../../exports/coterie.ts';
 import { printableLines } from '../../kernel/text/printable.ts';
 import { AuthRequest } from '../api/command_pb.ts';
@@ -13,13 +12,13 @@ import { hostCheckFor } from '../server/security.ts';
 import { serveMember } from '../server/served.fixture.ts';
 import { hashPassword } from '../server/services/auth/passwords.ts';
 import { clientSite } from '../server/services/http/site.ts';
-import { actionOf, failJob, linkTo, listen, send, shows, toForm } from './console.fixture.ts';
+import { actionOf, consoleForAll, failJob, linkTo, listen, send, shows, toForm } from './console.fixture.ts';
 import { renderDiff } from './diff.ts';
 import { fromEditable, toEditable } from './editable.ts';
 import { valueIn } from './form.ts';
 import { memberConsole } from './member.ts';
 
-const mount = (t: TestContext, store: Store): Promise<string> => listen(t, createConsole(store, { allowWrites: true }));
+const mount = (t: TestContext, store: Store): Promise<string> => listen(t, consoleForAll(store, { allowWrites: true }));
 
 test('the home page links to the problems of queues and crons, and only for those who may see data', async (t) => {
   await using served = await serveMember();

@@ -1,13 +1,23 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createConsole } from '../../exports/console.ts';
 import { connect, type Namespace, open } from '../../exports/coterie.ts';
 import { Permission } from '../api/auth_pb.ts';
 import { prefixEnd } from '../client/kv/bytes.ts';
 import { leaseDigits } from '../machine/lease/leases.ts';
 import { LONG_TIMEOUT, serveMember } from '../server/served.fixture.ts';
-import { actionOf, failJob, linkTo, listen, type Reply, send, shows, toForm, toReply } from './console.fixture.ts';
+import {
+  actionOf,
+  consoleForAll,
+  failJob,
+  linkTo,
+  listen,
+  type Reply,
+  send,
+  shows,
+  toForm,
+  toReply,
+} from './console.fixture.ts';
 import { permittedKeys } from './permissions.ts';
 import { respond } from './respond.ts';
 
@@ -54,7 +64,7 @@ test('no page of a namespace, mounted or entered, shows or links to anything out
     fill(store.namespace('t10/'), 'FOREIGN'),
     fill(store, 'FOREIGN'),
   ]);
-  const mounted = await listen(t, createConsole(store.namespace('t1/'), { path: '/admin', allowWrites: true }));
+  const mounted = await listen(t, consoleForAll(store.namespace('t1/'), { path: '/admin', allowWrites: true }));
   for (const base of [`${mounted}admin/`, `http://${served.address}/namespaces/t1:/`]) {
     await shows(base, /Queue mine-queue has 1 failed job/);
     const all = await crawl(base);
@@ -72,7 +82,7 @@ test('the operator enters a namespace, acts inside it, enters a nested one, and 
   await using store = connect(served.address, LONG_TIMEOUT);
   const prefix = '../a:b é%?/';
   const view = store.namespace(prefix);
-  for (const home of [`http://${served.address}/`, await listen(t, createConsole(store, { allowWrites: true }))]) {
+  for (const home of [`http://${served.address}/`, await listen(t, consoleForAll(store, { allowWrites: true }))]) {
     const enter = async (from: string, typed: string): Promise<string> => {
       const { headers } = await send(`${from}namespaces?prefix=${encodeURIComponent(typed)}`);
       return new URL(String(headers['location']), from).href;
@@ -98,7 +108,7 @@ test('the operator enters a namespace, acts inside it, enters a nested one, and 
 
 test('a namespace revokes only a lease whose keys are all inside it', async (t) => {
   await using store = await open(':memory:');
-  const base = await listen(t, createConsole(store.namespace('t1/'), { allowWrites: true }));
+  const base = await listen(t, consoleForAll(store.namespace('t1/'), { allowWrites: true }));
   const leaseOf = async (...keys: string[]) => {
     const lease = await store.lease(600);
     for (const key of keys) await store.put(key, '', { lease });
@@ -146,7 +156,7 @@ test("a console that is mounted on a namespace applies its user's permissions to
   for (const key of ['t1/a', 't1/open/a']) await store.put(key, 'value');
   const permission = Permission.of({ type: 'read', key: Buffer.from('t1/open/'), end: Buffer.from('t1/open0') });
   t.mock.method(store as never, 'queryPermissions', async () => [permission]);
-  const base = await listen(t, createConsole(store.namespace('t1/')));
+  const base = await listen(t, consoleForAll(store.namespace('t1/')));
   assert.match(
     (await send(new URL('/keys', base).href)).text,
     /1 key\. Only the keys that your roles .* open\/a value/,
@@ -157,7 +167,7 @@ test("the whole store's lock page does not take the workers or candidates of a n
   await using store = await open(':memory:');
   await fill(store.namespace('t1/'), 'mine');
   await store.namespace('t1/').elect('boss', { value: 'me' });
-  const { text } = await send(`${await listen(t, createConsole(store))}locks`);
+  const { text } = await send(`${await listen(t, consoleForAll(store))}locks`);
   assert.deepEqual(text.match(/t1\/\S+/g), ['t1/boss', 't1/mine-lock']);
 });
 

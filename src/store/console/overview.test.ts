@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
-import { createConsole } from '../../exports/console.ts';
 import { connect, open } from '../../exports/coterie.ts';
 import { LONG_TIMEOUT, serveMember } from '../server/served.fixture.ts';
-import { failJob, linkTo, listen, send, shows } from './console.fixture.ts';
+import { consoleForAll, failJob, linkTo, listen, send, shows } from './console.fixture.ts';
 
 const BACKUP = { to: 's3://bucket/shop', revision: 7, lagMs: 0, error: null, lastFullBackupAtMs: null };
 const LOW_DISK = { freeBytes: 12e6, totalBytes: 1e9, isLow: true };
@@ -16,7 +15,7 @@ for (const shared of [false, true]) {
     let own = '';
     const console = { port: 0, onListening: (url) => (own = url) };
     await using store = await open(`${directory}/data`, { shared, console, keepHistory: '1h' });
-    const bases = [own, await listen(t, createConsole(store))];
+    const bases = [own, await listen(t, consoleForAll(store))];
     for (const base of bases) {
       const calm = /✓ No problems Disk free [\d.]+ .B .* History .* retention 1h .* has served no backup .* No queues/;
       assert.doesNotMatch((await shows(base, calm)).text, /leader|election|member|cluster/i);
@@ -43,7 +42,7 @@ test('the overview lists ten queues, and prefers those with problems, also of a 
 
 /** Returns a function that shows the first page of a mounted console with some fields of the status replaced. */
 async function withStatus(t: TestContext, store) {
-  const [actual, base] = [await store.status(), await listen(t, createConsole(store))];
+  const [actual, base] = [await store.status(), await listen(t, consoleForAll(store))];
   const status = t.mock.method(store, 'status');
   return (fields: object, expected: RegExp) => {
     status.mock.mockImplementation(async () => ({ ...actual, ...fields }));

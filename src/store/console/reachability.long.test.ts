@@ -2,12 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Etcd, isEtcdMissing } from '../../../test/support/servers/etcd.ts';
 import { until } from '../../../test/support/until.ts';
-import { createConsole } from '../../exports/console.ts';
 import { connect } from '../../exports/coterie.ts';
 import { EmbeddedBackend } from '../embedded/member/embedded.ts';
 import { BackedStore } from '../facade/backed-store.ts';
 import { serveMembers } from '../server/served.fixture.ts';
-import { linkTo, listen, shows } from './console.fixture.ts';
+import { consoleForAll, linkTo, listen, shows } from './console.fixture.ts';
 
 test('every member reports a dead member, and the home page renders without a quorum', async (t) => {
   const [a, b, c] = await serveMembers(['a', 'b', 'c']);
@@ -28,7 +27,7 @@ test('every member reports a dead member, and the home page renders without a qu
   await reports('a reachable,b reachable,c reachable');
   await c[Symbol.asyncDispose]();
   await reports('a reachable,b reachable,c unreachable');
-  const base = await listen(t, createConsole(embedded));
+  const base = await listen(t, consoleForAll(embedded));
   assert.equal(linkTo(await shows(base, /✕ No response from c;/), 'Show c'), '#member-c');
   await b[Symbol.asyncDispose]();
   for (const url of [base, `http://${a.address}/`])
@@ -48,5 +47,5 @@ test('etcd reports no reachability, so only the member that answers is reachable
   assert.ok((await fetch(`http://${etcd.address}/v3/cluster/member/add`, { method: 'POST', body })).ok);
   const { members } = await store.status();
   assert.deepEqual(members.map(({ reachability }) => reachability).sort(), ['reachable', 'unknown']);
-  await shows(await listen(t, createConsole(store)), /Reachability is unknown for \w+.* reachability unknown/);
+  await shows(await listen(t, consoleForAll(store)), /Reachability is unknown for \w+.* reachability unknown/);
 });

@@ -3,13 +3,12 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { eventually } from '../../../test/support/until.ts';
 import { runRecorded } from '../../cli/recorded-terminal.fixture.ts';
-import { createConsole } from '../../exports/console.ts';
 import { connect } from '../../exports/coterie.ts';
 import { DAY_MS } from '../../kernel/duration.ts';
 import { escapeHtml } from '../../kernel/html/page.ts';
 import { examineCluster } from '../admin/doctor.ts';
 import type { MemberStatus } from '../api/member-status.ts';
-import { listen, send } from '../console/console.fixture.ts';
+import { consoleForAll, listen, send } from '../console/console.fixture.ts';
 import { put } from '../machine/requests.ts';
 import { LONG_TIMEOUT, type Served } from '../server/served.fixture.ts';
 import { joinAddress, viewOfMember } from './cluster-view.ts';
@@ -210,7 +209,7 @@ export async function assertDoctor(expected: Finding, { address }: Served): Prom
 export function mountConsole(t: TestContext, { address }: Served): Promise<string> {
   const store = connect(address, { ...LONG_TIMEOUT, discover: false });
   t.after(() => store.close());
-  return listen(t, createConsole(store));
+  return listen(t, consoleForAll(store));
 }
 
 export async function assertPage(state: State, expected: Finding, reporter: Reporter, url: string): Promise<void> {

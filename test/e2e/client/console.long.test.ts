@@ -10,10 +10,9 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { chromium, type Page } from 'playwright-core';
-import { createConsole } from '../../../src/exports/console.ts';
 import { open } from '../../../src/exports/coterie.ts';
 import { rowsOf, usersOf } from '../../../src/store/console/collections.suite.ts';
-import { failJob, send } from '../../../src/store/console/console.fixture.ts';
+import { consoleForAll, failJob, send } from '../../../src/store/console/console.fixture.ts';
 import { FAILED_LIMITS } from '../../../src/store/console/failed-jobs.ts';
 import { CronKeys } from '../../../src/store/recipes/cron/cron-keys.ts';
 import { MAIN } from '../../support/paths.ts';
@@ -47,7 +46,7 @@ for (const way of ['the option of open()', 'a mounted handler']) {
     const onListening = (url: string) => (base = url);
     await using store = await open(':memory:', { console: { port: 0, allowWrites: true, onListening } });
     if (way === 'a mounted handler')
-      base = `${await listen(t, createConsole(store, { path: '/a/b', allowWrites: true }))}a/b`;
+      base = `${await listen(t, consoleForAll(store, { path: '/a/b', allowWrites: true }))}a/b`;
     await store.put(`text/${MARKUP}\u202e`, MARKUP);
     await failJob(store, MARKUP, MARKUP, MARKUP, MARKUP);
     await using _cron = await store.cron(MARKUP, '0 3 * * *', async () => {});
@@ -103,7 +102,7 @@ test('an operator looks up an entry, corrects it after a refusal, and deletes it
   await users.put('eve', { email: 'eve@example.com' });
   const page = await newPage(t);
   const choose = (name: string) => page.getByRole('link', { name, exact: true }).click();
-  await page.goto(`${await listen(t, createConsole(store.namespace('t1/'), { path: '/a', allowWrites: true }))}a/`);
+  await page.goto(`${await listen(t, consoleForAll(store.namespace('t1/'), { path: '/a', allowWrites: true }))}a/`);
   await choose('Collections');
   await choose('email');
   await page.getByLabel('email').fill('ada@exmaple.com');
@@ -141,7 +140,7 @@ test("a collection's table shows each entry on one line, and stays scrolled thro
   await store.put('orders/65a1b2c3d4e5f60718293a4b', JSON.stringify(order));
   const page = await newPage(t);
   await page.setViewportSize({ width: 1280, height: 600 });
-  await page.goto(`${await listen(t, createConsole(store, { path: '/a' }))}a/collection?prefix=orders/`);
+  await page.goto(`${await listen(t, consoleForAll(store, { path: '/a' }))}a/collection?prefix=orders/`);
   const entries = page.locator('.entries');
   const assertEqualHeights = async (): Promise<void> => {
     const heights = await entries.locator('tbody tr').evaluateAll((rows) => rows.map((row) => row.clientHeight));
@@ -277,7 +276,7 @@ test('a browser follows a problem, edits values without losing a byte or its tex
 
 test('a page says how old it is, and does not take a login page for an update', { skip }, async (t) => {
   await using store = await open(':memory:');
-  const handler = createConsole(store);
+  const handler = consoleForAll(store);
   let isLoggedIn = true;
   const base = await listen(t, (request, response) =>
     isLoggedIn ? handler(request, response) : response.end('<main>Log in</main>'),
@@ -322,7 +321,7 @@ test('the handler works in a bundle', async (t) => {
     import { createConsole } from './console.ts';
     open(':memory:').then(async (store) => {
       await store.put('greeting', 'hello');
-      const server = createServer(createConsole(store)).listen(0, '127.0.0.1', async () => {
+      const server = createServer(createConsole(store, { authorize: () => true })).listen(0, '127.0.0.1', async () => {
         console.log(await (await fetch('http://127.0.0.1:' + server.address().port + '/keys')).text());
         server.close();
       });
@@ -360,7 +359,7 @@ test('a cron with a long error and skipped times fits a window of any width', { 
   ];
   await store.commit({ success });
   const page = await newPage(t);
-  await page.goto(`${await listen(t, createConsole(store, { allowWrites: true }))}crons`);
+  await page.goto(`${await listen(t, consoleForAll(store, { allowWrites: true }))}crons`);
   await page.getByText(error).waitFor();
   for (const width of [360, 720, 1_100]) {
     await page.setViewportSize({ width, height: 800 });
