@@ -164,7 +164,9 @@ export type {
   Message,
   PossibleGap,
   SubscribeOptions,
+  SubscribeProgressOptions,
   Topic,
   TopicInTransaction,
   TopicOptions,
+  TopicProgress,
 } from '../store/recipes/topic/topic.ts';

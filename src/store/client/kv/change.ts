@@ -42,6 +42,9 @@ export interface WatchProgress {
 /** An option of our own watches, which has the store leave out all puts. */
 export const DELETES_ONLY: unique symbol = Symbol('deletesOnly');
 
+/** An option of our own watches, which makes the first progress item come even if the store is still before `revision`. */
+export const REPORTS_START: unique symbol = Symbol('reportsStart');
+
 /** An option of our own watches, which makes `hasMore` work for their changes. */
 export const MARKS_BATCHES: unique symbol = Symbol('marksBatches');
 export const HAS_MORE: unique symbol = Symbol('hasMore');

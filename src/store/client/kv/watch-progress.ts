@@ -16,10 +16,10 @@ export class ProgressSchedule {
   #isDue = false;
   #cancelTimer: () => void;
 
-  constructor(clock: Clock, intervalMs: number, start: Checkpoint) {
+  constructor(clock: Clock, intervalMs: number, knownRevision: number) {
     this.#clock = clock;
     this.#intervalMs = intervalMs;
-    this.#reportedRevision = start.phase === 'events' ? start.revision : 0;
+    this.#reportedRevision = knownRevision;
     this.#cancelTimer = this.#startInterval();
   }
 

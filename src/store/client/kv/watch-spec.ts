@@ -3,7 +3,7 @@
 import { compareBytes } from '../../api/byte-string.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Bytes, toText } from './bytes.ts';
-import { DELETES_ONLY, MARKS_BATCHES, WATCH_OPTIONS, type WatchProgressOptions } from './change.ts';
+import { DELETES_ONLY, MARKS_BATCHES, REPORTS_START, WATCH_OPTIONS, type WatchProgressOptions } from './change.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { positive, wholeNumber } from './operations.ts';
 import { checkOptions } from './options/check-options.ts';
@@ -20,19 +20,26 @@ export interface WatchSpec {
   readonly previous: boolean;
   readonly deletesOnly: boolean;
   readonly marksBatches: boolean;
+  readonly reportsStart: boolean;
   /** Null if the watch yields only changes. */
   readonly progressIntervalMs: number | null;
   readonly cursors: CursorCodec;
 }
 
+type InternalOptions = Partial<Record<typeof DELETES_ONLY | typeof MARKS_BATCHES | typeof REPORTS_START, boolean>>;
+
 export function toWatchSpec(
   store: object,
   keys: Bytes | Selection,
-  options: Partial<WatchProgressOptions> & { readonly [DELETES_ONLY]?: boolean; readonly [MARKS_BATCHES]?: boolean },
+  options: Partial<WatchProgressOptions> & InternalOptions,
 ): WatchSpec {
   checkOptions('watch()', options, WATCH_OPTIONS);
   const { initial = false, previous = false } = options;
-  const { [DELETES_ONLY]: deletesOnly = false, [MARKS_BATCHES]: marksBatches = false } = options;
+  const {
+    [DELETES_ONLY]: deletesOnly = false,
+    [MARKS_BATCHES]: marksBatches = false,
+    [REPORTS_START]: reportsStart = false,
+  } = options;
   const range = toKeyRange(keys);
   const revision = wholeNumber(options.revision, 'revision');
   if (range.end.length > 0 && !isUnbounded(range.end) && compareBytes(range.key, range.end) >= 0) {
@@ -51,5 +58,15 @@ export function toWatchSpec(
   const start = after ?? startOf(initial ? 'initial' : 'events', revision);
   const intervalMs = options.progressIntervalMs;
   const progressIntervalMs = intervalMs === undefined ? null : positive(intervalMs, 'progressIntervalMs');
-  return { range, start, isResumed: after !== null, previous, deletesOnly, marksBatches, progressIntervalMs, cursors };
+  return {
+    range,
+    start,
+    isResumed: after !== null,
+    previous,
+    deletesOnly,
+    marksBatches,
+    reportsStart,
+    progressIntervalMs,
+    cursors,
+  };
 }

@@ -72,7 +72,8 @@ class ChangeStream {
     this.#position = new WatchPosition(spec.start);
     this.#known = spec.start.phase === 'initial' && !spec.isResumed ? new Map() : null;
     if (spec.progressIntervalMs === null) return;
-    const progress = new ProgressSchedule(store.clock, spec.progressIntervalMs, spec.start);
+    const knownRevision = spec.start.phase === 'events' && !spec.reportsStart ? spec.start.revision : 0;
+    const progress = new ProgressSchedule(store.clock, spec.progressIntervalMs, knownRevision);
     signal.addEventListener('abort', () => progress.stop(), { once: true });
     this.#progress = progress;
   }

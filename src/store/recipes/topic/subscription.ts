@@ -8,6 +8,7 @@
  */
 
 import { isWaiter } from '../../api/lock-keys.ts';
+import { type Change, REPORTS_START, type WatchProgress } from '../../client/kv/change.ts';
 import { RefusedError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
@@ -24,10 +25,16 @@ export interface PossibleGap {
   /** Last revision that a missed message can have. */
   readonly through: number;
   /**
-   * Whether a message from before the gap was still retained. If so, a loss is unlikely: it takes a publisher with a
-   * shorter `keepSeconds`, a deletion, or a message that was itself about to expire.
+   * Whether a message from before the gap was still retained. That does not prove that none was lost, because messages
+   * expire out of order.
    */
   readonly hasOlderMessage: boolean;
+}
+
+export interface SubscriptionOptions {
+  readonly onPossibleGap: (gap: PossibleGap) => unknown;
+  readonly progressIntervalMs: number | undefined;
+  readonly signal: AbortSignal;
 }
 
 const PAGE_SIZE = 128;
@@ -36,28 +43,34 @@ export class Subscription {
   readonly #store: KeyValueStore;
   readonly #keys: { readonly prefix: string };
   readonly #onPossibleGap: (gap: PossibleGap) => unknown;
+  readonly #progressIntervalMs: number | undefined;
   readonly #signal: AbortSignal;
   /** First revision whose messages have not all been read. */
   #next = 0;
 
-  constructor(store: KeyValueStore, prefix: string, onPossibleGap: (gap: PossibleGap) => unknown, signal: AbortSignal) {
+  constructor(store: KeyValueStore, prefix: string, options: SubscriptionOptions) {
     this.#store = store;
     this.#keys = { prefix };
-    this.#onPossibleGap = onPossibleGap;
-    this.#signal = signal;
+    this.#onPossibleGap = options.onPossibleGap;
+    this.#progressIntervalMs = options.progressIntervalMs;
+    this.#signal = options.signal;
   }
 
-  /** Yields the keys of the messages after a position, or of new messages. */
-  async *messages(after: number | WatchStart): AsyncGenerator<KeyValue, never> {
-    const signal = this.#signal;
-    const start = typeof after === 'number' ? after : (await after(signal)) - 1;
+  /** Yields the keys of the messages after a position, or of new messages, and the progress of its watch. */
+  async *messages(after: number | WatchStart): AsyncGenerator<KeyValue | WatchProgress, never> {
+    const start = typeof after === 'number' ? after : (await after(this.#signal)) - 1;
     this.#next = Math.floor(start) + 1;
     // The messages delivered of the latest revision. A compaction can end the watch within a very large one.
     const delivered = new Set<string>();
     const isWanted = (kv: KeyValue): boolean => !isWaiter(kv) && isAfter(kv, start) && !delivered.has(kv.keyText);
     for (;;) {
       try {
-        for await (const { revision, kv } of this.#store.watch(this.#keys, { revision: this.#next, signal })) {
+        for await (const item of this.#watch()) {
+          if (item.type === 'progress') {
+            if (typeof after !== 'number' || item.revision > after) yield item;
+            continue;
+          }
+          const { revision, kv } = item;
           if (revision >= this.#next) delivered.clear();
           this.#next = revision + 1;
           if (kv === null || !isWanted(kv)) continue;
@@ -71,6 +84,17 @@ export class Subscription {
         for await (const kv of this.#catchUp(error.oldestRevision, start)) if (isWanted(kv)) yield kv;
       }
     }
+  }
+
+  /** Without `after`, and behind a gap, the subscriber does not know where the watch starts, and so cannot resume there. */
+  #watch(): AsyncIterable<Change | WatchProgress> {
+    const options = {
+      revision: this.#next,
+      progressIntervalMs: this.#progressIntervalMs,
+      [REPORTS_START]: true,
+      signal: this.#signal,
+    };
+    return this.#store.watch(this.#keys, options);
   }
 
   /** Yields the messages that remained at `oldest`. If that revision is compacted too, it reads the latest state. */

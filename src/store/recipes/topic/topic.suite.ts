@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Message, Store, SubscribeOptions, Topic } from '../../../exports/coterie.ts';
 import { watchUntilRefused } from '../../client/kv/compaction.fixture.ts';
-import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 
 async function first<T>(count: number, topic: Topic<T>, options: SubscribeOptions): Promise<Message<T>[]> {
   const messages: Message<T>[] = [];
@@ -23,7 +22,7 @@ export function topicTests(current: () => Store): void {
     return revision;
   };
 
-  it('a subscriber learns of messages that are gone, even if an older one remains', async (t) => {
+  it('a subscriber learns of messages that are gone, even if an older one remains', async () => {
     const store = current();
     const topic = store.topic<string>('gaps');
     const after = await topic.publish('seen');
@@ -35,9 +34,29 @@ export function topicTests(current: () => Store): void {
     assert.deepEqual(values(await first(1, topic, { after, onPossibleGap: (gap) => gaps.push(gap) })), ['kept']);
     assert.deepEqual(gaps, [{ after, through, hasOlderMessage: true }]);
     await assert.rejects(first(1, topic, { after, onPossibleGap: () => Promise.reject(new Error('stop')) }), /stop/);
-    const warnings = collectWarnings(t);
-    await first(1, topic, { after });
-    assert.ok(warnings.some(({ code }) => code === 'possibleGap'));
+    const message = /topic "gaps".* may have missed messages.*"onPossibleGap".*"progressIntervalMs"/;
+    await assert.rejects(first(1, topic, { after }), { code: 'compacted', message });
+  });
+
+  it('a subscriber of a quiet topic resumes from its progress after a compaction', async (t) => {
+    const store = current();
+    if ((await store.status()).version === undefined) return t.skip('etcd reports progress only every ten minutes');
+    const topic = store.topic<string>('quiet');
+    const start = await topic.publish('seen');
+    await topic.publish('last');
+    await store.put('unrelated', '');
+    const { revision } = await store.put('unrelated', '');
+    const received: string[] = [];
+    let after = start;
+    for await (const item of topic.subscribe({ after, progressIntervalMs: 1 })) {
+      if (item.type !== 'progress') received.push(item.value);
+      after = item.revision;
+      if (after >= revision) break;
+    }
+    assert.deepEqual(received, ['last']);
+    await store.compact(revision);
+    await topic.publish('new');
+    assert.deepEqual(values(await first(1, topic, { after })), ['new']);
   });
 
   it('a subscriber gets messages that expired after the compaction', async () => {

@@ -45,3 +45,37 @@ test('each message is delivered once if a compaction ends the watch within a rev
   for await (const { value } of topic.subscribe({ after })) if (values.push(value) && value === 4) break;
   assert.deepEqual([values, watch.callCount()], [[1, 2, 3, 4], 2]);
 });
+
+async function firstItem(items) {
+  for await (const item of items) return item;
+}
+
+test('progress reports where a subscription without "after" has started, also on an idle store', async () => {
+  await using store = await open(':memory:');
+  const topic = store.topic('news');
+  const revision = await topic.publish('earlier');
+  assert.deepEqual(await firstItem(topic.subscribe({ progressIntervalMs: 1 })), { type: 'progress', revision });
+});
+
+test('progress reports the position behind a gap, from which the gap is not reported again', async () => {
+  await using store = await open(':memory:');
+  const topic = store.topic('news');
+  const after = await topic.publish('seen');
+  await topic.publish('lost');
+  const { revision } = await store.delete({ prefix: 'topic/news/' });
+  await store.compact(revision);
+  const progress = await firstItem(topic.subscribe({ after, progressIntervalMs: 1, onPossibleGap: () => {} }));
+  assert.deepEqual(progress, { type: 'progress', revision });
+  await topic.publish('new');
+  assert.equal((await firstItem(topic.subscribe({ after: progress.revision }))).value, 'new');
+});
+
+test('no progress is reported until the store has passed "after"', async () => {
+  await using store = await open(':memory:');
+  const topic = store.topic('news');
+  const latest = await topic.publish('seen');
+  for (const after of [latest, latest + 10]) {
+    const items = topic.subscribe({ after, progressIntervalMs: 1, signal: AbortSignal.timeout(50) });
+    await assert.rejects(firstItem(items), { name: 'TimeoutError' });
+  }
+});

@@ -1,6 +1,7 @@
 import type { OptionTypes } from '../../../kernel/options.ts';
+import { refuse } from '../../api/refusal.ts';
 import { toKey } from '../../client/kv/bytes.ts';
-import { InvalidArgumentError } from '../../client/kv/errors.ts';
+import { InvalidArgumentError, RefusedError } from '../../client/kv/errors.ts';
 import { interruptible } from '../../client/kv/interruptible.ts';
 import { toJson } from '../../client/kv/json-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
@@ -13,7 +14,7 @@ import { asWrite } from '../../client/kv/transact/outside-writes.ts';
 import { joinTransaction, type OpenTransaction } from '../../client/kv/transact/transact.ts';
 import type { Transaction } from '../../client/kv/transact/transaction.ts';
 import { TTL_MS_MAX } from '../../client/kv/ttl.ts';
-import { warn } from '../../client/kv/warnings.ts';
+import { CLOSED_STORE_ADVICE } from '../../client/kv/watch-position.ts';
 import { startsFromNow, type WatchStart } from '../../client/kv/watch-start.ts';
 import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';
 import { keySuffix, MESSAGES_PER_TRANSACTION_MAX, positionOf } from './positions.ts';
@@ -28,15 +29,30 @@ export interface TopicOptions {
 
 export interface SubscribeOptions extends CallOptions {
   /**
-   * Delivers the messages published after this revision, starting with the oldest one still retained. Default: only the
-   * messages published after the call.
+   * Delivers the messages published after this revision. Default: only the messages published after the call.
    */
   readonly after?: number;
   /**
    * Called, and awaited, before the subscriber continues past a part of the topic in which messages may have expired
-   * unread. Every real gap is reported. An error that it throws ends the subscription. Default: a process warning.
+   * unread. Every real gap is reported. An error that it throws ends the subscription. Default: the subscription rejects
+   * with `compacted`.
    */
   readonly onPossibleGap?: (gap: PossibleGap) => unknown;
+}
+
+export interface SubscribeProgressOptions extends SubscribeOptions {
+  /**
+   * Also yields a `TopicProgress` at this interval, if the store's revision has advanced. That keeps the position in a
+   * quiet topic resumable, so choose an interval well below `keepHistory`. Default: only messages are yielded.
+   */
+  readonly progressIntervalMs: number | undefined;
+}
+
+/** Reports that a subscription has yielded all messages up to a revision. */
+export interface TopicProgress {
+  readonly type: 'progress';
+  /** Pass this as `after` to resume. */
+  readonly revision: number;
 }
 
 export interface Message<T> {
@@ -52,6 +68,10 @@ export interface Message<T> {
 export interface Topic<T> {
   /** Publishes a JSON value, and resolves with the message's revision. */
   publish(value: T, options?: CallOptions): Promise<number>;
+  /** Like `subscribe` without `progressIntervalMs`, but also yields positions while the topic is quiet. */
+  subscribe(
+    options: SubscribeProgressOptions,
+  ): AsyncIterable<(Message<T> & { readonly type?: undefined }) | TopicProgress>;
   /** Streams messages as they are published. It resumes where it left off after a disconnect. */
   subscribe(options?: SubscribeOptions): AsyncIterable<Message<T>>;
   /** Returns the topic as part of a transaction of the same store: `news.in(tx).publish(value)`. */
@@ -74,9 +94,10 @@ interface Batch {
 const batches = new WeakMap<OpenTransaction, Map<string, Batch>>();
 
 const TOPIC_OPTIONS: OptionTypes<TopicOptions> = { keepSeconds: 'number' };
-const SUBSCRIBE_OPTIONS: OptionTypes<SubscribeOptions> = {
+const SUBSCRIBE_OPTIONS: OptionTypes<SubscribeProgressOptions> = {
   after: 'number',
   onPossibleGap: 'function',
+  progressIntervalMs: 'number',
   signal: 'signal',
 };
 
@@ -114,20 +135,30 @@ export class StoredTopic<T> implements Topic<T> {
     };
   }
 
-  subscribe(options: SubscribeOptions = {}): AsyncIterable<Message<T>> {
+  subscribe(options: SubscribeProgressOptions): AsyncIterable<Message<T> | TopicProgress>;
+  subscribe(options?: SubscribeOptions): AsyncIterable<Message<T>>;
+  subscribe(options: Partial<SubscribeProgressOptions> = {}): AsyncIterable<Message<T> | TopicProgress> {
     checkOptions('subscribe()', options, SUBSCRIBE_OPTIONS);
-    const { after, signal, onPossibleGap = (gap) => this.#warnOf(gap) } = options;
+    const { after, signal, progressIntervalMs, onPossibleGap = (gap) => this.#rejectGap(gap) } = options;
     if (after !== undefined) wholeNumber(Math.floor(after), 'after');
+    if (progressIntervalMs !== undefined) positive(progressIntervalMs, 'progressIntervalMs');
     const nextStart = after === undefined ? startsFromNow(this.#store, toKey(this.#prefix)) : () => after;
-    const subscribe = (until: AbortSignal) =>
-      backgroundIterator(
-        this.#messages(new Subscription(this.#store, this.#prefix, onPossibleGap, until), nextStart()),
-      );
+    const subscribe = (until: AbortSignal) => {
+      const subscription = new Subscription(this.#store, this.#prefix, {
+        onPossibleGap,
+        progressIntervalMs,
+        signal: until,
+      });
+      return backgroundIterator(this.#messages(subscription, nextStart()));
+    };
     return { [Symbol.asyncIterator]: () => interruptible(signal, subscribe) };
   }
 
-  async *#messages(subscription: Subscription, after: number | WatchStart): AsyncGenerator<Message<T>> {
-    for await (const kv of subscription.messages(after)) yield { value: kv.json() as T, revision: positionOf(kv) };
+  async *#messages(subscription: Subscription, after: number | WatchStart): AsyncGenerator<Message<T> | TopicProgress> {
+    for await (const item of subscription.messages(after)) {
+      if ('type' in item) yield { type: item.type, revision: item.revision };
+      else yield { value: item.json() as T, revision: positionOf(item) };
+    }
   }
 
   #publishIn(transaction: OpenTransaction, value: T): void {
@@ -149,9 +180,12 @@ export class StoredTopic<T> implements Topic<T> {
     return `${this.#prefix}${sortableTimestamp(distinctMicros(clock))}/${clock.random().toString(36).slice(2)}`;
   }
 
-  #warnOf({ after, through }: PossibleGap): void {
+  #rejectGap({ after, through }: PossibleGap): never {
+    const { code, message } = refuse('compacted');
     const topic = describeRecipe(this.#store, 'topic', this.#name);
-    const what = `a subscriber of the ${topic} may have missed messages that expired between revisions ${after} and ${through}`;
-    warn('possibleGap', `${what}, whose history is compacted: pass onPossibleGap to subscribe() to handle this`);
+    const problem = `a subscriber of the ${topic} may have missed messages that expired between revisions ${after} and ${through}`;
+    const remedy =
+      'pass "onPossibleGap" to subscribe() to continue with the messages that remain. To keep the position in a quiet topic usable, pass "progressIntervalMs"';
+    throw new RefusedError(code, `${message}: ${problem}; ${remedy}. ${CLOSED_STORE_ADVICE}`);
   }
 }
