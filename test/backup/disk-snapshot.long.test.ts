@@ -1,20 +1,28 @@
 // Needs its own process: it listens to the warnings of the whole process.
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../src/exports/coterie.ts';
+import { unpackRelease } from '../releases/archives.ts';
 import { freePorts } from '../support/ports.ts';
 import { pathsIn, temporaryDirectory } from '../support/temporary-directory.ts';
 import { eventually } from '../support/until.ts';
 
+const OLD_REFUSALS = 'coterie-backup-differing.json';
 const newPath = pathsIn(temporaryDirectory());
 process.removeAllListeners('warning');
 
 /** Writes and compacts, once the backup has started or is refused. Returns the refusal, or null. */
-async function run(directory: string, options: object, to: string, key: string): Promise<string | null> {
-  await using store = await open(directory, { ...options, backup: { to } });
+async function run(
+  directory: string,
+  options: object,
+  to: string,
+  key: string,
+  openStore = open,
+): Promise<string | null> {
+  await using store = await openStore(directory, { ...options, backup: { to } });
   const { error } = await eventually(async () => {
     const { backup } = await store.status();
     return (backup?.revision || backup?.error) && backup;
@@ -33,16 +41,16 @@ async function restoredKeys(to: string): Promise<string> {
 }
 
 /** Returns a snapshot that lacks the key `newer`, has been refused, and has compacted the history that showed it. */
-async function rollBack(options: object) {
+async function rollBack(options: object, openStore = open) {
   const [original, snapshot, to] = [newPath(), newPath(), newPath()];
-  await run(original, options, to, 'a');
+  await run(original, options, to, 'a', openStore);
   cpSync(original, snapshot, { recursive: true });
-  await run(original, options, to, 'newer');
+  await run(original, options, to, 'newer', openStore);
   assert.match(
-    await run(snapshot, options, to, 'x'),
+    await run(snapshot, options, to, 'x', openStore),
     /older state.* first restore it into another directory.*--take-over/,
   );
-  await run(snapshot, options, to, 'x');
+  await run(snapshot, options, to, 'x', openStore);
   return { snapshot, to };
 }
 
@@ -60,8 +68,37 @@ for (const [kind, optionsOf] of Object.entries({
       ['chain-000001'],
     );
     assert.equal(await restoredKeys(to), 'a,newer');
+    assert(!existsSync(join(snapshot, OLD_REFUSALS)));
+  });
+
+  test(`a ${kind} store that 0.10 has refused uploads that refusal, and leaves 0.10's file as it is`, async () => {
+    const options = await optionsOf();
+    const { snapshot, to } = await rollBack(options, (await unpackRelease('822f9756')).open);
+    const file = join(snapshot, OLD_REFUSALS);
+    const before = readFileSync(file, 'utf8');
+    assert.match(await run(snapshot, options, to, 'x'), /older state/);
+    assert.equal(readFileSync(file, 'utf8'), before);
+    rmSync(file);
+    assert.match(await run(snapshot, options, to, 'x'), /older state/);
+    assert.equal(await restoredKeys(to), 'a,newer');
   });
 }
+
+test('backup --follow uploads the refusal that 0.10 left in a shared directory, and a takeover ends it', async () => {
+  const options = { shared: true };
+  const { snapshot, to } = await rollBack(options, (await unpackRelease('822f9756')).open);
+  {
+    await using _owner = await open(snapshot, options);
+    const { code, stderr } = await runRecorded(['backup', to, '--follow', '--data', snapshot], {
+      interrupted: () => new Promise(() => {}),
+    });
+    assert.equal(code, 1);
+    assert.match(stderr, /older state/);
+  }
+  assert.equal(readdirSync(join(to, 'chain-000001', 'refusals')).length, 1);
+  assert.equal((await runRecorded(['backup', to, '--take-over', '--data', snapshot])).code, 0);
+  assert.equal(await run(snapshot, options, to, 'z'), null);
+});
 
 test('the refusal holds for a copy too, but neither at another destination nor after a takeover', async () => {
   const { snapshot, to } = await rollBack({});
@@ -76,11 +113,10 @@ test('the refusal holds for a copy too, but neither at another destination nor a
   assert.equal(await restoredKeys(to), 'a,x,z');
 });
 
-test('a damaged record of refusals stops neither a store nor its backup', async () => {
+test('a damaged record of refusals from 0.10 stops neither a store nor its backup', async () => {
   const [directory, to] = [newPath(), newPath()];
   await run(directory, {}, to, 'a');
-  assert(!readdirSync(directory).includes('coterie-backup-differing.json'));
-  writeFileSync(join(directory, 'coterie-backup-differing.json'), '{"chains":');
+  writeFileSync(join(directory, OLD_REFUSALS), '{"chains":');
   assert.equal(await run(directory, {}, to, 'b'), null);
   assert.equal(await restoredKeys(to), 'a,b');
 });

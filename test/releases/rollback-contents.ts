@@ -44,7 +44,7 @@ interface Contents {
 /** Large enough for a member to move its log into the database file when it stops. */
 const LARGE = new Uint8Array(300_000).fill(7);
 
-/** What a store keeps once its backup has been refused. The deploys have no backup, so they write it themselves. */
+/** What 0.10 keeps once its backup has been refused. The deploys have no backup, so they write it themselves. */
 const DIFFERING = { name: 'coterie-backup-differing.json', text: '{"chains":["0123456789abcdef0123456789abcdef"]}\n' };
 
 export const CONTENTS: Readonly<Record<string, Contents>> = {

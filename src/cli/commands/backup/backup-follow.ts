@@ -13,6 +13,7 @@ import { serveBackupMetrics } from '../../../store/backup/follow/metrics-server.
 import { RemoteMember } from '../../../store/backup/follow/remote-member.ts';
 import { RemoteStore } from '../../../store/backup/follow/remote-store.ts';
 import { INTERVAL_MS_MAX } from '../../../store/backup/target.ts';
+import { readOldRefusals } from '../../../store/backup/uploader/local-record.ts';
 import type { SourceStore } from '../../../store/backup/uploader/source-store.ts';
 import { takeOverUnlessOwner } from '../../../store/backup/uploader/take-over.ts';
 import { Uploader, type UploaderOptions } from '../../../store/backup/uploader/uploader.ts';
@@ -37,7 +38,7 @@ interface Run {
   readonly signal: AbortSignal;
 }
 
-interface FollowSettings extends Pick<UploaderOptions, 'intervalMs' | 'keepMs'> {
+interface FollowSettings extends Pick<UploaderOptions, 'intervalMs' | 'keepMs' | 'refusedBy'> {
   readonly metrics: Endpoint | null;
 }
 
@@ -59,7 +60,8 @@ export async function backUpContinuously(given: Arguments, terminal: Terminal): 
     return await withSourceStore(given, terminal, signal, async (store) => {
       const run = { given, terminal, store, destination, signal };
       if (given.has('take-over')) await takeOver(run);
-      return settings === null ? EXIT.ok : await follow(run, settings);
+      if (settings === null) return EXIT.ok;
+      return await follow(run, { ...settings, refusedBy: data === null ? undefined : readOldRefusals(data.path) });
     });
   } finally {
     destination.close();

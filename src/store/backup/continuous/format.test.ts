@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeStored } from '../../../kernel/data/stored.ts';
-import { usersRecordV1 } from './format.ts';
+import { refusalV1, usersRecordV1 } from './format.ts';
 
 test('a record of the users keeps its stored bytes', () => {
   const record = {
@@ -16,4 +16,9 @@ test('a record of the users keeps its stored bytes', () => {
     Buffer.from(encodeStored(usersRecordV1, record)).toString('base64'),
     'tgdjaGFpbklkgmMxBG5hbWWTMDAwMDAwMDAwNy01ZjNhOWMwMQthdXRoVmVyc2lvboE0D3ByZXZpb3VzVmVyc2lvboEzDXVudGlsUmV2aXNpb24MB3VudGlsTXPEgKDxwrE0',
   );
+});
+
+test('a refusal keeps its stored bytes', () => {
+  const stored = encodeStored(refusalV1, { chainId: 'c1', segment: 7 });
+  assert.equal(Buffer.from(stored).toString('base64'), 'sgdjaGFpbklkgmMxB3NlZ21lbnQH');
 });

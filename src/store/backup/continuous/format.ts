@@ -147,6 +147,16 @@ export interface UsersRecord {
   readonly untilMs: number;
 }
 
+/**
+ * Records that a store with the chain's id was refused, because it lacked the changes up to a segment. Only the object's
+ * existence matters, so damage does not end a refusal. Releases before 0.11 ignore these objects, and write none.
+ */
+export interface Refusal {
+  readonly chainId: string;
+  /** The chain's last segment at that time. */
+  readonly segment: number;
+}
+
 /** Whether a record shows other users than those of a full backup. A restore refuses that one, so the uploader takes another. */
 export function showsOtherUsers({ authVersion }: UsersRecord, backup: Manifest): boolean {
   return authVersion !== null && authVersion !== backup.authVersion;
@@ -221,6 +231,8 @@ export const usersRecordV1: Schema<UsersRecord> = record<UsersRecord>({
   untilRevision: ['untilRevision', count],
   untilMs: ['untilMs', count],
 });
+
+export const refusalV1: Schema<Refusal> = record<Refusal>({ ...CHAIN_ID, segment: ['segment', count] });
 
 /** Compresses in the caller's thread, so it is for small objects. */
 export async function encodeObject<T>(schema: Schema<T>, value: T): Promise<Uint8Array> {

@@ -6,6 +6,7 @@
  *     chain-000001/full/0000000001-5f3a9c01       manifests, named after their first segment
  *     chain-000001/parts/0000000001-5f3a9c01/000001
  *     chain-000001/users/0000000001-5f3a9c01      records of the users' version, named like manifests
+ *     chain-000001/refusals/0000000007-c04e17b2   refusals, named after their segment and the chain's id
  *
  * Other names are ignored, and never deleted. Each read throws a `BackupError` with the code `backupDamaged` if its
  * object is missing, is damaged, or belongs elsewhere.
@@ -24,6 +25,7 @@ import {
   manifestV1,
   type Part,
   partV1,
+  refusalV1,
   type Segment,
   segmentV1,
   type UsersRecord,
@@ -90,6 +92,10 @@ export class ChainFolder {
     return `${this.#path}/users/${name}`;
   }
 
+  refusalPath(name: string): string {
+    return `${this.#path}/refusals/${name}`;
+  }
+
   /** Returns null if the chain has neither a start nor any data, so that its number is still free. */
   async open(): Promise<Chain | null> {
     const object = await this.destination.read(this.startPath, this.signal);
@@ -151,6 +157,10 @@ export class ChainFolder {
   /** The oldest first. */
   listUsersRecords(): Promise<string[]> {
     return this.#list('users', BACKUP_NAME);
+  }
+
+  listRefusals(): Promise<string[]> {
+    return this.#list('refusals', BACKUP_NAME);
   }
 
   listParts(backup: string): Promise<number[]> {
@@ -244,6 +254,25 @@ export class Chain {
   async readLastSegment(): Promise<Segment | null> {
     const number = await this.folder.lastSegment();
     return number === null ? null : await this.readSegment(number);
+  }
+
+  /** Whether a store was refused while this segment was the last. */
+  async hasRefusal(segment: number): Promise<boolean> {
+    const { destination, signal } = this.folder;
+    return (await destination.read(this.#refusalPath(segment), signal)) !== null;
+  }
+
+  /** Writes nothing if the segment has a refusal already. */
+  async recordRefusal(segment: number): Promise<void> {
+    if (await this.hasRefusal(segment)) return;
+    const { destination, signal } = this.folder;
+    const object = await encodeObject(refusalV1, { chainId: this.start.chainId, segment });
+    await destination.create(this.#refusalPath(segment), object, signal);
+  }
+
+  /** The id keeps a refusal that outlives its chain from counting for another chain in this folder. */
+  #refusalPath(segment: number): string {
+    return this.folder.refusalPath(`${pad(segment, 10)}-${this.start.chainId.slice(0, 8)}`);
   }
 
   #own<T extends { readonly chainId: string }>(value: T, path: string): T {

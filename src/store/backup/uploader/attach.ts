@@ -6,15 +6,17 @@
  *   - unknown, because the history is compacted or the chain's end is damaged or lost: start a new chain, after a gap.
  *   - different: this is a copy or an older state of the chain's store. Try the previous chain, and refuse in the end.
  *
+ * A refusal is recorded in the destination, or it would end with the store's next compaction. The record stands in for the
+ * comparison only where that is unknown, and only until the chain has another segment, which shows that its store goes on.
+ *
  * One case of different changes is no refusal. If a running uploader's own upload is still in its store's history, a copy
  * has continued the chain from there. Nothing shows which of the two is the original, so the uploader starts a fork.
  */
-import { untilAborted } from '../../api/calls/until-aborted.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
 import { type ChainStart, isDamage, orDamage, type Position } from '../continuous/format.ts';
 import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../continuous/layout.ts';
 import type { Destination } from '../destinations/destination.ts';
 import { BackupError } from '../file/backup-file.ts';
-import type { DifferingChains } from './differing-chains.ts';
 import { compareHistory, type HistorySource, readFingerprints } from './fingerprint.ts';
 
 /** The end of a chain. */
@@ -32,19 +34,38 @@ export interface Attachment extends Tail {
   readonly isNew: boolean;
 }
 
-type Plan =
+type Continuation =
   | { readonly type: 'continue'; readonly tail: Tail }
   /** The chain has no segment yet. */
-  | { readonly type: 'fill'; readonly chain: Chain }
-  | { readonly type: 'start'; readonly cause: ChainStart['cause']; readonly number: number };
+  | { readonly type: 'fill'; readonly chain: Chain };
+
+type Verdict =
+  | Continuation
+  /** `segment` is the chain's last. */
+  | { readonly type: 'different' | 'unknown'; readonly segment: number }
+  /** The segments that would be continued are lost. */
+  | { readonly type: 'truncated' };
+
+type Plan =
+  | Continuation
+  | { readonly type: 'start'; readonly cause: ChainStart['cause']; readonly number: number }
+  /** The store is known to lack changes up to this segment, which is the chain's last. */
+  | { readonly type: 'refuse'; readonly chain: Chain; readonly segment: number };
+
+const RESTORE_FIRST =
+  "The backup may hold the only copy of those changes, so first restore it into another directory with 'coterie restore', " +
+  'and compare. If this store is a copy, give it another destination';
 
 export interface Search extends HistorySource {
   readonly destination: Destination;
   readonly storeId: string;
   /** The end of the chain as this uploader last knew it, or null if it has just started. */
   readonly own: Tail | null;
-  /** The search keeps them up to date. */
-  readonly differing: DifferingChains;
+  /**
+   * The ids of the chains whose changes this store was found to lack. The search keeps them up to date. With them, a running
+   * uploader records its refusal even after a compaction, if the destination has failed or the chain has gone on.
+   */
+  readonly refusedBy: Set<string>;
   /** Receives the store's newest chain, if that cannot be continued, before the next chain is created. */
   readonly onGap?: (chain: Chain) => void;
 }
@@ -56,6 +77,7 @@ export async function attach(search: Search): Promise<Attachment> {
     const folders = await listChains(destination, signal);
     const newestChain = folders.at(-1)?.number ?? 0;
     const plan = await choosePlan(search, folders);
+    if (plan.type === 'refuse') throw await recordRefusal(search, plan.chain, plan.segment);
     if (plan.type === 'continue') return { ...plan.tail, newestChain, isNew: false };
     const position = await readStartPosition(search);
     if (plan.type === 'fill') return { chain: plan.chain, segment: 0, position, newestChain, isNew: false };
@@ -73,7 +95,7 @@ export async function attach(search: Search): Promise<Attachment> {
 export async function isAlwaysAccepted(search: Search): Promise<boolean> {
   try {
     const plan = await choosePlan(search, await listChains(search.destination, search.signal));
-    return plan.type !== 'start' || plan.cause === 'first';
+    return plan.type === 'start' ? plan.cause === 'first' : plan.type !== 'refuse';
   } catch (error) {
     if (isRefusal(error)) return false;
     throw error;
@@ -98,61 +120,87 @@ async function choosePlan(search: Search, folders: readonly ChainFolder[]): Prom
   if (owner !== search.storeId)
     throw refusal(search, `it belongs to the store with the id ${owner}, and this store has the id ${search.storeId}`);
 
-  const verdict = await compare(search, newest.chain);
-  if (verdict === 'unknown') {
-    search.onGap?.(newest.chain);
+  return await planForOwner(search, newest.chain, chains);
+}
+
+/** @param newest  the destination's newest chain, which has the store's id */
+async function planForOwner(search: Search, newest: Chain, earlier: AsyncIterable<OpenedFolder>): Promise<Plan> {
+  const number = newest.folder.number + 1;
+  const verdict = await compare(search, newest);
+  if (verdict.type === 'continue' || verdict.type === 'fill') return verdict;
+  const wasRefused = search.refusedBy.has(newest.start.chainId);
+  const isUnknown = verdict.type === 'unknown' && !wasRefused;
+  if (verdict.type === 'truncated' || (isUnknown && !(await newest.hasRefusal(verdict.segment)))) {
+    search.onGap?.(newest);
     return { type: 'start', cause: 'gap', number };
   }
-  if (verdict !== 'different') return verdict;
 
-  let later = newest.chain;
+  let later = newest;
   let isOwnCurrent = isOwn(search, later);
-  for await (const { chain } of chains) {
+  for await (const { chain } of earlier) {
     if (later.start.cause === 'takeover' || chain?.start.storeId !== search.storeId) break;
-    const earlier = await compare(search, chain);
-    if (typeof earlier === 'object' && earlier.type === 'continue') return earlier;
+    const found = await compare(search, chain);
+    if (found.type === 'continue') return found;
     isOwnCurrent ||= isOwn(search, chain);
     later = chain;
   }
-  if (search.own !== null && isOwnCurrent && (await compareHistory(search, search.own.position)) !== 'different')
+  if (isUnknown) {
+    const why =
+      "it has refused a copy or an older state of the backup's store for lacking changes, and has had no upload since. " +
+      'That may have been this store, whose history can no longer be compared with the backup';
+    throw refusal(search, why, RESTORE_FIRST);
+  }
+  const mayFork = search.own !== null && isOwnCurrent && !wasRefused;
+  if (mayFork && (await compareHistory(search, search.own.position)) !== 'different')
     return { type: 'start', cause: 'fork', number };
-  throw refusal(
-    search,
-    "it has changes that this store lacks, so this store is a copy or an older state of the backup's",
-    "The backup may hold the only copy of those changes, so first restore it into another directory with 'coterie restore', " +
-      'and compare. If this store is a copy, give it another destination',
-  );
+  return { type: 'refuse', chain: newest, segment: verdict.segment };
+}
+
+/** Returns the error to throw. The store is refused even if the destination does not take the record. */
+async function recordRefusal(search: Search, chain: Chain, segment: number): Promise<BackupError> {
+  const why = "it has changes that this store lacks, so this store is a copy or an older state of the backup's";
+  search.refusedBy.add(chain.start.chainId);
+  try {
+    await chain.recordRefusal(segment);
+    return refusal(search, why, RESTORE_FIRST);
+  } catch (error) {
+    search.signal.throwIfAborted();
+    const unrecorded = `The refusal could not be recorded, so a restart after a compaction may end it: ${errorMessage(error)}`;
+    return refusal(search, `${why}. ${unrecorded}`, RESTORE_FIRST);
+  }
 }
 
 function isOwn({ own }: Search, chain: Chain): boolean {
   return own?.chain.start.chainId === chain.start.chainId;
 }
 
-/** Skips empty folders. `chain` is null if its start is missing or damaged. */
-export async function* openNewestFirst(
-  folders: readonly ChainFolder[],
-): AsyncGenerator<{ readonly folder: ChainFolder; readonly chain: Chain | null }, undefined> {
+interface OpenedFolder {
+  readonly folder: ChainFolder;
+  /** Null if its start is missing or damaged. */
+  readonly chain: Chain | null;
+}
+
+/** Skips empty folders. */
+export async function* openNewestFirst(folders: readonly ChainFolder[]): AsyncGenerator<OpenedFolder, undefined> {
   for (const folder of folders.toReversed()) {
     const chain = await orDamage(folder.open());
     if (chain !== null) yield { folder, chain: isDamage(chain) ? null : chain };
   }
 }
 
-async function compare(search: Search, chain: Chain): Promise<Plan | 'unknown' | 'different'> {
+async function compare(search: Search, chain: Chain): Promise<Verdict> {
   // Listed first, because another uploader may be running, and writes a manifest only after its first segment.
   const backup = (await chain.folder.listManifests()).at(-1);
-  const last = await orDamage(chain.readLastSegment());
-  if (isDamage(last)) return 'unknown';
-  if (last === null) return backup === undefined ? { type: 'fill', chain } : 'unknown';
-  const { chainId } = chain.start;
+  const segment = await chain.folder.lastSegment();
+  if (segment === null) return backup === undefined ? { type: 'fill', chain } : { type: 'truncated' };
+  const last = await orDamage(chain.readSegment(segment));
+  if (isDamage(last)) return { type: 'unknown', segment };
   const found = await compareHistory(search, last.position);
-  const differs = found === 'unknown' ? search.differing.has(chainId) : found === 'different';
-  await untilAborted(search.differing.set(chainId, differs), search.signal);
-  if (differs) return 'different';
+  if (found !== 'identical') return { type: found, segment };
+  search.refusedBy.delete(chain.start.chainId);
   // If the segments before a full backup's first are lost, new ones with their numbers would hide changes from a restore.
-  const endsEarly = backup !== undefined && last.number + 1 < firstSegmentOf(backup);
-  if (found === 'unknown' || endsEarly) return 'unknown';
-  return { type: 'continue', tail: { chain, segment: last.number, position: last.position } };
+  if (backup !== undefined && segment + 1 < firstSegmentOf(backup)) return { type: 'truncated' };
+  return { type: 'continue', tail: { chain, segment, position: last.position } };
 }
 
 /** @param revisions  how many of the last revisions get a fingerprint, unless some of them are compacted */

@@ -4,7 +4,6 @@ import { storeIdOf } from '../continuous/ownership.ts';
 import { attach, isRefusal, type Tail } from './attach.ts';
 import type { Probe } from './change-buffer.ts';
 import { RETRY_MS_MAX, type UploaderContext } from './context.ts';
-import type { DifferingChains } from './differing-chains.ts';
 import { SegmentWriter, type WriterOptions } from './segment-writer.ts';
 import type { StoreHead } from './source-store.ts';
 import { backoffMs } from './timing.ts';
@@ -14,7 +13,7 @@ import { type KnownUsers, UsersRecorder } from './users-recorder.ts';
 const REFUSAL_RETRY_MS = 10_000;
 
 export interface ChainUploaderOptions extends Pick<WriterOptions, 'intervalMs' | 'isAwaited' | 'failures'> {
-  readonly differing: DifferingChains;
+  readonly refusedBy: Set<string>;
   readonly onNewChain: (chain: Chain, previous: Tail | null) => void;
 }
 
@@ -105,12 +104,12 @@ export class ChainUploader {
 
   async #upload(signal: AbortSignal): Promise<void> {
     const { changed } = this.#context;
-    const { intervalMs, isAwaited, failures, differing, onNewChain } = this.#options;
+    const { intervalMs, isAwaited, failures, refusedBy, onNewChain } = this.#options;
     // First of all, because it may show that nothing has changed since the last uploader stopped.
     const probe = await this.probe(signal);
     const storeId = storeIdOf(probe.clusterId);
     const onGap = (chain: Chain): void => this.#setOwnChain(chain);
-    const search = { ...this.#context, storeId, own: this.tail, differing, onGap, signal };
+    const search = { ...this.#context, storeId, own: this.tail, refusedBy, onGap, signal };
     this.ownChain = null;
     const attachment = await attach(search);
     if (attachment.isNew) onNewChain(attachment.chain, this.tail);

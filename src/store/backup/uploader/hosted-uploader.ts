@@ -4,7 +4,7 @@ import type { RunningMember } from '../../server/index.ts';
 import { BackgroundDestination } from '../destinations/background.ts';
 import type { DestinationSettings } from '../destinations/settings.ts';
 import type { BacklogState } from './backlog.ts';
-import { differingChainsOf, type LocalRecord, localRecordIn } from './local-record.ts';
+import { type LocalRecord, localRecordIn, readOldRefusals } from './local-record.ts';
 import { followMember } from './member-store.ts';
 import { SharedProgress } from './shared-progress.ts';
 import { systemClock } from './timing.ts';
@@ -58,7 +58,8 @@ export class HostedUploader {
   constructor(member: RunningMember, { progress, destinationId, ...options }: HostedOptions) {
     const { guard } = member.node;
     this.#member = member;
-    this.#options = { ...options, store: followMember(member), differing: differingChainsOf(member.node) };
+    const refusedBy = guard ? readOldRefusals(guard.shared.path) : new Set<string>();
+    this.#options = { ...options, store: followMember(member), refusedBy };
     this.#progress = new SharedProgress(progress);
     this.#recordFile = guard ? localRecordIn(guard) : null;
     this.#destinationId = destinationId;

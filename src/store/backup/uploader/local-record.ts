@@ -4,10 +4,8 @@ import { crc32 } from 'node:zlib';
 import { count, finite, list, nullable, record, text } from '../../../kernel/data/schema.ts';
 import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { HintFile, readHintFile } from '../../../runtimes/host/directory/hint-file.ts';
-import type { MemberNode } from '../../server/node.ts';
 import type { DestinationSettings } from '../destinations/settings.ts';
 import type { BacklogState } from './backlog.ts';
-import { DifferingChains } from './differing-chains.ts';
 
 export interface LocalRecord extends BacklogState {
   /** A result of `destinationIdOf`, or null if the last owner of a shared directory had no backup. */
@@ -27,19 +25,14 @@ export function localRecordIn(guard: DirectoryGuard): HintFile<LocalRecord> {
   return new HintFile(guard, 'coterie-backup-state.json', localRecordV1);
 }
 
-const DIFFERING_FILE = 'coterie-backup-differing.json';
 const differingV1 = record<{ readonly chainIds: readonly string[] }>({ chainIds: ['chains', list(text)] });
 
 /**
- * Keeps the ids across restarts, or a store that was rolled back would be accepted after a compaction and a restart.
- * They are random, so they mean nothing at another destination, nor to the chain that a takeover starts.
+ * Returns the ids of the chains that refused the store under release 0.10, which recorded that in the data directory.
+ * The file is never changed, so it still protects the backup after a rollback to 0.10.
  */
-export function differingChainsOf(node: MemberNode): DifferingChains {
-  if (!node.guard) return new DifferingChains();
-  const saved = readHintFile(join(node.guard.shared.path, DIFFERING_FILE), differingV1);
-  return new DifferingChains(saved?.chainIds, async (chainIds) =>
-    node.replaceFile?.(DIFFERING_FILE, `${JSON.stringify(differingV1.save({ chainIds }))}\n`),
-  );
+export function readOldRefusals(directory: string): Set<string> {
+  return new Set(readHintFile(join(directory, 'coterie-backup-differing.json'), differingV1)?.chainIds);
 }
 
 export function destinationIdOf(settings: DestinationSettings): number {

@@ -5,42 +5,16 @@ import { eventually } from '../../../../test/support/until.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { compact, remove } from '../../machine/requests.ts';
-import { serveMember } from '../../server/served.fixture.ts';
 import { ChainFolder } from '../continuous/layout.ts';
 import { isInUse, storeIdOf, takeOver } from '../continuous/ownership.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
 import { readCatalog } from '../restore/continuous/catalog.ts';
-import { followMember } from './member-store.ts';
+import { setUp } from './copies.fixture.ts';
 import { takeOverUnlessOwner } from './take-over.ts';
-import {
-  assertChainEquals,
-  call,
-  NO_SIGNAL,
-  openChains,
-  readManifests,
-  TestClock,
-  TestUploader,
-  write,
-} from './uploader.fixture.ts';
+import { assertChainEquals, call, NO_SIGNAL, openChains, readManifests, write } from './uploader.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-
-function setUp(t) {
-  const [destination, clock] = [new MemoryDestination(), new TestClock()];
-  /** Stores with one id and the same keys are what a copied directory gives. */
-  async function storeWith(clusterId, ...keys) {
-    const served = await serveMember();
-    t.after(() => served[Symbol.asyncDispose]());
-    const { member } = served;
-    for (const key of keys) await write(member, key);
-    const real = followMember(member);
-    const store = { ...real, readHead: async (signal) => ({ ...(await real.readHead(signal)), clusterId }) };
-    return { member, store, follow: (options?) => new TestUploader(member, destination, clock, { store, ...options }) };
-  }
-  const paths = () => [...destination.objects.keys()].sort();
-  return { destination, clock, storeWith, paths };
-}
 
 test('another store is refused until a takeover, which stops the former owner at its next upload', async (t) => {
   const { destination, clock, storeWith, paths } = setUp(t);
@@ -84,7 +58,12 @@ for (const [name, keys] of [
     const uploader = (await storeWith(1n, ...keys)).follow();
     assert.equal(await uploader.close(), false);
     await assert.rejects(uploader.started, { code: 'destinationTaken', message: /is a copy or an older state/ });
-    assert.deepEqual(paths(), before);
+    assert.match(
+      paths()
+        .filter((path) => !before.includes(path))
+        .join(),
+      /^chain-000001\/refusals\/[^,]+$/,
+    );
     assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), false);
   });
 }

@@ -89,7 +89,7 @@ async function findBound(chain: Chain, oldestMs: number, nowMs: number): Promise
   return null;
 }
 
-/** Deletes the segments below a number, the full backups that need them, and the records of the users before them. */
+/** Deletes the segments below a number, the full backups that need them, and the records and refusals before them. */
 async function removeBefore(folder: ChainFolder, segment: number): Promise<void> {
   const { destination, signal } = folder;
   const isBefore = (backup: string): boolean => firstSegmentOf(backup) < segment;
@@ -98,6 +98,8 @@ async function removeBefore(folder: ChainFolder, segment: number): Promise<void>
   for (const backup of (await folder.listBackupsWithParts()).filter(isBefore)) await removeParts(folder, backup);
   const records = (await folder.listUsersRecords()).filter(isBefore);
   await inBatches(records, (name) => destination.remove(folder.usersRecordPath(name), signal));
+  const refusals = (await folder.listRefusals()).filter(isBefore);
+  await inBatches(refusals, (name) => destination.remove(folder.refusalPath(name), signal));
   for await (const numbers of folder.listSegments()) {
     const old = numbers.filter((number) => number < segment);
     await inBatches(old, (number) => destination.remove(folder.segmentPath(number), signal));

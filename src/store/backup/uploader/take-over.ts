@@ -4,7 +4,6 @@ import { type Chain, listChains } from '../continuous/layout.ts';
 import { lastActiveAtMs, storeIdOf, takeOver } from '../continuous/ownership.ts';
 import type { Destination } from '../destinations/destination.ts';
 import { isAlwaysAccepted, openNewestFirst, readStartPosition } from './attach.ts';
-import { DifferingChains } from './differing-chains.ts';
 import { FINGERPRINTS_MAX } from './fingerprint.ts';
 import type { SourceStore } from './source-store.ts';
 import { systemClock } from './timing.ts';
@@ -16,15 +15,7 @@ export async function takeOverUnlessOwner(
   signal: AbortSignal,
 ): Promise<boolean> {
   const storeId = storeIdOf((await store.readHead(signal)).clusterId);
-  const search = {
-    store,
-    destination,
-    storeId,
-    own: null,
-    differing: new DifferingChains(),
-    clock: systemClock,
-    signal,
-  };
+  const search = { store, destination, storeId, own: null, refusedBy: new Set<string>(), clock: systemClock, signal };
   const chains = await openSinceTakeover(destination, signal);
   if ((await isAlwaysAccepted(search)) && !(await hasSeveralWriters(chains))) return false;
   // Only the fingerprints of a position keep another store with this id out of the new chain.

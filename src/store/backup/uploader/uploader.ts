@@ -14,7 +14,6 @@ import { Backlog, type BacklogState, PROBE_AGE_MS_MAX } from './backlog.ts';
 import { ChainUploader } from './chain-uploader.ts';
 import type { Probe } from './change-buffer.ts';
 import { Failures, type UploaderContext } from './context.ts';
-import { DifferingChains } from './differing-chains.ts';
 import { FullBackups } from './full-backups.ts';
 import { Pruner } from './pruner.ts';
 import { PROBE_INTERVAL_MS } from './segment-writer.ts';
@@ -36,8 +35,8 @@ export interface UploaderOptions {
   readonly clock?: UploaderClock | undefined;
   /** The last report of an earlier uploader of this store. */
   readonly earlier?: BacklogState | null | undefined;
-  /** Default: none, and only this uploader remembers those that it finds. */
-  readonly differing?: DifferingChains | undefined;
+  /** The ids of the chains whose changes the store is known to lack. The uploader keeps them up to date. Default: none. */
+  readonly refusedBy?: Set<string> | undefined;
   /** Receives each change of the report, until the uploader stops. */
   readonly onReport?: ((report: UploaderReport) => void) | undefined;
   /** While this is true, changes do not wait for the interval. */
@@ -97,7 +96,7 @@ export class Uploader {
       intervalMs,
       isAwaited: options.isAwaited ?? (() => false),
       failures: this.#segmentFailures,
-      differing: options.differing ?? new DifferingChains(),
+      refusedBy: options.refusedBy ?? new Set(),
       onNewChain: (chain, previous) => this.#onNewChain(chain, previous),
     });
     this.#fullBackups = new FullBackups(this.#context, this.#chain, {
