@@ -16,6 +16,7 @@ export const TLS_FLAGS: Readonly<Record<keyof TlsOptions, Flag>> = {
 export const SECURITY_FLAGS: Readonly<Record<string, Flag>> = {
   ...TLS_FLAGS,
   'client-cert-auth': { help: 'Require clients to present a certificate signed by --ca (peers always must)' },
+  'allow-anonymous': { help: 'With TLS, serve clients without a certificate while authentication is disabled' },
   insecure: { help: 'Allow listening on non-loopback addresses without TLS' },
   ...ALLOWED_HOSTS_FLAG,
 };
@@ -33,6 +34,7 @@ export function readSecurity(given: Arguments): Security {
   return loadSecurity({
     ...parseTlsOptions(given),
     clientCertAuth: given.has('client-cert-auth'),
+    allowAnonymous: given.has('allow-anonymous'),
     insecure: given.has('insecure'),
     allowedHosts: parseAllowedHosts(given),
   });
@@ -50,7 +52,7 @@ export function securityWords(given: Arguments, omitted: readonly string[] = [])
  */
 export function clientWords(given: Arguments): string[] {
   const trust = given.text('ca') ?? given.text('cert');
-  const own = given.has('client-cert-auth') ? wordsOf(given, ['cert', 'key']) : [];
+  const own = given.has('ca') && !given.has('allow-anonymous') ? wordsOf(given, ['cert', 'key']) : [];
   return trust === undefined ? [] : [...flagWords('ca', trust), ...own].map(shellWord);
 }
 

@@ -47,6 +47,18 @@ export const MESSAGES: { readonly [Code in StoreErrorCode]: string } = {
     "coterie: not executed: users and roles cannot change until the restore into this store has finished; wait for it, or run 'coterie restore' again if it was interrupted",
 };
 
+/**
+ * The refusal of a TLS client without a certificate while authentication is disabled. Its code tells clients that a new
+ * login would not help.
+ */
+export const NO_CERTIFICATE: StoreRefusal = {
+  type: 'refused',
+  code: 'authOff',
+  message:
+    'coterie: a client certificate is required while authentication is disabled: present one that is signed by ' +
+    "the member's --ca (--cert and --key), or start the member with --allow-anonymous (allowAnonymous for open())",
+};
+
 export function isRefused(response: object): response is StoreRefusal {
   return 'type' in response && response.type === 'refused';
 }

@@ -93,7 +93,8 @@ export async function loadTls(
     values.warnings.push(`${source} uses the self-signed "${files.cert}": it encrypts, and anyone can connect`);
     warnOfUnused(`${source} verifies no certificates`, [flags.ca, ...restrictions]);
     const policy = { ...protocol, acceptsAnonymousPeers: true, acceptsAnyServer: true };
-    return { credentials: explainCertificates(side, () => new Credentials(files, policy)), isMutual: false };
+    const credentials = explainCertificates(side, () => new Credentials(files, policy));
+    return { credentials, isMutual: false, allowsAnonymous: true };
   }
   if (cert === undefined || key === undefined) {
     const missing = [flags.cert, flags.key].filter((flag) => values.text(flag) === undefined);
@@ -117,7 +118,8 @@ export async function loadTls(
   };
   const credentials = explainCertificates(side, () => new Credentials({ cert, key, ca, crl }, policy));
   // In etcd a trusted CA alone makes certificates mandatory, but only --client-cert-auth lets them name users.
-  return { credentials, isMutual: ca !== undefined, authenticatesUsers: values.boolean(flags.certAuth) === true };
+  const authenticatesUsers = values.boolean(flags.certAuth) === true;
+  return { credentials, isMutual: ca !== undefined, authenticatesUsers, allowsAnonymous: true };
 }
 
 /** Runs `work`, and adds etcd's flag names to a `CertificateError`, which uses those of `coterie serve`. */

@@ -25,7 +25,7 @@ class InsecureError extends Error {
  * @throws CertificateError  if a file is missing, unreadable or does not match the others
  */
 export function loadSecurity(options: SecurityOptions): Security {
-  const { cert, key, ca, crl, clientCertAuth = false, insecure, allowedHosts } = options;
+  const { cert, key, ca, crl, clientCertAuth = false, allowAnonymous = false, insecure, allowedHosts } = options;
   if ((cert ?? key ?? ca ?? crl) === undefined && !clientCertAuth) return { insecure, allowedHosts };
   if (cert === undefined)
     throw new CertificateError(
@@ -35,7 +35,11 @@ export function loadSecurity(options: SecurityOptions): Security {
     throw new CertificateError(
       'client certificate authentication needs a CA certificate: also set the "ca" option (--ca)',
     );
-  return { tls: { credentials: new Credentials(options), isMutual: clientCertAuth } };
+  if (clientCertAuth && allowAnonymous)
+    throw new CertificateError(
+      '"clientCertAuth" (--client-cert-auth) refuses the clients that "allowAnonymous" (--allow-anonymous) admits: set only one of them',
+    );
+  return { tls: { credentials: new Credentials(options), isMutual: clientCertAuth, allowsAnonymous: allowAnonymous } };
 }
 
 /** Throws if listening at this address would expose the member to the network without TLS or `insecure`. */

@@ -15,10 +15,14 @@ export interface ServerTls {
   readonly isMutual: boolean;
   /** Whether the common name in a caller's certificate authenticates the user of that name. Default: true. */
   readonly authenticatesUsers?: boolean;
+  /** Whether the store serves callers without a certificate while its authentication is disabled. Default: false. */
+  readonly allowsAnonymous?: boolean;
 }
 
 /** Connections that were accepted with `authenticatesUsers: false`. */
 const anonymous = new WeakSet<Socket>();
+/** Connections that were accepted without a certificate, and without `allowsAnonymous`. */
+const strangers = new WeakSet<Socket>();
 
 /** Handshake timeout. It runs from the start of the connection, so sending bytes slowly does not extend it. */
 export const HANDSHAKE_MS_MAX = 10_000;
@@ -114,6 +118,8 @@ export class TlsAcceptor {
     const notAllowed = checkAllowed(raw, this.#tls.credentials.policy);
     if (notAllowed !== null) return this.#refuse(socket, `its certificate ${notAllowed}`);
     if (this.#tls.authenticatesUsers === false) anonymous.add(socket);
+    // `authorized` is no proof of a certificate: Node also sets it for a resumed TLS 1.3 session that never had one.
+    if (raw === undefined && this.#tls.allowsAnonymous !== true) strangers.add(socket);
     clearTimeout(this.#pending.get(addressesOf(socket))?.timeout);
     this.#pending.delete(addressesOf(socket));
     socket.disableRenegotiation();
@@ -236,6 +242,11 @@ export function certifiedName(socket: Socket): string | null {
   if (anonymous.has(socket)) return null;
   const name: unknown = isEncrypted(socket) && socket.authorized ? socket.getPeerCertificate()?.subject?.CN : null;
   return typeof name === 'string' && name !== '' ? name : null;
+}
+
+/** Whether a TLS caller presented no certificate to a listener that does not allow anonymous callers. */
+export function isStranger(socket: Socket): boolean {
+  return strangers.has(socket);
 }
 
 function isEncrypted(socket: Socket): socket is TLSSocket {

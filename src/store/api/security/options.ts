@@ -7,6 +7,11 @@ export interface SecurityOptions extends TlsOptions {
    * one, regardless of this option. Default: false.
    */
   readonly clientCertAuth?: boolean | undefined;
+  /**
+   * With TLS, gives clients without a certificate full access while authentication is disabled. A store without `ca`
+   * needs this to get its first user. It has no effect once authentication is enabled. Default: false.
+   */
+  readonly allowAnonymous?: boolean | undefined;
   /** Allows a member without a certificate to listen on a non-loopback address. Default: false. */
   readonly insecure?: boolean | undefined;
   /**

@@ -138,6 +138,7 @@ const OPEN_OPTIONS: OptionTypes<Omit<OpenOptions, keyof typeof ACCESS_OPTIONS>> 
   metrics: 'custom',
   monitoredNamespaces: 'custom',
   clientCertAuth: 'boolean',
+  allowAnonymous: 'boolean',
   insecure: 'boolean',
   allowedHosts: 'custom',
   signal: 'signal',

@@ -9,6 +9,7 @@ import {
   UnknownOutcomeError,
 } from '../../api/calls/errors.ts';
 import type { StoreErrorCode, StoreRefusal } from '../../api/command_pb.ts';
+import { NO_CERTIFICATE } from '../../api/refusal.ts';
 import { status } from '../../api/status-codes.ts';
 import { WireError } from '../../api/wire.ts';
 import { CANCELLED, Failure, tooManyRequests } from '../transport/call.ts';
@@ -69,7 +70,8 @@ const REFUSAL_STATUS: { readonly [Code in StoreErrorCode]: status } = {
 };
 
 export function refusalFailure(refusal: StoreRefusal): Failure {
-  return new Failure(REFUSAL_STATUS[refusal.code], refusal.message, { type: 'refused', refusal });
+  const code = refusal === NO_CERTIFICATE ? status.PERMISSION_DENIED : REFUSAL_STATUS[refusal.code];
+  return new Failure(code, refusal.message, { type: 'refused', refusal });
 }
 
 /**

@@ -120,7 +120,7 @@ export class ServiceRegistry {
         caller.fail(this.toFailure(error));
       }
     };
-    this.#methods.register(method.path, (call) => receiveOne(call, (encoded) => void respond(call, encoded)));
+    this.#methods.register(method.path, (call) => receiveOne(call, (encoded) => void respond(call, encoded)), true);
   }
 
   bidiStream<Request, Response>(
@@ -128,11 +128,12 @@ export class ServiceRegistry {
     handle: (stream: BidiStream<Request, Response>) => void,
     { isDrained = true }: BidiStreamOptions = {},
   ): void {
-    this.#methods.register(method.path, (call) => {
+    const open = (call: Call): void => {
       const stream = new BidiStream(call, method, isDrained ? this.inFlight : null);
       this.#trackStream(call, stream);
       handle(stream);
-    });
+    };
+    this.#methods.register(method.path, open, true);
   }
 
   #clientOf({ connection }: Call): string {

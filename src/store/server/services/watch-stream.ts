@@ -180,14 +180,14 @@ export class WatchStream implements WatchStreamState {
 
   /** Returns null if the principal may read the watched keys. */
   #authorize(principal: string, { key, end }: WatchCreate): StoreRefusal | null {
-    const { auth } = this.#member;
-    return auth.state.isEnabled ? auth.authorize(principal, range(key, { end })) : null;
+    const need = this.#member.auth.state.isEnabled ? range(key, { end }) : 'user'; // saves building the request
+    return this.#authenticator.authorize(principal, this.#call.origin, need);
   }
 
   /** Whether the caller is a user now, or was one when it created a watch and has not been deleted since. */
   #isUser(): boolean {
-    const authenticator = this.#authenticator;
-    return authenticator.isUser(authenticator.authenticate(this.#call)) || authenticator.isUser(this.#principal);
+    const isUser = (principal: string): boolean => this.#authenticator.isUser(principal, this.#call.origin);
+    return isUser(this.#authenticator.authenticate(this.#call)) || isUser(this.#principal);
   }
 
   /** Returns why the watch cannot be created, or null if it can. */

@@ -39,6 +39,11 @@ export interface Origin {
   readonly address: string;
   /** The user named by the client's TLS certificate, or the anonymous principal. A token overrides it. */
   readonly principal: string;
+  /**
+   * Whether the client must log in to be served, because it uses TLS without a certificate. `principal` does not show
+   * that, because a certificate need not name a user.
+   */
+  readonly isStranger?: boolean | undefined;
 }
 
 export type HeaderList = readonly (readonly [name: string, value: string])[];
@@ -140,7 +145,7 @@ export type CallHandler = (call: Call) => void;
  * Wraps the handler of the method at `path`. An interceptor is applied once, when the method is registered, so it can
  * do per-method lookups then instead of on every call.
  */
-export type Interceptor = (path: string, next: CallHandler) => CallHandler;
+export type Interceptor = (path: string, next: CallHandler, isStream: boolean) => CallHandler;
 
 /** Maps method paths, such as `/etcdserverpb.KV/Put`, to handlers. All transports of a member share one table. */
 export class MethodTable {
@@ -155,10 +160,16 @@ export class MethodTable {
     this.#interceptors = interceptors;
   }
 
-  /** Adds a method. If the path is already registered, the first handler stays. */
-  register(path: string, handler: CallHandler): void {
+  /**
+   * Adds a method. If the path is already registered, the first handler stays.
+   * @param isStream  whether a call can have several responses
+   */
+  register(path: string, handler: CallHandler, isStream = false): void {
     if (this.#handlers.has(path)) return;
-    const intercepted = this.#interceptors.reduceRight((next, interceptor) => interceptor(path, next), handler);
+    const intercepted = this.#interceptors.reduceRight(
+      (next, interceptor) => interceptor(path, next, isStream),
+      handler,
+    );
     this.#handlers.set(path, intercepted);
   }
 

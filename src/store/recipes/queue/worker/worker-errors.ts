@@ -11,6 +11,7 @@ import { StoppedError } from '../../../client/kv/stopped.ts';
 
 /** The refusals that last until the program or its user's roles are changed. */
 const FATAL: ReadonlySet<StoreErrorCode> = new Set([
+  'authOff',
   'noUser',
   'wrongPassword',
   'permissionDenied',

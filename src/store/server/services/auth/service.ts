@@ -105,10 +105,11 @@ function serveQueries(registry: ServiceRegistry, member: Member): void {
       return answer(request, caller);
     });
   };
-  serve(authService.authStatus, async () => {
+  serve(authService.authStatus, async (_request, { origin }) => {
     await member.catchUp();
     const { isEnabled: enabled, revision: authRevision } = auth.state;
-    return { ...(enabled ? { revision: 0 } : currentHeader(member)), enabled, authRevision }; // anonymous callers must not learn the header's ids or revision
+    const hidesHeader = enabled || origin.isStranger; // anonymous callers must not learn its ids or revision
+    return { ...(hidesHeader ? { revision: 0 } : currentHeader(member)), enabled, authRevision };
   });
   serve(authService.userList, () => ({
     ...currentHeader(member),

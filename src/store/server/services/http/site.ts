@@ -7,7 +7,7 @@ import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
 import { type DataProblems, notChecked } from '../../../pages/problems.ts';
 import type { Member } from '../../api.ts';
 import type { HostCheck, HttpRequest, HttpResponse, Site } from '../../transport/http/site.ts';
-import { httpPrincipal } from '../auth/authenticator.ts';
+import { checkStranger, countAuthRefusal, httpPrincipal } from '../auth/authenticator.ts';
 import type { CallCounts } from '../call-counts.ts';
 import { probe } from './probes.ts';
 
@@ -68,7 +68,7 @@ export function publicSite(member: Member | null, monitor?: Monitoring): Site {
 
 /**
  * Serves the public pages, the cluster's status page at `/`, and the console. The last two require a user once
- * authentication is enabled.
+ * authentication is enabled, and until then a certificate if the client uses TLS.
  */
 export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monitoring, console?: MemberConsole): Site {
   const publicPages = publicSite(member, monitor);
@@ -79,6 +79,8 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
   ): Promise<HttpResponse> => {
     if (refusal !== null) return { status: 403, body: refusal };
     if (!member.isAuthLoaded) return AUTH_NOT_LOADED;
+    const stranger = checkStranger(member, request.origin);
+    if (stranger !== null) return { status: 403, body: `${countAuthRefusal('http', stranger).message}\n` };
     const principal = await httpPrincipal(member, request, monitor?.calls);
     if (principal !== null) return serve(principal);
     countRefusal('http', 'unauthenticated');

@@ -39,7 +39,7 @@ export class NativeLogin {
   }
 
   get #isUser(): boolean {
-    return this.#authenticator.isUser(this.principal);
+    return this.#authenticator.isUser(this.principal, this.#origin);
   }
 
   async logIn(token: string): Promise<void> {
@@ -62,10 +62,12 @@ export class NativeLogin {
 
   /**
    * Returns whether a client's message may be forwarded to the replica, and closes the connection if not. Only `open`
-   * (a new session) is authorized here; the state machine authorizes reads and writes.
+   * (a new session) is authorized here; the state machine authorizes reads and writes. But it admits everyone once
+   * authentication is disabled, so a client without a certificate is checked on every message.
    */
   admits(type: 'open' | 'execute' | 'read' | 'echo' | 'cancel'): boolean {
-    const isAllowed = this.#isAdmitted && (type !== 'open' || this.#isUser);
+    const mustBeUser = type === 'open' || this.#origin.isStranger;
+    const isAllowed = this.#isAdmitted && (!mustBeUser || this.#isUser);
     if (!isAllowed) this.#refuse();
     return isAllowed;
   }

@@ -53,7 +53,7 @@ export class JsonCall extends CallRecord implements Call {
 
   constructor(exchange: Exchange, route: Route, messageBytesMax: number) {
     // As in etcd, a client certificate names no user here. A browser presents its certificate without being asked.
-    super({ address: exchange.origin.address, principal: UNAUTHENTICATED });
+    super({ ...exchange.origin, principal: UNAUTHENTICATED });
     this.#messageBytesMax = messageBytesMax;
     this.#splitter = new JsonSplitter(2 * messageBytesMax); // base64 is a third larger than its bytes
     this.headers = metadata(exchange.headers);
