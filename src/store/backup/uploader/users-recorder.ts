@@ -22,7 +22,12 @@ export interface KnownUsers {
 
 /** Stands for the version of users that no longer admit the uploader. */
 const LOCKED_OUT_VERSION = 'locked out';
-const LOCKOUT_CODES: readonly unknown[] = ['noUser', 'wrongPassword', 'permissionDenied'] satisfies StoreErrorCode[];
+const LOCKOUT_CODES: readonly unknown[] = [
+  'authOff',
+  'noUser',
+  'wrongPassword',
+  'permissionDenied',
+] satisfies StoreErrorCode[];
 
 export class UsersRecorder {
   /** The version in the chain's latest records. Null stands for any version but the store's. */
