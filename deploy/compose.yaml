@@ -14,8 +14,6 @@ x-settings: &settings
   COTERIE_INSECURE: "true"
   COTERIE_KEEP_HISTORY: 1h
   COTERIE_MEMORY: 512MiB
-  # Lease reads are not safe on a laptop or virtual machine that may be suspended.
-  COTERIE_READS: quorum
   # Shows data to a browser on the host, whose requests do not come from the container's loopback.
   COTERIE_CONSOLE: read
   # For the commands of `docker compose exec`.

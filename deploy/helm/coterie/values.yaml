@@ -32,7 +32,7 @@ tls:
   enabled: true
   # A secret with ca.crt, tls.crt and tls.key. Default: RELEASE-tls.
   secretName: ""
-  # Whether clients need a certificate. Members always do.
+  # If false, a password can replace a client's certificate once authentication is enabled.
   clientCertAuth: true
 
 auth:

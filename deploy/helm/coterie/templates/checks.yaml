@@ -56,6 +56,10 @@
   {{- fail "tls.secretName is set, but tls.enabled is false: remove one of them" }}
 {{- end }}
 
+{{- if and .Values.tls.enabled .Values.tls.clientCertAuth (eq (toString (get (.Values.settings | default dict) "allow-anonymous")) "true") }}
+  {{- fail "settings.allow-anonymous admits the clients that tls.clientCertAuth refuses: set tls.clientCertAuth to false, or remove the setting" }}
+{{- end }}
+
 {{- with .Values.leaderDomain }}
   {{- $hasDomains := or (ne ($.Values.zones | default "ignored") "ignored") ($.Values.settings).domain }}
   {{- if hasKey ($.Values.settings | default dict) "leader-domain" }}
