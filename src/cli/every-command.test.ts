@@ -297,7 +297,8 @@ test('a copy uses the TLS flags for the one side that does not start with http:/
   await using plain = await serveMember();
   await using secured = await serveMember(loadSecurity(TLS));
   await cli(['put', 'k', 'v', '--endpoints', plain.address]);
-  const { stdout, stderr } = await cli(['copy', `http://${plain.address}`, secured.address, '--ca', TLS.ca]);
+  const tls = ['--ca', TLS.ca, '--cert', TLS.cert, '--key', TLS.key];
+  const { stdout, stderr } = await cli(['copy', `http://${plain.address}`, secured.address, ...tls]);
   assert.equal(stdout, 'copied 1 key\n', stderr);
 });
 

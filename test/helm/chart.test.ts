@@ -201,6 +201,7 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
       ['prometheusRule.runbookUrl=wiki', /prometheusRule.runbookUrl must be the http or https address/],
       ['image.repository=coterie:1', /Set image.tag instead/],
       ['tls.enabled=false,tls.secretName=mine', /tls.enabled is false/],
+      ['settings.allow-anonymous=true', /set tls.clientCertAuth to false/],
       ['settings.memory=1GiB', /use the value memory instead/],
       ['settings.client=:2379', /use the value listenHost instead/],
       ['listenHost=127.0.0.1', /listenHost/],

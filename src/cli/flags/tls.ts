@@ -15,7 +15,7 @@ export const TLS_FLAGS: Readonly<Record<keyof TlsOptions, Flag>> = {
 /** Security flags of `serve` and `up`. */
 export const SECURITY_FLAGS: Readonly<Record<string, Flag>> = {
   ...TLS_FLAGS,
-  'client-cert-auth': { help: 'Require clients to present a certificate signed by --ca (peers always must)' },
+  'client-cert-auth': { help: 'Require a certificate signed by --ca even from clients that have a password' },
   'allow-anonymous': { help: 'With TLS, serve clients without a certificate while authentication is disabled' },
   insecure: { help: 'Allow listening on non-loopback addresses without TLS' },
   ...ALLOWED_HOSTS_FLAG,

@@ -109,6 +109,19 @@ describe('coterie etcd', () => {
     await serve();
   });
 
+  it('serves clients without a certificate if it trusts no CA, as etcd does', async (t) => {
+    const authority = await CertificateAuthority.open(join(root, 'no-ca'));
+    const { cert, key } = await authority.issue('server', ['127.0.0.1'], 1);
+    for (const tls of [{ 'cert-file': cert, 'key-file': key }, { 'auto-tls': true }]) {
+      const flags = { ...flagsOf('a', at(0, 'https')), ...tls };
+      const member = await start(t, flags);
+      const trusted = 'auto-tls' in tls ? join(flags['data-dir'], 'fixtures/client/cert.pem') : authority.ca;
+      const { stderr } = await runRecorded(['put', 'key', 'value', '--endpoints', urlOf(member), '--ca', trusted]);
+      assert.equal(stderr, '');
+      await member.stop();
+    }
+  });
+
   it('lists peer URLs with their own scheme before any member has published its URLs', async (t) => {
     const [client, ...peers] = await freePorts(3);
     const [a, b] = peers.map((port, index) => flagsOf(`m${index}`, at(client), at(port, 'https')));
@@ -187,7 +200,7 @@ describe('a revocation list', async () => {
     const log = [];
     const crl = await writeList('serve.crl', 5.5);
     await using served = await serveMember({
-      ...loadSecurity({ ca, crl, ...server }),
+      ...loadSecurity({ ca, crl, ...server, allowAnonymous: true }),
       onLog: (line) => log.push(line),
     });
     const probes = await serveMetrics(served.member, { host: '127.0.0.1', port: 0 });

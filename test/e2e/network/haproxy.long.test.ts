@@ -1,6 +1,6 @@
 /** Members behind HAProxy in HTTP mode. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
@@ -50,7 +50,9 @@ describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') 
     const security = ['--ca', ca, '--cert', path('a.pem'), '--key', path('a.key')];
     member = new TestNode({ name: 'a', client, calls: 0 }, path('data'), security);
     await member.start();
-    const server = `server a ${client} ssl verify required ca-file ${ca} alpn h2,http/1.1`;
+    const pair = await Promise.all(['client.pem', 'client.key'].map((name) => readFile(path(name), 'utf8')));
+    await writeFile(path('proxy.pem'), pair.join('\n'));
+    const server = `server a ${client} ssl verify required ca-file ${ca} crt ${path('proxy.pem')} alpn h2,http/1.1`;
     haproxy = await startHaproxy(directory, [`bind ${h2} proto h2`, `bind ${http1}`, server].join('\n'));
     await until(
       async () => (await curl(`http://${http1}/readyz`)).code === 0 || undefined,

@@ -80,7 +80,7 @@ test('a member does not start with files that cannot work, nor open to a network
 
 for (const clientCertAuth of [true, false]) {
   test(`a revoked certificate loses its connections and gets no other, ${clientCertAuth ? 'required' : 'optional'} as it is`, async () => {
-    await using served = await serve({ ...member, crl, clientCertAuth });
+    await using served = await serve({ ...member, crl, clientCertAuth, allowAnonymous: !clientCertAuth });
     const leaving = { ca, ...(await authority.issue('leaving', [], 1)) };
     await using store = connect(served.address, leaving);
     await store.status();
@@ -156,7 +156,7 @@ test("the one port of an instance serves clients and members, and takes no clien
   const [first, second] = await Promise.all([start('a'), start('b')]);
   await using a = first;
   await using b = second;
-  await using guest = connect(Object.values(cluster), { ca });
+  await using guest = connect(Object.values(cluster), client);
   await guest.put('key', 'value');
   assert.equal((await b.get('key'))?.valueText, 'value');
   const clusterId = (await a.status()).clusterId.toString(16);

@@ -43,6 +43,18 @@ for (const command of ['serve', 'up']) {
     const tls = [`--ca=${file('ca.pem')}`, `--cert=${file('a.pem')}`, `--key=${file('a.key')}`];
     await using server = await start(command, ...tls);
     const url = await server.printed(/(?<=^web console at )https:\S+(?=\s)/m);
+    const [ca, cert, key] = ['ca.pem', 'client.pem', 'client.key'].map((name) => readFileSync(file(name)));
+    assert.equal(await statusOfKeys(url, { ca, cert, key }), 200);
+    assert.equal(await statusOfKeys(url, { ca }), 403);
+    assert.match(await server.line(/coterie put/), /--ca \S+ --cert \S+ --key /);
+  });
+
+  test(`${command} --allow-anonymous admits a client without a certificate`, async () => {
+    const file = (name) => join(directory, `${command}-anonymous`, name);
+    await runRecorded(['certs', '--out', file('')]);
+    const tls = [`--ca=${file('ca.pem')}`, `--cert=${file('a.pem')}`, `--key=${file('a.key')}`];
+    await using server = await start(command, ...tls, '--allow-anonymous');
+    const url = await server.printed(/(?<=^web console at )https:\S+(?=\s)/m);
     assert.equal(await statusOfKeys(url, { ca: readFileSync(file('ca.pem')) }), 200);
   });
 

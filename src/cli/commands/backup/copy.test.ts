@@ -159,7 +159,8 @@ test('the TLS flags are for the cluster without http://, and are refused if ther
   const tls = { ca: authority.ca, ...(await authority.issue('a', ['127.0.0.1'], 1)) };
   await using plain = await serveMember();
   await using secure = await serveMember(loadSecurity(tls));
-  const copyTo = (to) => runRecorded(['copy', `http://${plain.address}`, to, '--ca', tls.ca]);
+  const copyTo = (to) =>
+    runRecorded(['copy', `http://${plain.address}`, to, '--ca', tls.ca, '--cert', tls.cert, '--key', tls.key]);
   assert.equal((await copyTo(secure.address)).code, 0);
   assert.match((await copyTo(newPath())).stderr, /has http:\/\/, but --ca turns TLS on/);
 });

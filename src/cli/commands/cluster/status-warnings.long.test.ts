@@ -64,11 +64,12 @@ test('status, the page and the metrics show versions and certificate expiry, als
     () => "the page to show both members' certificates",
   );
   await assertMetrics();
-  const text = await statusOf(a, '--ca', files.ca);
+  const tls = ['--ca', files.ca, '--cert', files.cert, '--key', files.key];
+  const text = await statusOf(a, ...tls);
   assert.match(text, /VERSION +CERTIFICATES EXPIRE\n.*client [\d-]{10}, peer [\d-]{10}, ca [\d-]{10}\n/);
   assert.match(text, /note: the client certificate of a expires in 4 days.*\n.*a \(peer\), b \(client, peer\)/);
 
   await authority.issue('member', ['127.0.0.1'], 365);
   await assertMetrics();
-  assert.doesNotMatch(await statusOf(a, '--ca', files.ca), /expires in/);
+  assert.doesNotMatch(await statusOf(a, ...tls), /expires in/);
 });

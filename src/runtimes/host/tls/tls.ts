@@ -118,7 +118,6 @@ export class TlsAcceptor {
     const notAllowed = checkAllowed(raw, this.#tls.credentials.policy);
     if (notAllowed !== null) return this.#refuse(socket, `its certificate ${notAllowed}`);
     if (this.#tls.authenticatesUsers === false) anonymous.add(socket);
-    // `authorized` is no proof of a certificate: Node also sets it for a resumed TLS 1.3 session that never had one.
     if (raw === undefined && this.#tls.allowsAnonymous !== true) strangers.add(socket);
     clearTimeout(this.#pending.get(addressesOf(socket))?.timeout);
     this.#pending.delete(addressesOf(socket));

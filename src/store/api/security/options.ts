@@ -3,8 +3,8 @@ import type { TlsOptions } from '../../../runtimes/host/tls/certificates.ts';
 /** How a member protects its ports. Without a certificate or `insecure`, it listens only on loopback. */
 export interface SecurityOptions extends TlsOptions {
   /**
-   * Requires clients to present a certificate signed by `ca` (mutual TLS). With TLS, other members must always present
-   * one, regardless of this option. Default: false.
+   * Requires a certificate signed by `ca` on every connection (mutual TLS), even for probes and from clients that have a
+   * password. Default: false, which requires one from members, and from clients while authentication is disabled.
    */
   readonly clientCertAuth?: boolean | undefined;
   /**

@@ -13,7 +13,10 @@ export interface OpenConsoleOptions {
    * options apply to the console on the instance's own port.
    */
   readonly port?: number | undefined;
-  /** The address at which `port` listens. Any other than loopback needs `cert` and `key`, or `insecure`. Default: `127.0.0.1`. */
+  /**
+   * The address at which `port` listens. Any other than loopback needs `cert` and `key`, or `insecure`. With TLS and
+   * without authentication, a browser needs a certificate from `ca`, unless `allowAnonymous` is set. Default: `127.0.0.1`.
+   */
   readonly host?: string | undefined;
   /** Allows changing jobs, queues and crons, editing keys and revoking leases. Default: false. */
   readonly allowWrites?: boolean | undefined;

@@ -17,6 +17,7 @@ test('open() refuses unknown, mistyped and contradictory options, shows no secre
     [{ backups: { to: './b' } }, /open\(\) has no option "backups". Valid options: .*backup/],
     [{ tls: true }, /no option "tls"/],
     [{ insecure: 'false' }, /"insecure" of open\(\) must be true or false/],
+    [{ allowAnonymous: 'false' }, /"allowAnonymous" of open\(\) must be true or false/],
     [{ allowedHosts: null }, /allowedHosts must list/],
     [{ cert: '' }, /"cert" must be a path/],
     [{ ca: null }, /"ca" must be a path/],

@@ -1,12 +1,16 @@
-import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
+import { type ChannelCredentials, Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { Method } from '../../../api/codec.ts';
 
 /** A plain gRPC client for tests, without retries or failover. */
 export class TestClient implements Disposable {
   readonly grpc: Client;
 
-  constructor(address: string, options: Readonly<Record<string, number | string>> = {}) {
-    this.grpc = new Client(address, credentials.createInsecure(), { 'grpc.max_send_message_length': -1, ...options });
+  constructor(
+    address: string,
+    options: Readonly<Record<string, number | string>> = {},
+    tls: ChannelCredentials = credentials.createInsecure(),
+  ) {
+    this.grpc = new Client(address, tls, { 'grpc.max_send_message_length': -1, ...options });
   }
 
   async call<Q, S>({ path, request: codec, response }: Method<Q, S>, request: Q, options?: CallOptions): Promise<S> {
