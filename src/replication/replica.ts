@@ -61,6 +61,8 @@ export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
    * Starts a new single-member cluster from this replica's data, after a quorum is permanently lost. Default: false.
    */
   readonly forceNewCluster?: boolean;
+  /** With `forceNewCluster`: the state machine's commands with which the new cluster begins. Default: none. @internal */
+  readonly firstCommands?: readonly Uint8Array[] | undefined;
   /**
    * Enables quiescence: an idle group sends no heartbeats. All replicas of the group must set it, and their nodes must
    * run the node heartbeat process (`Pulse`). Default: false.
@@ -118,8 +120,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   /** @internal */
   readonly passiveLearners: PassiveLearners | null;
 
-  /** @internal */
-  readonly forcesNewCluster: boolean;
+  /** Null unless this replica starts a new cluster. @internal */
+  readonly firstCommands: readonly Uint8Array[] | null;
   /** @internal */
   readonly waivesLease: boolean;
   /** Applies only to this replica's first leadership, which clears it. @internal */
@@ -134,7 +136,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.node = options.node;
     this.timing = options.timing;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
-    this.forcesNewCluster = options.forceNewCluster ?? false;
+    this.firstCommands = options.forceNewCluster ? (options.firstCommands ?? []) : null;
     this.waivesLease = options.waivesLease ?? false;
     this.resumption = options.resumption;
     this.learner = new Learner(options);
@@ -344,7 +346,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.catchUp.recover(this);
     this.learner.recover(this);
     this.acceptor.dropOwnGrant(this);
-    if (this.forcesNewCluster) this.reconfiguration.forceNewCluster(this);
+    if (this.firstCommands !== null) this.reconfiguration.forceNewCluster(this);
     const { membership } = this.learner;
     const { electionMs, toleratedStallMs } = this.timing;
     this.detector.failed = this.acceptor.promised;

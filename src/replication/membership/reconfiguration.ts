@@ -2,7 +2,7 @@ import type { NodeId } from '../../kernel/address.ts';
 import type { Ballot } from '../ballot.ts';
 import { DamagedStateError } from '../catch-up/row-repair.ts';
 import type { Term } from '../leader/leader.ts';
-import { NO_SLOT, type Slot, slotAfter, type Vote } from '../log.ts';
+import { NO_SLOT, type Slot, slotAfter } from '../log.ts';
 import type { ChangeMembership } from '../messages.ts';
 import type { Replica } from '../replica.ts';
 import { EARLY, Role } from '../role.ts';
@@ -144,12 +144,15 @@ export class Reconfiguration extends Role {
     learner.executeRecorded(replica);
 
     const membership = singleMemberCluster(learner.membership, node, leader.generateClusterId());
-    const vote: Vote = { slot: slotAfter(log.last), ballot, value: { type: 'membership', membership } };
+    const commands = replica.firstCommands ?? [];
     acceptor.promised = ballot;
-    log.put(vote);
-    learner.recordedChosen = vote.slot;
-    this.persist({ type: 'accepted', vote, chosen: vote.slot }); // one record, so the switch is atomic
+    if (commands.length > 0)
+      log.put({ slot: slotAfter(log.last), ballot, value: { type: 'due', timeMs: learner.timeMs, commands } });
+    log.put({ slot: slotAfter(log.last), ballot, value: { type: 'membership', membership } });
+    learner.recordedChosen = log.last;
     learner.executeRecorded(replica);
+    // One checkpoint records both slots, so a crash leaves either the old cluster, or the new one with its commands.
+    acceptor.writeBase(replica, { isForced: true });
   }
 
   /** Returns the reason why a change cannot be made now, or null if it can. */

@@ -20,6 +20,8 @@ export interface StoreNodeOptions extends StoreMachineOptions, DomainSettings {
   readonly initial: Membership | null;
   /** Starts a new single-member cluster from this node's data, after a quorum is permanently lost. Default: false. */
   readonly forceNewCluster?: boolean;
+  /** With `forceNewCluster`: the commands with which the new cluster begins. Default: none. @internal */
+  readonly firstCommands?: readonly Uint8Array[] | undefined;
   readonly timing?: Partial<Timing>;
   /** How linearizable reads are confirmed. Default: `lease`. */
   readonly reads?: ReadMode | undefined;
@@ -35,6 +37,7 @@ export interface StoreNodeOptions extends StoreMachineOptions, DomainSettings {
 export function storeNode({
   initial,
   forceNewCluster = false,
+  firstCommands,
   timing,
   reads,
   domain,
@@ -52,7 +55,8 @@ export function storeNode({
     const machine = new Machine(storage, { ...options, limits });
     const common = { node, life, timing: time, limits: limit, domain, leaderDomain, waivesLease: reads === 'quorum' };
     const resumption = resumptionOf?.(REPLICA);
-    const replica = new ReplicaClass({ ...common, reads, initial, forceNewCluster, resumption, storage, machine });
+    const start = { initial, forceNewCluster, firstCommands, resumption };
+    const replica = new ReplicaClass({ ...common, ...start, reads, storage, machine });
     const gateway = new SessionClient({
       node,
       life,

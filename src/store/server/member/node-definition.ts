@@ -41,6 +41,7 @@ export function defineMemberNode(
     timing,
     reads: options.reads,
     forceNewCluster,
+    firstCommands: options.firstCommands,
     limits,
     groupLimits,
     defersLongResponses: true,

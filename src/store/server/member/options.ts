@@ -32,6 +32,10 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly joins?: string;
   /** Starts a new cluster from this member's data, after the other members are permanently lost. Default: false. */
   readonly forceNewCluster?: boolean;
+  /** With `forceNewCluster`: the commands with which the new cluster begins. Default: none. */
+  readonly firstCommands?: readonly Uint8Array[];
+  /** Whether the cluster id in the log replaces another one in the directory's identity. Default: `forceNewCluster`. */
+  readonly replacesClusterId?: boolean;
   /** Where to listen for peers. Set it behind a proxy or NAT. Default: this member's address in the cluster. */
   readonly listen?: Endpoint;
   /**
