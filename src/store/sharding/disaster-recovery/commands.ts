@@ -57,12 +57,21 @@ export function transfersOf({ splits, merges = [] }: StoreMap): { sources: Shard
   ];
 }
 
+/** Returns the commands that move a store without shards to `revision`, and compact its history. */
+export function jumpCommands(revision: number, quarantines: readonly CorruptAlarm[] = []): CoreRecoveryCommand[] {
+  return [
+    { type: 'beginRecovery', revision, quarantines },
+    { type: 'endRecovery', revision },
+  ];
+}
+
 export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryCommand): void {
   const { state } = core;
   const { revision } = command;
   if (command.type === 'beginRecovery') {
-    if (revision <= state.compacted) return;
-    state.recovery = revision;
+    // Without a shard map, a restart forgets `state`. Such a store has only the jump to make, so it records no recovery.
+    if (revision <= Math.max(state.compacted, core.versions.revision)) return;
+    if (state.map.version > 0) state.recovery = revision;
     for (const group of command.canceled ?? [])
       state.map = applyMapChange(state.map, { type: 'cancelTransfer', group });
     const { quarantines } = command;
@@ -72,6 +81,7 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
     state.compacted = revision; // the sequencer continues above the compaction revision
     if (core.isSharded) return;
     // The core has not handed off its keys yet, so it still numbers its own writes.
+    core.revisionBeforeJump = core.versions.revision;
     core.setRevision(revision);
     core.beginCompaction(revision);
     return;
