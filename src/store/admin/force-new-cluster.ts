@@ -1,19 +1,31 @@
 /**
  * Recovers from a permanent loss of quorum, like etcd's `--force-new-cluster`: one surviving member becomes the only member
  * of a cluster with a new ID. Acknowledged writes that this member had not received are lost.
+ *
+ * The lost members may have issued higher revisions, so the store jumps and compacts its history, as in the recovery of a
+ * sharded store. The jump and the new membership become durable together.
  */
+import { assert } from '../../kernel/assert.ts';
 import type { MemberStatus } from '../api/member-status.ts';
 import type { ConnectOptions } from '../client/connection.ts';
 import { Members } from '../client/members.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import type { RunningMember } from '../server/index.ts';
+import { jumpCommands } from '../sharding/disaster-recovery/commands.ts';
+import { coreCommandV6 } from '../sharding/formats/requests.ts';
+import { encodeEnvelope } from '../sharding/messages.ts';
 import { AdminError } from './errors.ts';
 import { isListening } from './local-address.ts';
+import { RECOVERY_MARGIN, unseenRevision } from './start-revision.ts';
 
 /** Timeout of the check whether another member is still running. A running member responds much sooner. */
 const PROBE_TIMEOUT_MS = 2_000;
 
-export interface NewCluster extends Pick<MemberStatus, 'name' | 'clusterId' | 'revision'> {
+export interface NewCluster extends Pick<MemberStatus, 'name' | 'clusterId'> {
+  /** The revision that the member had before the jump. A backup with a higher one has writes that the member lacks. */
+  readonly revision: number;
+  /** The revision to which the store has jumped. */
+  readonly startRevision: number;
   /** Names of the old cluster's other members, which cannot rejoin. */
   readonly lost: readonly string[];
 }
@@ -32,13 +44,15 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
   // Imported lazily, so that other membership operations do not load the storage engine.
   const { startMember } = await import('../server/index.ts');
   const options = { name: owner.node, directory, cluster: null, kind: { type: 'offline' } } as const;
-  const before = await startMember(options);
+  // An interrupted run may have stored the new cluster id in only one of the log and the directory's identity.
+  const before = await startMember({ ...options, replacesClusterId: true });
   const old = before.status();
-  await before.close();
-  if (old.members.length === 1)
-    throw new AdminError(
-      `"${owner.node}" is already the only member of its cluster, so there is no need to force a new one: start it as usual`,
-    );
+  try {
+    if (old.members.length === 1) await flushState(before); // that run may not have flushed either
+  } finally {
+    await before.close();
+  }
+  if (old.members.length === 1) throw alreadyAlone(before);
   if (old.groups) {
     throw new AdminError(
       `cannot force a new cluster: the store is sharded, so "${owner.node}" may lack entire shards and parts of transactions. ` +
@@ -46,10 +60,27 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
     );
   }
   await requireOthersStopped(old, connectOptions);
-  const member = await startMember({ ...options, forceNewCluster: true });
-  const { name, clusterId, revision } = member.status();
+  const startRevision = unseenRevision({ revision: old.revision, takenAt: null }, Date.now(), RECOVERY_MARGIN);
+  const firstCommands = jumpCommands(startRevision).map((command) => encodeEnvelope(coreCommandV6, command));
+  const member = await startMember({ ...options, forceNewCluster: true, firstCommands });
+  const { name, clusterId } = member.status();
+  const revision = member.core.machine.revisionBeforeJump;
   await flushState(member).finally(() => member.close());
-  return { name, clusterId, revision, lost: old.members.map((other) => other.name).filter((other) => other !== name) };
+  assert(revision !== null, () => `the store must have jumped to revision ${startRevision}`);
+  const lost = old.members.map((other) => other.name).filter((other) => other !== name);
+  return { name, clusterId, revision, startRevision, lost };
+}
+
+/** An interrupted run may have jumped without printing the earlier revision. After a flush, only the rows tell that. */
+function alreadyAlone({ name, core: { machine, learner } }: RunningMember): AdminError {
+  const { revision, written } = machine.versions;
+  const mayHaveJumped = learner.membership.removed.length > 0 && revision > written;
+  const comparison = mayHaveJumped
+    ? `. If this command was interrupted, first compare the backup with revision ${machine.revisionBeforeJump ?? written}`
+    : '';
+  return new AdminError(
+    `"${name}" is already the only member of its cluster, so there is no need to force a new one: start it as usual${comparison}`,
+  );
 }
 
 /** Without a flush, a joiner would first receive state of the old cluster, and refuse its id. */

@@ -17,6 +17,9 @@ import { AdminError } from './errors.ts';
 /** The lowest revision with more than 14 digits. */
 export const LONG_REVISION: number = 10 ** 14;
 
+/** The jump of a recovered store that is ahead of the clock. It covers hours of revisions that no survivor has heard of. */
+export const RECOVERY_MARGIN: number = 2 ** 32;
+
 const EPOCH_MS = Date.UTC(2026, 0, 1);
 const REVISIONS_PER_MS = 100;
 const MICROSECONDS_PER_MS = 1_000;
