@@ -53,7 +53,11 @@ func TestCopy(t *testing.T) {
 	expected := contents(t, source.Members[0])
 	for _, store := range []cluster.Store{cluster.Coterie, cluster.Etcd} {
 		target := cluster.Start(t, cluster.Config{Store: store, Size: 1})
-		_, err := cluster.Coterie.Tool("copy", source.Members[0].Address, target.Members[0].Address)
+		arguments := []string{"copy", source.Members[0].Address, target.Members[0].Address}
+		if store == cluster.Etcd {
+			arguments = append(arguments, "--accept-lower-tokens")
+		}
+		_, err := cluster.Coterie.Tool(arguments...)
 		require.NoError(t, err)
 		require.Equal(t, expected.values, contents(t, target.Members[0]).values)
 		source = target

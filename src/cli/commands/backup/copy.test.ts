@@ -71,22 +71,6 @@ test('a backup of etcd is refused with the command that takes its snapshot', wit
   assert.match(stderr, /If the server is etcd, run 'etcdctl snapshot save FILE'/);
 });
 
-test('a copy into an existing store keeps its history, and warns', async () => {
-  await using served = await serveMember();
-  await using source = connect(served.address, LONG_TIMEOUT);
-  await fill(source);
-  const directory = newPath();
-  {
-    await using existing = await open(directory);
-    await existing.put('k7', 'own');
-  }
-  const { stdout, stderr } = await runRecorded(['copy', served.address, directory]);
-  assert.equal(stdout, 'copied 49 keys\n');
-  assert.match(stderr, /warning: .* must list again/);
-  await using copy = await open(directory);
-  assert.equal((await firstChange(copy, 2)).value.kv.valueText, 'own');
-});
-
 test('a copy reads one revision, and a compaction of that revision leaves no directory', async () => {
   await using served = await serveMember();
   await using source = connect(served.address, LONG_TIMEOUT);
@@ -144,14 +128,15 @@ test("a copy to etcd needs no large transaction, and names a key that exceeds et
   await using served = await serveMember();
   await using source = connect(served.address, LONG_TIMEOUT);
   await fill(source);
+  const copy = () => runRecorded(['copy', served.address, etcd.address, '--accept-lower-tokens']);
   for (const bytes of [100_000, 1_000_000]) {
     await source.put('large', new Uint8Array(bytes));
-    const { code, stderr } = await runRecorded(['copy', served.address, etcd.address]);
+    const { code, stderr } = await copy();
     assert.notEqual(code, 0);
     assert.match(stderr, new RegExp(`the key "large", whose value has ${bytes} bytes .*--max-request-bytes`));
   }
   await source.delete('large');
-  assert.equal((await runRecorded(['copy', served.address, etcd.address])).stdout, 'copied 49 keys\n');
+  assert.equal((await copy()).stdout, 'copied 49 keys\n');
 });
 
 test('the TLS flags are for the cluster without http://, and are refused if there is none', async () => {

@@ -9,7 +9,7 @@ import {
   hasUsers,
   isSameStore,
 } from '../../../store/backup/copy/copy.ts';
-import type { Backend, StoreStatus } from '../../../store/client/backends/backend.ts';
+import { type CopyTarget, prepareTarget, raiseMember, raiseServer } from '../../../store/backup/copy/target.ts';
 import { type ConnectOptions, connectNatively, toEndpoints } from '../../../store/client/connection.ts';
 import { EmbeddedBackend } from '../../../store/embedded/member/embedded.ts';
 import { holdsEtcdData } from '../../../store/etcd/etcd-data.ts';
@@ -36,9 +36,7 @@ const USERS_NOT_COPIED =
   'Create the users and roles before you admit clients, or restore a snapshot instead';
 
 /** The source or the destination of a copy. */
-interface Side {
-  readonly store: Backend;
-  readonly status: StoreStatus;
+interface Side extends CopyTarget {
   hasUsers(): Promise<boolean>;
 }
 
@@ -47,7 +45,12 @@ export const copy: Command = {
   summary: 'Copy all keys and leases between data directories, clusters and etcd',
   arguments: ['FROM'],
   optional: 'TO',
-  flags: { ...REVISION_FLAGS, ...ENDPOINT_FLAGS, ...Object.fromEntries(SOURCE_FLAGS) },
+  flags: {
+    ...REVISION_FLAGS,
+    'accept-lower-tokens': { help: "Copy into an existing store even if it stays below FROM's revision" },
+    ...ENDPOINT_FLAGS,
+    ...Object.fromEntries(SOURCE_FLAGS),
+  },
   notes: `
 FROM and TO are each the client endpoints of a Coterie or etcd cluster (HOST:PORT,…), or the data directory of
 a stopped single-member store. A missing TO directory is created. TO defaults to --endpoints.
@@ -56,9 +59,12 @@ The command copies the keys as of one revision, and the leases with their IDs an
 history or users. An interrupted copy can be run again.
 
 In a new directory, keys keep their revisions and versions. As after 'restore', the store starts above FROM's
-revision, or at --revision, with its history compacted, which forces watchers to read again. In an existing store
-or an etcd, keys get new revisions, keys that exist only there are kept, and nothing is compacted: restart the
-watchers, so that they list again.
+revision, or at --revision, with its history compacted, which forces watchers to read again.
+
+In an existing store, keys get new revisions, and keys that exist only there are kept. A Coterie store in which
+no key was ever written is first raised above FROM's revision in the same way. Any other store, including every
+etcd, is never compacted, and is refused if its revision is below FROM's: fencing tokens would fall, and resumed
+watches would miss changes.
 
 Both sides use the same TLS and user flags. If any --from-… flag is given, FROM uses only the --from-… flags.
 If only one side uses TLS, start the address of the other with http://.
@@ -94,22 +100,12 @@ Example:
       using progress = new ProgressLine(terminal, given.has('json'));
       const show = (keys: number, bytes: number): void =>
         progress.update(() => `copying: ${pluralize(keys, 'key')}, ${describeBytes(bytes, null)}`);
-      if (isNew) {
-        const result = await copyToNewDirectory(source, to, show, (revision) => parseStartRevision(given, revision));
-        warnOfStartRevision(given, terminal, result.startRevision, {
-          isLongExpected: result.revision >= LONG_REVISION,
-        });
-        return result;
-      }
-      return await withSide(to, access, ({ store: target, status: other }) => {
-        if (isSameStore(one, other)) throw same;
-        printWarning(
-          given,
-          terminal,
-          `keys get new revisions in an existing store (the source is at ${one.revision}, the destination at ${other.revision}). ` +
-            'Watchers that move over must list again: one that resumes from its old revision may miss events without an error',
-        );
-        return copyStore(source, target, show);
+      if (isNew) return await copyToNewDirectory(source, to, show, (revision) => parseStartRevision(given, revision));
+      const acceptsLowerTokens = given.has('accept-lower-tokens');
+      return await withSide(to, access, (target) => {
+        if (isSameStore(one, target.status)) throw same;
+        const prepare = (revision: number) => prepareTarget(target, revision, { acceptsLowerTokens });
+        return copyStore(source, target.store, show, prepare);
       });
     };
     const done = await withSide(from, sourceAccess, async (source) => {
@@ -117,6 +113,8 @@ Example:
       if (await source.hasUsers()) printWarning(given, terminal, USERS_NOT_COPIED);
       return result;
     });
+    if (done.startRevision !== undefined)
+      warnOfStartRevision(given, terminal, done.startRevision, { isLongExpected: done.revision >= LONG_REVISION });
     const leases = done.leases === 0 ? '' : ` and ${pluralize(done.leases, 'lease')}`;
     return printResult(given, terminal, done, `copied ${pluralize(done.copied, 'key')}${leases}\n`);
   },
@@ -157,6 +155,7 @@ async function withSide<T>(typed: string, access: ConnectOptions, use: (side: Si
       use({
         store: new EmbeddedBackend(one),
         status: one.status(),
+        raise: (revision) => raiseMember(one, revision),
         hasUsers: async () => one.auth.state.users.size > 0,
       }),
     );
@@ -167,7 +166,12 @@ async function withSide<T>(typed: string, access: ConnectOptions, use: (side: Si
     const status = await store.status(undefined).catch(async (error) => {
       throw await diagnose(error, splitList(typed), access);
     });
-    return await use({ store, status, hasUsers: () => hasUsers(splitList(typed), access) });
+    return await use({
+      store,
+      status,
+      raise: (revision) => raiseServer(splitList(typed), access, revision),
+      hasUsers: () => hasUsers(splitList(typed), access),
+    });
   } finally {
     await store.close().finally(letProcessEnd);
   }

@@ -165,7 +165,8 @@ test('keys and leases go from an etcd through directories and a server back to i
   await etcdctl(etcd.address, 'lease', 'revoke', lease);
   await store.delete({ all: true });
   // Between two servers nothing but the copy keeps a process going.
-  assert.equal((await coterie(['copy', served.address, etcd.address])).stdout, 'copied 2 keys and 1 lease\n');
+  const back = await coterie(['copy', served.address, etcd.address, '--accept-lower-tokens']);
+  assert.equal(back.stdout, 'copied 2 keys and 1 lease\n');
   assert.deepEqual(await held(), before);
   assert.match(await etcdctl(etcd.address, 'lease', 'timetolive', lease), /granted with TTL\(600s\)/);
   await refused(/no store found in/, 'copy', newPath(), one);

@@ -19,6 +19,8 @@ export interface CopyResult {
   readonly leases: number;
   /** Source revision at which the keys were read. */
   readonly revision: number;
+  /** Revision to which the destination has jumped. Absent if it continues from its own. */
+  readonly startRevision?: number;
 }
 
 type OnCopied = (keys: number, bytes: number) => void;
@@ -36,9 +38,16 @@ const RENEW_CHECK_INTERVAL_MS = 250;
 /**
  * Writes all keys at one revision, and all leases, to an existing store. The keys get new revisions. Leases keep their
  * IDs, so their holders can renew them in the destination.
+ * @param prepare  is called before anything is written, and returns the `startRevision`, if any
  */
-export async function copyStore(from: Backend, to: Backend, onProgress: OnCopied): Promise<CopyResult> {
+export async function copyStore(
+  from: Backend,
+  to: Backend,
+  onProgress: OnCopied,
+  prepare: (sourceRevision: number) => Promise<number | null>,
+): Promise<CopyResult> {
   const revision = await currentRevision(from);
+  const startRevision = await prepare(revision);
   await using held = new HeldLeases(to);
   let [copied, bytes] = [0, 0];
   for await (const { leases, kvs } of readStore(from, revision)) {
@@ -50,7 +59,7 @@ export async function copyStore(from: Backend, to: Backend, onProgress: OnCopied
       onProgress(copied, bytes);
     });
   }
-  return { copied, leases: held.held.size, revision };
+  return { copied, leases: held.held.size, revision, ...(startRevision !== null && { startRevision }) };
 }
 
 async function putKey(to: Backend, { key, value, lease }: KeyValue): Promise<void> {
@@ -79,7 +88,7 @@ export async function copyToNewDirectory(
   directory: string,
   onProgress: OnCopied,
   chooseStart: (sourceRevision: number) => number | undefined = () => undefined,
-): Promise<CopyResult & { readonly startRevision: number }> {
+): Promise<CopyResult> {
   // Imported lazily, so that a copy between servers does not load the storage engine.
   const { restore } = await import('../restore/restore-directory.ts');
   const revision = await currentRevision(from);
@@ -109,7 +118,7 @@ export async function copyToNewDirectory(
   return { copied, leases, revision, startRevision };
 }
 
-async function currentRevision(store: Backend): Promise<number> {
+export async function currentRevision(store: Backend): Promise<number> {
   return (await send(store, RangeRequest.of({ key: EVERYTHING.key }))).revision;
 }
 

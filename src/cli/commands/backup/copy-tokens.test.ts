@@ -1,0 +1,152 @@
+// Slow: the quick run omits this file.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { unpackRelease } from '../../../../test/releases/archives.ts';
+import { Etcd, isEtcdMissing } from '../../../../test/support/servers/etcd.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { eventually } from '../../../../test/support/until.ts';
+import { connect, open } from '../../../exports/coterie.ts';
+import { serveEtcd } from '../../../store/server/etcd.ts';
+import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../../../store/server/served.fixture.ts';
+import { startServer } from '../../../store/server/start.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
+
+const newPath = pathsIn(temporaryDirectory());
+const firstChange = (store, revision) => store.watch({ prefix: '' }, { revision })[Symbol.asyncIterator]().next();
+
+async function succeed(...words) {
+  const { code, stdout, stderr } = await runRecorded(words, { input: async () => 'secret' });
+  assert.equal(code, 0, stderr);
+  assert.doesNotMatch(stderr, /warning/);
+  return stdout;
+}
+
+/** The source has one key, and is far ahead of any new store, even a sharded one. */
+const source = newPath();
+{
+  const first = newPath();
+  {
+    await using store = await open(first);
+    await store.put('copied', 'value');
+  }
+  await succeed('copy', first, source, '--revision', '5000000');
+}
+const SOURCE_REVISION = 5_000_000;
+
+/** Each kind of target returns its name for `copy`, and a function that opens it. */
+const TARGETS = {
+  'a directory': async () => {
+    const directory = newPath();
+    await (await open(directory)).close();
+    return { to: directory, use: () => open(directory) };
+  },
+  'a sharded directory': async () => {
+    const directory = newPath();
+    await using served = await serveMember({ directory });
+    await enableSharding([served], ['m']);
+    return { to: directory, use: () => open(directory) };
+  },
+  'a cluster': (t) => cluster(t, null),
+  'a cluster with shards': (t) => cluster(t, ['m']),
+  'a cluster with partitions': (t) => cluster(t, 2),
+};
+
+async function cluster(t, shards) {
+  const members = await serveMembers([...'abc']);
+  t.after(() => Promise.all(members.map((served) => served[Symbol.asyncDispose]())));
+  if (shards !== null) await enableSharding(members, shards);
+  return { to: members[0].address, use: () => connect(members[1].address, LONG_TIMEOUT), members };
+}
+
+async function assertRaised(store) {
+  assert((await store.get('copied')).createRevision > SOURCE_REVISION);
+  assert((await store.put('z', '')).revision > SOURCE_REVISION);
+  await assert.rejects(firstChange(store, SOURCE_REVISION + 1), { code: 'compacted' });
+}
+
+for (const [kind, create] of Object.entries(TARGETS)) {
+  test(`a copy raises ${kind} that has only a lease, and can be repeated`, async (t) => {
+    const { to, use, members = [] } = await create(t);
+    await succeed('lease', 'grant', '1h', members.length > 0 ? '--endpoints' : '--data', to);
+    const { startRevision } = JSON.parse(await succeed('copy', source, to, '--json'));
+    assert(startRevision > SOURCE_REVISION);
+    assert.equal(JSON.parse(await succeed('copy', source, to, '--json')).startRevision, undefined);
+    await using store = await use();
+    await assertRaised(store);
+    for (const { member } of members) assert.equal(member.status().isRecovering, undefined);
+  });
+
+  test(`a copy refuses ${kind} that was written and emptied, and never compacts it`, async (t) => {
+    const { to, use } = await create(t);
+    let revision: number;
+    {
+      await using store = await use();
+      ({ revision } = await store.put('own', 'old'));
+      await store.delete('own');
+    }
+    const { code, stderr } = await runRecorded(['copy', source, to]);
+    assert.equal(code, 1);
+    assert.match(stderr, /nothing was copied.* below the source's 5000000.*--accept-lower-tokens/);
+    {
+      await using store = await use();
+      assert.equal(await store.count({ prefix: '' }), 0);
+    }
+    await succeed('copy', source, to, '--accept-lower-tokens');
+    await using store = await use();
+    assert((await store.get('copied')).modRevision < SOURCE_REVISION);
+    assert.equal((await firstChange(store, revision)).value.kv.valueText, 'old');
+  });
+}
+
+test("a copy needs no flag for a store that has reached the source's revision", async () => {
+  const [from, to] = [newPath(), newPath()];
+  for (const directory of [from, to]) {
+    await using store = await open(directory);
+    await store.put('key', directory);
+  }
+  await succeed('copy', from, to);
+  await using store = await open(to);
+  assert.equal((await store.get('key')).modRevision, 3);
+  assert.equal((await firstChange(store, 2)).value.kv.valueText, to);
+});
+
+test('only root raises a store with authentication', async () => {
+  await using served = await serveMember();
+  const lines = ['user add root', 'role add root', 'user grant root root', 'user add app', 'role add app'];
+  for (const line of [...lines, 'role grant app readwrite c --prefix', 'user grant app app', 'auth enable'])
+    await succeed(...line.split(' '), '--endpoints', served.address);
+  const { stderr } = await runRecorded(['copy', source, served.address, '--user', 'app:secret']);
+  assert.match(stderr, /nothing was copied.*Only a user with the role root/);
+  await succeed('copy', source, served.address, '--user', 'root:secret');
+  await using store = connect(served.address, { ...LONG_TIMEOUT, user: 'root', password: 'secret' });
+  await assertRaised(store);
+});
+
+test('a copy refuses an empty etcd, which cannot be raised', { skip: isEtcdMissing }, async (t) => {
+  const etcd = await Etcd.start();
+  t.after(() => etcd.stop());
+  assert.match((await runRecorded(['copy', source, etcd.address])).stderr, /nothing was copied.*cannot be raised/);
+  await using store = connect(etcd.address, LONG_TIMEOUT);
+  assert.equal(await store.count({ prefix: '' }), 0);
+  await succeed('copy', source, etcd.address, '--accept-lower-tokens');
+});
+
+test('a member of 0.10 refuses to raise its store, but follows a newer member that does', async (t) => {
+  const { checkout } = await unpackRelease('822f9756');
+  const load = (file) => import(pathToFileURL(join(checkout, 'src/store/server', file)).href);
+  const release = { ...(await load('start.ts')), ...(await load('etcd.ts')) };
+  const [current, old] = await serveMembers([...'ab'], {}, undefined, {
+    startServer: (options) => (options.name === 'a' ? startServer : release.startServer)(options),
+    serveEtcd: (options) => (options.member.name === 'a' ? serveEtcd : release.serveEtcd)(options),
+  });
+  t.after(() => Promise.all([current, old].map((served) => served[Symbol.asyncDispose]())));
+  assert.match(
+    (await runRecorded(['copy', source, old.address])).stderr,
+    /nothing was copied.*Upgrade the destination/,
+  );
+  await succeed('copy', source, current.address);
+  await eventually(() => old.member.status().revision === current.member.status().revision, 'the jump of 0.10');
+  assert.equal(old.member.status().isRecovering, undefined);
+});

@@ -1,0 +1,46 @@
+/** Moves a store that was never written above the revisions of another, before `copy` fills it with that store's keys. */
+import { UnavailableError } from '../../api/calls/errors.ts';
+import { ALL_KEYS } from '../../api/shard.ts';
+import { ROWS } from '../../machine/mvcc/row.ts';
+import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
+import { isReshaping, jumpCommands } from '../../sharding/disaster-recovery/commands.ts';
+import { CORE } from '../../sharding/map.ts';
+import type { QueryReplies, SequencerReply } from '../../sharding/messages.ts';
+import type { Overview } from '../../sharding/placement/messages.ts';
+import { type AdminHost, submit } from './admin-host.ts';
+
+/**
+ * Returns false, and changes nothing, if a key was ever written: the jump compacts, and would take that key's history.
+ * Leases and users have no history, and do not count. The member must have caught up with the core.
+ */
+export async function raiseUnwritten(host: AdminHost, revision: number): Promise<boolean> {
+  const { machine } = host.core;
+  if (machine.state.map.version === 0) {
+    const isRetry = machine.compaction.revision === revision;
+    if (machine.versions.revision > EMPTY_REVISION && !isRetry) return false;
+    for (const command of jumpCommands(revision, machine.corruptAlarms)) await submit(host, CORE, command);
+    return true;
+  }
+  if (await wereShardsWritten(host)) return false;
+  await submit(host, CORE, { type: 'compact', revision }); // the sequencer continues above the compaction revision
+  return true;
+}
+
+/** The revision of a sharded store does not tell, because it also rises without writes. */
+async function wereShardsWritten(host: AdminHost): Promise<boolean> {
+  const { map, shardedAt } = host.core.machine.state;
+  if (shardedAt > EMPTY_REVISION) return true;
+  const reshaping = new UnavailableError('the target is splitting or merging its shards');
+  if (map.shards.length === 0 || isReshaping(map)) throw reshaping;
+  const { position } = await host.run<SequencerReply>({ type: 'position' });
+  for (const { group, epoch } of map.shards) {
+    const query = { type: 'rows', epoch, span: ALL_KEYS, from: ROWS, revision: position, writes: 0 } as const;
+    const page = await host.run<QueryReplies['rows']>({ type: 'question', group, query, isStale: false });
+    if (page === 'outdated') throw reshaping;
+    if (page.rows.length > 0) return true;
+  }
+  // The groups' reports lag, but they still count the writes whose rows a compaction has removed.
+  const { groups, retiredRevisions = 0 } = await host.run<Overview>({ type: 'overview' });
+  if (groups.some(({ leader }) => leader === null)) throw new UnavailableError('a shard of the target has no leader');
+  return retiredRevisions > 0 || groups.some(({ revisions }) => revisions > 0);
+}
