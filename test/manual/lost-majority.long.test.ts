@@ -110,7 +110,7 @@ test('the backup of a sharded store has what a recovery loses, and goes on after
   await survivor.start();
   assert.match((await runRecorded(['recover', '--endpoints', survivor.client])).stdout, /A continuous backup may hold/);
   assert.deepEqual(await keysInBackup('old'), ['a-everywhere', 'b-lost']);
-  await succeed('recover', '--lost', 'a,b', '--confirm', '--endpoints', survivor.client);
+  await succeed('recover', '--lost', 'a,b', '--lease-ttl', '10s', '--confirm', '--endpoints', survivor.client);
   await putAndBackUp(survivor, 'c-after');
   assert((await keysInBackup('new')).includes('c-after'));
 });

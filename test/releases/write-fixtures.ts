@@ -240,7 +240,7 @@ async function recovered(out: string): Promise<void> {
     await fill(members(a, x, y), out);
     await Promise.all([x.kill(), y.kill()]);
     await until(
-      () => asRoot('recover --lost x,y --confirm').catch(() => undefined),
+      () => asRoot('recover --lost x,y --lease-ttl 10s --confirm').catch(() => undefined),
       () => 'the store does not recover',
     );
     Object.assign(process.env, { COTERIE_USER: `${ROOT.user}:${ROOT.password}` });

@@ -84,7 +84,8 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   assert.equal(plan.code, 1);
   assert.match(plan.stdout, /0 +the core.*partial.*Nothing was changed/s);
   assert.match(plan.stdout, /All keys of group 4 \(keys from "y"\)/);
-  const [confirmed] = /recover --lost \w,\w --recreate 4 --confirm/.exec(plan.stdout);
+  const [suggested] = /recover --lost \w,\w --recreate 4 --lease-ttl TIME --confirm/.exec(plan.stdout);
+  const confirmed = suggested.replace('TIME', '10s');
   assert.match(
     (await run(confirmed.replace(/,\w/, ''))).stderr,
     /does not respond, but is not named in --lost\. Start every/,

@@ -31,11 +31,13 @@ test('the nodes that a recovery has removed never serve again, and their last wr
   }
   await survivor.start();
   const unnamed = await runRecorded(['recover', '--confirm', '--endpoints', survivor.client]);
-  assert.match(unnamed.stderr, /nothing was changed.* recover --lost b,c --confirm --endpoints /);
-  assert.match(unnamed.stdout, /Lost leases get a TTL of 10 s/);
+  assert.match(unnamed.stderr, /nothing was changed.* recover --lost b,c --lease-ttl TIME --confirm --endpoints /);
+  const withoutTtl = await runRecorded(['recover', '--lost', 'b,c', '--confirm', '--endpoints', survivor.client]);
+  assert.match(withoutTtl.stderr, /nothing was changed, because leases may be lost.*--lease-ttl must/);
+  assert.match(withoutTtl.stdout, /choose with --lease-ttl.*a month left.*jobs of dead clients/s);
   const longer = await runRecorded(['recover', '--lease-ttl', '30d', '--endpoints', survivor.client]);
-  assert.match(longer.stdout, /TTL of 2592000 s. Warning: the locks.*recover --lost b,c --lease-ttl.30d --confirm/s);
-  await succeed('recover', '--lost', 'b,c', '--confirm', '--endpoints', survivor.client);
+  assert.match(longer.stdout, /TTL of 2592000 s.*jobs of dead clients.*recover --lost b,c --lease-ttl.30d --confirm/s);
+  await succeed('recover', '--lost', 'b,c', '--lease-ttl', '30d', '--confirm', '--endpoints', survivor.client);
   await Promise.all(lost.map((node) => assert.rejects(node.start(), REMOVED)));
   await survivor.kill();
   await Promise.all(lost.map((node) => assert.rejects(node.start(), REMOVED)));

@@ -62,7 +62,8 @@ for (const isSharded of sample([false, true], (each) => !each)) {
         assert.match(machine.complaints, isSharded ? /snapshots.* recover'/ : /snapshots.*member force-new-cluster/);
       }
 
-      if (isSharded) await coterie('recover', '--lost', 'a,b', '--confirm', '--endpoints', c.client);
+      if (isSharded)
+        await coterie('recover', '--lost', 'a,b', '--lease-ttl', '10s', '--confirm', '--endpoints', c.client);
       else await forceNewestMember(cluster);
       await started;
       for (const machine of [a, b]) {

@@ -4,7 +4,7 @@ import { AdminError } from '../../../store/admin/errors.ts';
 import { type Confirmation, confirmationOf, findDifferences } from '../../../store/admin/recovery/confirmation.ts';
 import {
   describeLosses,
-  LEASE_TTL_SECONDS_DEFAULT,
+  mayLoseLeases,
   planRecovery,
   type RecoveryPlan,
   requireDisaster,
@@ -29,8 +29,13 @@ import { shardToJson } from '../../output/shards-report.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import { SECOND_MS, wholeUnits } from '../../values/duration.ts';
 
-/** At most ten years. */
-const LEASE_TTL = wholeUnits(SECOND_MS, LEASE_TTL_SECONDS_DEFAULT, 3_650 * 86_400);
+/** From ten seconds to ten years. */
+const LEASE_TTL = wholeUnits(SECOND_MS, 10, 3_650 * 86_400);
+const LEASE_TTL_RISKS =
+  'With a short one, such as 10s, keys that nobody keeps alive are deleted early, even if they had a month left.\n' +
+  'With a long one, such as 30d, the locks, leaderships and jobs of dead clients last as long, unless you revoke their leases.';
+const LEASE_TTL_MISSING =
+  'leases may be lost with the majority of the lease group, so --lease-ttl must give their new TTL';
 const RESTORE_AGAIN = 'a restore has not finished, so reads and writes fail: run it again with the same backup';
 
 const BACKUP_FIRST =
@@ -47,7 +52,7 @@ export const recover: Command = {
   flags: {
     lost: { value: 'NODES', help: 'The nodes that are lost for good, separated by commas' },
     recreate: { value: 'GROUPS', help: 'The groups without a surviving replica, which are recreated empty' },
-    'lease-ttl': { value: 'TIME', help: "TTL of lost leases; dead clients' locks last as long (default: 10s)" },
+    'lease-ttl': { value: 'TIME', help: 'New TTL of lost leases; required if the lease group has lost its majority' },
     confirm: { help: 'Carry out the plan, and accept the loss of data that it describes' },
     ...ENDPOINT_FLAGS,
   },
@@ -60,6 +65,9 @@ Without --confirm, the command prints its plan and the command line that carries
 exits with 1. It refuses to run unless --lost and --recreate name exactly the nodes and groups that it finds
 missing, and while every group has a quorum. An interrupted recovery can be run again. For a store that is not
 sharded, see 'member force-new-cluster'.
+
+A lost lease also loses its TTL, and gets --lease-ttl instead. A short one deletes keys early, even if they had a
+month left. A long one keeps the locks, leaderships and jobs of dead clients for as long.
 
 A continuous backup may hold the writes that a recovery loses. Restore it into a directory before you confirm,
 because its latest moment is afterwards that of the recovered store.
@@ -76,7 +84,7 @@ Example:
     await using survivors = new SurvivorConnections(options);
     const plan = planRecovery(
       await survivors.discover(parseEndpoints(given, terminal.env)),
-      leaseTtlMs && leaseTtlMs / SECOND_MS,
+      leaseTtlMs === undefined ? null : leaseTtlMs / SECOND_MS,
     );
     await survivors.requireStopped(plan);
     requireDisaster(plan);
@@ -88,7 +96,7 @@ Example:
       return EXIT.failed;
     }
     if (!given.has('json')) await terminal.write(`${describePlan(plan)}\n`);
-    const differences = findDifferences(plan, confirmation);
+    const differences = [...findDifferences(plan, confirmation), ...(lacksLeaseTtl(plan) ? [LEASE_TTL_MISSING] : [])];
     // Starting a node helps only if the plan gives up a node that the operator did not name.
     const losesMore = plan.lost.some(({ node }) => !confirmation.lost.includes(node));
     if (differences.length > 0)
@@ -133,12 +141,16 @@ function parseConfirmation(given: Arguments): Confirmation {
   return { lost: items('lost'), recreated: items('recreate').map(Number) };
 }
 
+function lacksLeaseTtl(plan: RecoveryPlan): boolean {
+  return plan.leaseTtlSeconds === null && mayLoseLeases(plan);
+}
+
 function confirmingCommand(plan: RecoveryPlan, given: Arguments): string {
   const { lost, recreated } = confirmationOf(plan);
   const words = [
     ...(lost.length === 0 ? [] : flagWords('lost', lost.join())),
     ...(recreated.length === 0 ? [] : flagWords('recreate', recreated.join())),
-    ...given.words(['lease-ttl']),
+    ...(lacksLeaseTtl(plan) ? ['--lease-ttl', 'TIME'] : given.words(['lease-ttl'])),
   ];
   return new SuggestedCommands(given).client(shellLine(['recover', ...words, '--confirm']));
 }
@@ -157,6 +169,7 @@ function describePlan(plan: RecoveryPlan): string {
       `nothing: no ${plan.stopped.length > 0 ? 'usable ' : ''}replica survives`,
     ]);
   const lost = confirmationOf(plan).lost.join(', ') || 'none';
+  const leaseTtl = describeLeaseTtl(plan);
   return [
     ...(plan.isResumed ? ['An earlier recovery did not finish.\n'] : []),
     `Surviving nodes: ${printable(plan.survivors.join(', '))}\n`,
@@ -164,16 +177,18 @@ function describePlan(plan: RecoveryPlan): string {
     ...(rows.length === 0 ? [] : ['\n', columns([['GROUP', 'HOLDS', 'VOTERS', 'CONTINUES FROM'], ...rows])]),
     '\nWhat may be lost:\n',
     ...describeLosses(plan).map((loss) => `- ${loss}\n`),
-    `\n${describeLeaseTtl(plan)}\n`,
+    ...(leaseTtl === null ? [] : [`\n${leaseTtl}\n`]),
   ].join('');
 }
 
-function describeLeaseTtl({ leaseTtlSeconds }: RecoveryPlan): string {
-  const advice =
-    leaseTtlSeconds > LEASE_TTL_SECONDS_DEFAULT
-      ? 'Warning: the locks, leaderships and jobs of dead clients then last as long, unless you revoke their leases.'
-      : "--lease-ttl keeps their keys for longer, but also dead clients' locks.";
-  return `Lost leases get a TTL of ${leaseTtlSeconds} s. ${advice}`;
+/** Returns null if no lease can be lost. */
+function describeLeaseTtl(plan: RecoveryPlan): string | null {
+  if (!mayLoseLeases(plan)) return null;
+  const choice =
+    plan.leaseTtlSeconds === null
+      ? 'Lost leases need a new TTL, which you must choose with --lease-ttl.'
+      : `Lost leases get a TTL of ${plan.leaseTtlSeconds} s.`;
+  return `${choice}\n${LEASE_TTL_RISKS}`;
 }
 
 function toJson(plan: RecoveryPlan): Record<string, unknown> {

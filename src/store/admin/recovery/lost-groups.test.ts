@@ -9,7 +9,7 @@ import { put, txn } from '../../machine/requests.ts';
 import { executeRestoreStep } from '../../server/maintenance/restore-steps.ts';
 import { groupCommandV6 } from '../../sharding/formats/requests.ts';
 import { decodeEnvelope } from '../../sharding/messages.ts';
-import { describeLosses } from './plan.ts';
+import { describeLosses, mayLoseLeases } from './plan.ts';
 import { cluster, lose, NOW_MS, plan, recoverAndRepair, survivorsOf } from './recover.fixture.ts';
 import { recover } from './recover.ts';
 
@@ -67,7 +67,7 @@ test('the keys of a lost lease group expire unless their leases are kept alive',
     store.call(put(bytes(`lock${id}`), bytes('v'), { lease: id }));
   }
   lose(store, 'de');
-  assert.match(describeLosses(await plan(store)).join('\n'), /All leases.* 10 s after/);
+  assert.match(describeLosses(await plan(store)).join('\n'), /All leases.* when --lease-ttl has passed/);
   const keepAlive = () => ({ type: 'request', request: { type: 'leaseKeepAlive', id: 5n }, principal: '' });
   const during = store.begin(keepAlive(), 'b', 60_000);
   await recover(survivorsOf(store), await plan(store), NOW_MS, () => {});
@@ -89,6 +89,20 @@ test('the operator can choose a longer TTL for lost leases', async () => {
   store.wait(15_000);
   assert.equal(keysOf(store), 'session');
   assert.equal(store.call({ type: 'leaseTimeToLive', id: 5n, keys: false }).grantedTtlSeconds, 2_592_000);
+});
+
+test('a plan needs a TTL if the lease group has lost its majority, also after an interruption', async () => {
+  for (const leases of ['de', 'ade', 'abd']) {
+    const store = cluster([leases, 'ade', 'abc']);
+    lose(store, 'de');
+    const first = await plan(store);
+    assert.equal(mayLoseLeases(first), leases !== 'abd');
+    await assert.rejects(
+      recover(survivorsOf(store, 'listLeases'), first, NOW_MS, () => {}),
+      /interrupted/,
+    );
+    assert.equal(mayLoseLeases(await plan(store)), leases !== 'abd');
+  }
 });
 
 test('the leases of a recreated lease group do not expire before it serves keep-alives', async () => {
