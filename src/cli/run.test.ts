@@ -357,7 +357,7 @@ describe('the commands', () => {
       await using store = connect(other.address);
       for (let n = 0; n < 150; n += 1) await store.put(`k${n}`, Uint8Array.of(0xff, n));
       await printed(['put', 'own', 'stays']);
-      assert.equal((await coterie(['copy', other.address])).stdout, 'copied 150 keys\n');
+      assert.equal((await coterie(['copy', other.address, '--accept-lower-tokens'])).stdout, 'copied 150 keys\n');
       assert.equal(await printed(['get', '6b313439', '--hex']), 'ff95\n');
       assert.equal(await printed(['get', 'own']), 'stays\n');
     } finally {

@@ -51,7 +51,7 @@ for (const { version, commit } of sample(WRITERS, (writer) => writer === RELEASE
       await using store = await open(copied);
       await store.put('added', 'later', { ttlMs: 3_600_000 });
     }
-    await run('copy', copied, old);
+    await run('copy', copied, old, '--accept-lower-tokens');
     assert.deepEqual([await formatOf(old), await formatOf(copied)], [BASE_FORMAT, BASE_FORMAT]);
 
     await using store = await (await unpackRelease(RELEASE_0_10.commit)).open(old);

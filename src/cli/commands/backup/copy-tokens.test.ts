@@ -112,6 +112,29 @@ test("a copy needs no flag for a store that has reached the source's revision", 
   assert.equal((await firstChange(store, 2)).value.kv.valueText, to);
 });
 
+test('the continuous backup of a raised store goes on', async () => {
+  await using served = await serveMember();
+  const [destination, restored] = [newPath(), newPath()];
+  const stop = Promise.withResolvers<void>();
+  const follow = ['backup', destination, '--follow', '--endpoints', served.address];
+  const following = runRecorded(follow, { interrupted: () => stop.promise });
+  const waitForBackup = (revision) =>
+    eventually(async () => {
+      const { stdout } = await runRecorded(['restore', destination, '--max-age', '1h', '--json']);
+      return stdout !== '' && JSON.parse(stdout).latest.revision >= revision;
+    }, `the backup of revision ${revision}`);
+  try {
+    await waitForBackup(1);
+    await waitForBackup(JSON.parse(await succeed('copy', source, served.address, '--json')).startRevision + 1);
+  } finally {
+    stop.resolve();
+    await following;
+  }
+  await succeed('restore', destination, '--data', restored);
+  await using store = await open(restored);
+  await assertRaised(store);
+});
+
 test('only root raises a store with authentication', async () => {
   await using served = await serveMember();
   const lines = ['user add root', 'role add root', 'user grant root root', 'user add app', 'role add app'];
