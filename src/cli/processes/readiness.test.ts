@@ -25,6 +25,7 @@ async function reportsOf({
     lifecycle: { failure: null },
     node: { isCutOff: false },
     hasLeader: false,
+    awaitedMembers: () => [],
     leaderLostAtMs: Number.NEGATIVE_INFINITY,
     status: () => ({ leader: 'b' }),
     call: async () => assert(nowMs >= coreAtMs, 'timed out'),

@@ -8,7 +8,7 @@ const SERVING_POLL_INTERVAL_MS = 1_000;
 
 const SERVING = 'READY=1\nSTATUS=serving';
 const CATCHING_UP = 'STATUS=catching up';
-const NO_QUORUM = 'READY=1\nSTATUS=no quorum: waiting for a majority of the members';
+const NO_QUORUM = 'READY=1\nSTATUS=no quorum: waiting for';
 const DISK_STALLED = 'READY=1\nSTATUS=disk stalled: this member has cut itself off until its disk has caught up';
 const QUARANTINED = "READY=1\nSTATUS=quarantined: this member's data differs from that of the others";
 
@@ -23,7 +23,8 @@ export async function reportReadiness(member: RunningMember, notify: (state: str
     if (lifecycle.isQuarantined) return QUARANTINED;
     if (member.node.isCutOff) return DISK_STALLED;
     const leaderlessMs = environment.now() - Math.max(listeningAtMs, member.leaderLostAtMs);
-    if (!member.hasLeader && leaderlessMs >= QUORUM_TIMEOUT_MS) return NO_QUORUM;
+    if (!member.hasLeader && leaderlessMs >= QUORUM_TIMEOUT_MS)
+      return `${NO_QUORUM} ${member.awaitedMembers().join(', ') || 'a majority of the members'}`;
     if (previous === SERVING) return SERVING;
     return member.hasLeader && (await checkCaughtUp(member)) === null ? SERVING : CATCHING_UP;
   };

@@ -5,6 +5,7 @@ import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import { isLoopback } from '../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
+import { TWO_CLUSTERS_ADVICE } from '../api/calls/member-warnings.ts';
 import type { MemberDescription, MemberStatus } from '../api/member-status.ts';
 import { acceptAnyHost, type HostCheck, hostCheck, onlyForWebPages } from '../api/security/host-check.ts';
 import { checkAdvertised } from '../machine/member-checks.ts';
@@ -274,10 +275,11 @@ export function withRemedy(error: Error, { name, directory }: EtcdConfig): Error
     );
   }
   if (error instanceof ForeignClusterError) {
-    return failure(
-      `a member in --initial-cluster belongs to another cluster. If "${directory}" was restored, keep it: the others have started empty or from ` +
-        `another restore, so stop them, and restore the same file for them with the same members and revision. Otherwise, to join that cluster, ${rejoin}`,
-    );
+    const restored =
+      `If "${directory}" was restored, keep it: the others have started empty or from another restore, ` +
+      'so stop them, and restore the same file for them with the same members and revision';
+    const remedy = error.isNew ? `To join that cluster, ${rejoin}` : `${restored}. ${TWO_CLUSTERS_ADVICE}`;
+    return failure(`a member in --initial-cluster belongs to another cluster. ${remedy}`);
   }
   return error;
 }

@@ -46,8 +46,9 @@ test('each code of a rule has a state above, and a row in the manual with its le
   const inRules = globSync(join(import.meta.dirname, '*.ts')).flatMap((path) =>
     matches(path, /\b(problem|note)\(\s*'(\w+)'/g).map(([, level, code]) => `${level} ${code}`),
   );
-  // Only a command can be given the endpoints of several clusters.
-  const inStates = [...STATES.map(({ finding }) => finding.split(':')[0]), 'problem severalClusters'];
+  // Only a command can be given the endpoints of several clusters, and a member that waits serves no page.
+  const withoutState = ['problem severalClusters', 'problem waitingForMembers'];
+  const inStates = [...STATES.map(({ finding }) => finding.split(':')[0]), ...withoutState];
   const manual = join(import.meta.dirname, '../../../docs/reference/findings.md');
   const inManual = matches(manual, /^\| `(\w+)` \| (problem|note) \|/gm).map(([, code, level]) => `${level} ${code}`);
   assert.deepEqual(distinct(inStates), distinct(inRules));

@@ -296,6 +296,7 @@ test('status reports the member as etcd does its own', async (t) => {
     blockedTransfers: [],
     stalledDisks: [],
     absentLeaderDomain: '',
+    awaitedMembers: [],
     reachableMembers: [],
     unreachableMembers: [],
     isRestoring: false,

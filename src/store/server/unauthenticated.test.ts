@@ -23,7 +23,9 @@ after(async () => {
 });
 
 async function start(name: string): Promise<Member> {
-  const member = await startMember({ name, cluster, directory: join(directory, name), clientAddress: 'door:1' });
+  // As under `coterie etcd`, a and c found the cluster before they have met b.
+  const options = { name, cluster, announces: false };
+  const member = await startMember({ ...options, directory: join(directory, name), clientAddress: 'door:1' });
   started.push(member);
   return member;
 }

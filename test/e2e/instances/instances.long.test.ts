@@ -193,7 +193,7 @@ describe('the instances of a service', () => {
     await assert.rejects(open(b.directory, { name: 'b', cluster }), {
       name: 'MemberError',
       code: 'foreignCluster',
-      message: /"\w" and "\w" have data from two different clusters: move aside the data directory/,
+      message: /"\w" and "\w" have data from two different clusters\. Keep all data directories/,
     });
     await assert.rejects(open(join(directory, 'other'), { name: 'a', cluster }), {
       name: 'MemberError',

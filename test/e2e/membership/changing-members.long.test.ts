@@ -6,11 +6,13 @@ import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { parseCluster } from '../../../src/cli/flags/host-port.ts';
 import { connect } from '../../../src/exports/coterie.ts';
 import { Random } from '../../../src/exports/kernel.ts';
 import { frameOf } from '../../../src/runtimes/host/net/frame.ts';
 import { encodeGreeting, PROTOCOL } from '../../../src/runtimes/host/net/handshake.ts';
 import { encodeMessageFrame } from '../../../src/runtimes/host/net/message-frame.ts';
+import { startMember } from '../../../src/store/server/member/start-member.ts';
 import { coterie, pasted } from '../../support/command.ts';
 import { freePorts } from '../../support/ports.ts';
 import { Program } from '../../support/program.ts';
@@ -19,7 +21,10 @@ import { Load } from '../../support/servers/load.ts';
 import { until } from '../../support/until.ts';
 import { untilVoters } from './voters.ts';
 
-/** Starts a, b and c as operators do: without links between, so that addresses are what they are. */
+/**
+ * Starts a, b and c as operators do: without links between, so that addresses are what they are.
+ * @param started  the members that keep running. The others only help to found the cluster, and serve no clients
+ */
 async function threeMembers(
   t: TestContext,
   started = 'abc',
@@ -37,6 +42,13 @@ async function threeMembers(
     await rm(directory, { recursive: true, force: true });
   });
   await Promise.all(nodes.filter(({ name }) => started.includes(name)).map((node) => node.start()));
+  for (const { name } of nodes.filter(({ name }) => !started.includes(name))) {
+    const founder = await startMember({ name, cluster: parseCluster(cluster), directory: join(directory, 'founder') });
+    await until(
+      () => founder.status().clusterId || undefined,
+      () => 'the cluster is not founded',
+    ).finally(() => founder.close());
+  }
   return { directory, nodes, peers };
 }
 

@@ -80,14 +80,14 @@ describe('the members of a cluster', () => {
     await during(others, (store) => store.put('key', 'other').then(() => identified(others)));
     const stranger = member('c', 'abc', 'second');
     const { clusterId } = (await ownerOf(stranger.directory)) ?? assert.fail('the stranger has data');
-    const own = [member('a', 'abc'), member('b', 'abc')];
-    await during(own, async (store) => {
-      await store.put('key', 'own');
-      await identified(own); // they are new if this test runs alone
+    const own = [...'abc'].map((name) => member(name, 'abc'));
+    await during(own, (store) => store.put('key', 'own').then(() => identified(own))); // new if this test runs alone
+    await during(own.slice(0, 2), async (store) => {
       await assert.rejects(
         stranger.start(),
         new RegExp(
-          `member "c" has stopped: it has the data of cluster "a,b,c" \\(${clusterId}\\), but peer "[ab]" in --cluster belongs to another cluster`,
+          `member "c" has stopped: it has the data of cluster "a,b,c" \\(${clusterId}\\), but peer "[ab]" in --cluster belongs to another cluster\\. ` +
+            'Check --data and --cluster\\. Keep all data directories(?!.*empty)',
         ),
       );
       assert.equal((await store.get('key'))?.valueText, 'own');

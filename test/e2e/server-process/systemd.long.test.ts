@@ -53,8 +53,9 @@ describe('serve under systemd', {
     assert.equal((await serve('--audit', 'wirtes')).stdout, 'exit 2\n');
   });
 
-  it('says that it has no quorum', async () => {
+  it('says whom it waits for, and stops on request meanwhile', async () => {
     const [a, b] = await freePorts(2);
-    assert.match((await serve('--cluster', `a=127.0.0.1:${a},b=127.0.0.1:${b}`)).stdout, /READY=1\nSTATUS=no quorum/);
+    const { stdout } = await serve('--cluster', `a=127.0.0.1:${a},b=127.0.0.1:${b}`);
+    assert.match(stdout, /READY=1\nSTATUS=no quorum: waiting for b\nexit 0/);
   });
 });

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { NodeId } from '../../../kernel/address.ts';
 import { asError } from '../../../kernel/realms.ts';
 import { FORMAT_UNNAMED } from '../directory/format.ts';
-import { currentIncarnation, type IncarnationHistory } from '../directory/incarnations.ts';
+import { currentIncarnation } from '../directory/incarnations.ts';
 import type { KnownPeers } from '../directory/known-peers.ts';
 import { defer, Timeout } from '../time.ts';
 import { checkCallerCertificate, onTlsFailure } from '../tls/tls.ts';
@@ -10,6 +10,7 @@ import { PREFACE } from './channel.ts';
 import { type Frame, FrameReader, frameOf, sealFrame } from './frame.ts';
 import {
   type ClusterNames,
+  type Confirmation,
   decodeGreeting,
   encodeGreeting,
   GREETING_BYTES_MAX,
@@ -30,6 +31,8 @@ import { writeParts } from './write.ts';
 export interface ConnectionOptions {
   readonly own: LocalNode;
   readonly admit: (peer: Handshake) => HandshakeDecision;
+  /** Called when a frame shows that the peer has accepted the handshake too. */
+  readonly confirm: (peer: Hello) => Confirmation;
   /** Null for a node without a data directory, which cannot check incarnations. */
   readonly knownPeers: KnownPeers | null;
   /** The peer that this node dialed, or null for an accepted connection. */
@@ -114,8 +117,8 @@ export class Connection {
   readonly #options: ConnectionOptions;
   readonly #reader = new FrameReader();
   #peer: NodeId | null = null;
-  /** The peer's history, from its handshake until its next frame confirms that handshake. */
-  #unconfirmed: IncarnationHistory | null = null;
+  /** The peer's handshake, until a frame has confirmed it and its incarnation is recorded. */
+  #unconfirmed: Hello | null = null;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   #flushTimer: NodeJS.Timeout | null = null;
@@ -266,9 +269,10 @@ export class Connection {
   }
 
   #onFrame(peer: NodeId, payload: Buffer): void {
-    if (this.#unconfirmed !== null && this.#options.knownPeers?.recordIncarnation(peer, this.#unconfirmed) === false)
+    const confirmation = this.#unconfirmed === null ? 'recorded' : this.#options.confirm(this.#unconfirmed);
+    if (confirmation === 'superseded')
       throw new Error(`another incarnation of node "${peer}" has connected in the meantime`);
-    this.#unconfirmed = null;
+    if (confirmation === 'recorded') this.#unconfirmed = null;
     if (payload.length > 0) this.#options.onPayload(peer, payload);
   }
 
@@ -313,12 +317,13 @@ export class Connection {
     }
   }
 
-  #accept({ from, history, format = FORMAT_UNNAMED }: Hello): void {
+  #accept(hello: Hello): void {
+    const { from, history, format = FORMAT_UNNAMED } = hello;
     this.#peer = from;
     this.#lastReceivedMs = performance.now();
     this.format = format;
     this.incarnation = currentIncarnation(history);
-    this.#unconfirmed = history;
+    this.#unconfirmed = hello;
     if (this.#options.dialled === null) this.#greet(from);
     this.#options.onReady(this, from);
     this.send(PING);

@@ -52,6 +52,15 @@ export function coreNeedsLowDisk(status: MemberStatus): boolean {
   );
 }
 
+export function describeEmptyMember(member: string, awaited: readonly string[]): string {
+  return `member ${member} has no data, and waits for ${awaited.join(', ')}: start all members in --cluster`;
+}
+
+/** Neither side can tell which of two clusters is the original, and the minority may have the only copy. */
+export const TWO_CLUSTERS_ADVICE: string =
+  'Keep all data directories: either cluster may hold the only copy of acknowledged writes. ' +
+  'To find out which to keep, see docs/operations/troubleshooting.md#members-belong-to-different-clusters';
+
 /** Returns a text such as `the disk of a has held up writes for 12 s, so a has cut itself off from its peers`. */
 export function describeStall({ member, stalledMs, isCutOff }: StalledDisk): string {
   const effect = isCutOff ? `, so ${member} has cut itself off from its peers` : '';

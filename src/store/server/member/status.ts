@@ -37,6 +37,7 @@ interface StatusSources {
   readonly replicas: Pick<Replicas, 'damaged'>;
   readonly lastBackupServedAtMs: number | null;
   readonly backup: MemberStatus['backup'];
+  readonly awaitedMembers: readonly NodeId[];
   readonly reachabilityOf: (peer: NodeId) => Reachability;
   readonly reportedDiskOf: (peer: NodeId) => DiskReport | undefined;
 }
@@ -48,7 +49,7 @@ export function knownLeader({ node, core }: Pick<MemberContext, 'node' | 'core'>
 
 export function memberStatus(sources: StatusSources): MemberStatus {
   const { options, replica, keyspace, disk, diskSpace, responseBytes, history, replicas } = sources;
-  const { lastBackupServedAtMs, backup, reachabilityOf } = sources;
+  const { lastBackupServedAtMs, backup, awaitedMembers, reachabilityOf } = sources;
   const { name, joins = '', quotaBytes = 0, keepHistory } = options;
   const { acceptor, learner, machine } = replica;
   const { membership } = learner;
@@ -98,6 +99,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
     ...(machine.state.recovery !== undefined && { isRecovering: true }),
     ...(stalledDisks.length > 0 && { stalledDisks }),
     ...(absentLeaderDomain !== null && { absentLeaderDomain }),
+    ...(awaitedMembers.length > 0 && { awaitedMembers }),
     version: VERSION,
     ...(keepHistory !== undefined && { keepHistory }),
     ...(lastBackupServedAtMs !== null && { lastBackupServedAtMs }),

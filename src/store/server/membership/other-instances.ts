@@ -1,7 +1,9 @@
 /** Asks the other instances of a service which cluster their data belongs to. */
 import { printable } from '../../../kernel/text/printable.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
+import { TWO_CLUSTERS_ADVICE } from '../../api/calls/member-warnings.ts';
 import type { ClusterClient, JoinRuntime, MemberList } from './cluster-client.ts';
+import type { ClusterAnswer } from './founding-rule.ts';
 import type { InstanceSettings } from './instance-settings.ts';
 
 /** Generous, because a busy instance may be slow to respond. An instance that is down refuses the connection at once. */
@@ -66,6 +68,14 @@ export function unreachableIn(reports: readonly ClusterReport[]): string[] {
   return reports.flatMap(([instance, id]) => (id === null ? [instance] : []));
 }
 
+export function answersIn(reports: readonly ClusterReport[]): Map<string, ClusterAnswer> {
+  const answerOf = (id: bigint | null): ClusterAnswer => {
+    if (id === null) return 'silent';
+    return id === 0n ? 'hasNone' : 'hasId';
+  };
+  return new Map(reports.map(([instance, id]) => [instance, answerOf(id)]));
+}
+
 class TwoClustersError extends Error {
   readonly code = 'foreignCluster';
 }
@@ -74,6 +84,7 @@ class TwoClustersError extends Error {
 export function requireOneCluster(reports: readonly ClusterReport[]): void {
   const [first, second] = new Map(reports.flatMap(([name, id]) => (id ? [[id, name] as const] : []))).values();
   if (first === undefined || second === undefined) return;
-  const remedy = 'move aside the data directory of the instance whose data you do not need, and restart it';
-  throw new TwoClustersError(printable(`"${first}" and "${second}" have data from two different clusters: ${remedy}`));
+  throw new TwoClustersError(
+    printable(`"${first}" and "${second}" have data from two different clusters. ${TWO_CLUSTERS_ADVICE}`),
+  );
 }

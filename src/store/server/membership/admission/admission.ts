@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../../kernel/address.ts';
+import { NO_SLOT } from '../../../../replication/log.ts';
 import type { Host } from '../../../../runtimes/host/host.ts';
 import { formatEndpoint } from '../../../../runtimes/host/net/endpoint.ts';
 import { describeCluster, LOST_DATA_REMEDY, type Refusal } from '../../../../runtimes/host/net/handshake.ts';
@@ -7,6 +8,7 @@ import type { RunningMember } from '../../member/member.ts';
 import type { MemberOptions } from '../../member/options.ts';
 import {
   admit,
+  clusterFlagOf,
   type Decision,
   type Duplicate,
   type EarlierRefusals,
@@ -20,6 +22,7 @@ import {
   type Stop,
   unlistedCallerAt,
 } from './admit.ts';
+import { EmptyLogGate } from './empty-log.ts';
 import { DuplicateMemberError, explainRemoval, ForeignClusterError, LostDataError, RemovedError } from './errors.ts';
 import { probeMember } from './probe.ts';
 import { DUPLICATE, LOST_DATA, REMOVED, RefusalFile } from './refusal-file.ts';
@@ -37,6 +40,7 @@ export class Admission {
     readonly lostData: RefusalFile<PeerRefusal>;
     readonly removed: RefusalFile<PeerRefusal>;
   };
+  readonly #gate: EmptyLogGate | null;
   #refusals: EarlierRefusals = NO_REFUSALS;
   /** Keyed by name and address. */
   readonly #foreignPeers = new Map<string, ForeignPeer>();
@@ -53,7 +57,12 @@ export class Admission {
       lostData: new RefusalFile(LOST_DATA, member.node.guard, options.onLog),
       removed: new RefusalFile(REMOVED, member.node.guard, options.onLog),
     };
+    const founders = this.#own.names.clusterId === '' ? clusterFlagOf(options) : null;
+    const gate = founders === null ? null : new EmptyLogGate(member, founders);
+    this.#gate = gate;
+    member.awaitedMembers = () => gate?.awaited ?? [];
     member.node.handshakes.policy = {
+      ...(gate !== null && { gate }),
       admit: (local, peer) => admit({ ...local, options, isNew }, peer, this.#remembered),
       unlistedCallerAt: (at) => unlistedCallerAt(at, options),
       onRefused: (refusal) => this.#onRefused(refusal),
@@ -90,6 +99,7 @@ export class Admission {
     await this.#throwIfStopped();
     await this.#forgetRefusals(peers.size > 0);
     node.releaseMessages();
+    void this.#gate?.reportWait();
     // `Peers` stops the member unless it soon learns that it was added again.
     await until(environment, () => !this.#remembered.hasLoggedRemoval || lifecycle.failure !== null);
     await this.#throwIfStopped();
@@ -163,7 +173,8 @@ export class Admission {
         return this.#stop(new RemovedError(node));
       case 'foreignCluster': {
         const [own, other] = [describeCluster(names), describeCluster(stop.peer.names)];
-        return this.#stop(new ForeignClusterError(node, own, names.clusterId === '', stop.peer.node, other));
+        const isNew = names.clusterId === '' && this.#member.core.acceptor.log.last === NO_SLOT;
+        return this.#stop(new ForeignClusterError(node, own, isNew, stop.peer.node, other));
       }
     }
   }

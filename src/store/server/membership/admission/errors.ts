@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../../kernel/address.ts';
 import type { Refusal } from '../../../../runtimes/host/net/handshake.ts';
 import { shellLine } from '../../../../runtimes/host/shell/words.ts';
+import { TWO_CLUSTERS_ADVICE } from '../../../api/calls/member-warnings.ts';
 import { quarantinedGroups } from '../../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../../sharding/core/replica.ts';
 
@@ -117,14 +118,19 @@ export function salvageAdvice(directory: string): string {
 
 export class ForeignClusterError extends Error {
   readonly code = 'foreignCluster';
+  /** Whether the member has neither a cluster id nor a vote, and so no data. */
+  readonly isNew: boolean;
 
-  /** @param isNew  whether the member has no cluster id yet */
   constructor(member: NodeId, ownCluster: string, isNew: boolean, peer: NodeId, peerCluster: string) {
     const own = isNew ? `was started for a new ${ownCluster}` : `has the data of ${ownCluster}`;
+    const remedy = isNew
+      ? `To join the cluster of "${peer}", start "${member}" on an empty directory, with --join in place of --cluster`
+      : TWO_CLUSTERS_ADVICE;
     super(
       `member "${member}" has stopped: it ${own}, but peer "${peer}" in --cluster belongs to ${peerCluster}. ` +
-        `Check --data and --cluster. To join the cluster of "${peer}", start "${member}" on an empty directory, with --join in place of --cluster`,
+        `Check --data and --cluster. ${remedy}`,
     );
+    this.isNew = isNew;
   }
 }
 

@@ -17,15 +17,15 @@ export async function write(member: HostedMember): Promise<void> {
   assert.equal((await member.call(put(Uint8Array.of(1), Uint8Array.of(1)), PATIENT)).type, 'put');
 }
 
-export async function newAddresses() {
-  const ports = await freePorts(3);
-  return new Map([...'abc'].map((name, index) => [name, { host: '127.0.0.1', port: ports[index] ?? 0 }]));
+export async function newAddresses(names = 'abc') {
+  const ports = await freePorts(names.length);
+  return new Map([...names].map((name, index) => [name, { host: '127.0.0.1', port: ports[index] ?? 0 }]));
 }
 
-/** Founds a cluster of a, b and c in which all members have met, and stops it. */
-export async function stoppedCluster(t: TestContext) {
+/** Prepares a cluster of which no member has started yet. */
+export async function newCluster(t: TestContext, names = 'abc') {
   const root = await mkdtemp(join(tmpdir(), 'coterie-start-'));
-  const cluster = await newAddresses();
+  const cluster = await newAddresses(names);
   const started: HostedMember[] = [];
   t.after(async () => {
     await Promise.all(started.map((member) => member.close()));
@@ -36,6 +36,12 @@ export async function stoppedCluster(t: TestContext) {
     started.push(member);
     return member;
   };
+  return { root, cluster, start };
+}
+
+/** Founds a cluster of a, b and c in which all members have met, and stops it. */
+export async function stoppedCluster(t: TestContext) {
+  const { root, cluster, start } = await newCluster(t);
   const members = await Promise.all([...'abc'].map((name) => start(name)));
   const hasMetAll = ({ name, node, core }: HostedMember) =>
     core.learner.membership.cluster !== '' && [...'abc'].every((peer) => peer === name || node.isConnected(peer));
