@@ -278,6 +278,7 @@ function statusResponse(status: MemberStatus, totalBytes: number, diskSpace: Mem
     otherDisks: status.otherDisks ?? [],
     stalledDisks: status.stalledDisks ?? [],
     absentLeaderDomain: status.absentLeaderDomain ?? '',
+    awaitedMembers: status.awaitedMembers ?? [],
     lastBackupServedAtMs: status.lastBackupServedAtMs ?? 0,
     backup: backupStatus(status),
     leases: status.leases ?? 0,

@@ -1,5 +1,6 @@
 import { isLoopback } from '../../../../runtimes/host/net/endpoint.ts';
 import { countRefusal } from '../../../../runtimes/host/net/refusals.ts';
+import { describeEmptyMember } from '../../../api/calls/member-warnings.ts';
 import { CONSOLE_ACTION, CONSOLE_BODY_BYTES_MAX, CONSOLE_PAGES, splitConsolePath } from '../../../api/console.ts';
 import type { MemberStatus } from '../../../api/member-status.ts';
 import { checkCrossSite } from '../../../api/security/host-check.ts';
@@ -78,7 +79,7 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
     serve: (principal: string) => Promise<HttpResponse>,
   ): Promise<HttpResponse> => {
     if (refusal !== null) return { status: 403, body: refusal };
-    if (!member.isAuthLoaded) return AUTH_NOT_LOADED;
+    if (!member.isAuthLoaded) return explainNotLoaded(member);
     const stranger = checkStranger(member, request.origin);
     if (stranger !== null) return { status: 403, body: `${countAuthRefusal('http', stranger).message}\n` };
     const principal = await httpPrincipal(member, request, monitor?.calls);
@@ -116,6 +117,12 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
   return console === undefined
     ? site
     : Object.assign(site, { post: { accepts: isActionPath, bodyBytesMax: CONSOLE_BODY_BYTES_MAX } });
+}
+
+function explainNotLoaded(member: Member): HttpResponse {
+  const { name, awaitedMembers } = member.status();
+  if (awaitedMembers === undefined) return AUTH_NOT_LOADED;
+  return { status: 503, body: `${describeEmptyMember(name, awaitedMembers)}\n` };
 }
 
 function isConsolePath(path: string): boolean {
