@@ -18,7 +18,7 @@ spec:
   serviceName: {{ $name }}
   # Changing only this number does not change the membership: follow the steps for scaling.
   replicas: {{ .Values.members }}
-  # A single member has no quorum and would never become ready. Updates still roll one pod at a time.
+  # No member of a new cluster is ready until all have started. Updates still roll one pod at a time.
   podManagementPolicy: Parallel
   # A new pod has a new address. Two new pods cannot reach each other while DNS caches have their old ones.
   minReadySeconds: {{ $dnsCacheSeconds }}
