@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { test } from 'node:test';
-import { connect } from '../../../src/exports/coterie.ts';
+import { connect, open } from '../../../src/exports/coterie.ts';
 import { coterie } from '../../support/command.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
@@ -39,8 +39,8 @@ test('two members with empty disks serve nothing while the third is down, and sa
   for (const node of [a, b]) await node.complaint(/has lost data.*force-new-cluster/);
   assert.doesNotMatch(c.complaints, /empty directory/);
   await Promise.all(cluster.nodes.map((node) => node.stop()));
-  assert.equal((await coterie(['member', 'force-new-cluster', c.directory])).code, 0);
-  await c.start();
-  await using recovered = connect(c.client, { timeoutMs: PATIENCE_MS });
+  const salvaged = `${c.directory}-salvaged`;
+  assert.equal((await coterie(['member', 'salvage', c.directory, salvaged])).code, 0);
+  await using recovered = await open(salvaged);
   assert.equal((await recovered.get('orders/1'))?.valueText, 'paid');
 });
