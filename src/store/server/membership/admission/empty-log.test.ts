@@ -59,14 +59,12 @@ describe('members with an empty log', { concurrency: true }, () => {
 
   test('leave no trace, so the original directories can be put back one at a time', async (t) => {
     const { root, start } = await stoppedCluster(t);
-    const failed = Promise.withResolvers<Error>();
-    const startEmpty = (name: string) =>
-      start(name, { ...FAST, directory: join(root, `empty-${name}`), onFailed: failed.resolve });
+    const startEmpty = (name: string) => start(name, { ...FAST, directory: join(root, `empty-${name}`) });
     const [a, b] = await Promise.all([startEmpty('a'), startEmpty('b')]);
     await assertWaitFor(['c'], [a, b]);
     await a.close();
     const original = await start('a');
-    assert.match((await failed.promise).message, /member "b" has stopped/);
+    assert.match((await eventually(() => b.lifecycle.failure)).message, /member "b" has stopped/);
     await b.close();
     await start('b');
     await write(original);
