@@ -12,7 +12,7 @@ const WITH_UNIT: DurationRule = { minMs: 0, maxMs: DAY_MS };
 export const TIMING_FLAGS: Readonly<Record<string, Flag>> = {
   reads: {
     value: 'MODE',
-    help: 'Confirm linearizable reads by lease, which trusts clocks, or by quorum (default: lease)',
+    help: 'Confirm linearizable reads by quorum, or by lease, which trusts clocks (default: quorum)',
   },
   'election-timeout': {
     value: 'TIME',

@@ -259,7 +259,6 @@ describe("etcd's settings", () => {
       ['--auto-compaction-retention=8', 'keepHistory', { seconds: 28_800 }],
       ['--auto-compaction-retention=30m', 'keepHistory', { seconds: 1_800 }],
       ['--auto-compaction-mode=revision --auto-compaction-retention=1000', 'keepHistory', { revisions: 1000 }],
-      ['', 'reads', 'quorum'],
       ['', 'timing', {}],
       ['--election-timeout=5000', 'timing', { heartbeatMs: 50, electionMs: 250, toleratedStallMs: 5_000 }],
       ['--heartbeat-interval=200', 'timing', { heartbeatMs: 200, electionMs: 250, toleratedStallMs: 1_000 }],

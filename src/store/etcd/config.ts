@@ -51,7 +51,7 @@ const WATCH_PROGRESS_MS_MIN = 100;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** @param reads  has no flag, because etcd always reads by quorum */
-export function parseConfig(values: FlagValues, reads: MemberOptions['reads'] = 'quorum'): EtcdConfig {
+export function parseConfig(values: FlagValues, reads?: MemberOptions['reads']): EtcdConfig {
   refuseUnsupported(values);
   checkFeatureGates(values);
   const name = values.text('name') ?? 'default';

@@ -1,4 +1,4 @@
-/** The read mode and the election timeout reach real members. A slow machine can hide a fault here, but cannot cause one. */
+/** Real members have quorum reads by default, and take an election timeout. A slow machine can hide a fault here, but cannot cause one. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -34,7 +34,6 @@ const COMMANDS: Record<string, (own: Addresses, all: readonly Addresses[], data:
     `--client=${client}`,
     `--cluster=${all.map((each, index) => `${NAMES[index]}=${each.peer}`).join(',')}`,
     '--election-timeout=50s',
-    '--reads=quorum',
   ],
 };
 

@@ -39,7 +39,7 @@ export function defineMemberNode(
     domain,
     leaderDomain: options.leaderDomain,
     timing,
-    reads: options.reads,
+    reads: options.reads ?? 'quorum',
     forceNewCluster,
     firstCommands: options.firstCommands,
     limits,

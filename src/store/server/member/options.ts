@@ -59,7 +59,7 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   /** The `host:port` for clients that member lists show. Default: none. */
   readonly clientAddress?: string;
   readonly timing?: Partial<Timing>;
-  /** How linearizable reads are confirmed. Default: `lease`. */
+  /** How linearizable reads are confirmed. Default: `quorum`. */
   readonly reads?: ReadMode | undefined;
   /** How long an auth token stays valid after its last use at this member. Default: five minutes. */
   readonly tokenTtlMs?: number | undefined;
