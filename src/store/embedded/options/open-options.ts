@@ -87,8 +87,8 @@ export interface OpenOptions
    */
   readonly maxRequestBytes?: string | number | undefined;
   /**
-   * How a cluster confirms linearizable reads. `'lease'` needs no message, and assumes that no machine's clock stops, as
-   * it can in a suspended VM. `'quorum'` asks a majority, and trusts no clock. Default: `'lease'`.
+   * How a cluster confirms linearizable reads. `'quorum'` asks a majority, and trusts no clock. `'lease'` saves that
+   * round trip, but can return an old value after a machine was suspended. Default: `'quorum'`.
    */
   readonly reads?: 'lease' | 'quorum' | undefined;
   /**
