@@ -278,6 +278,8 @@ export type Consult = {
   readonly question: Uint8Array;
   /** The sender does not trust the leader lease; see `ReadMode`. */
   readonly needsQuorum?: boolean;
+  /** The promise of the replica that has forwarded the query, read after the query arrived there. */
+  readonly promised?: Ballot;
 };
 export type ReadReply = {
   readonly type: 'readReply';

@@ -203,7 +203,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       case 'read':
         return this.reader.onRead(from, message, this);
       case 'consult':
-        return this.reader.onConsult(message, this);
+        return this.reader.onConsult(from, message, this);
       case 'readIndex':
         return this.reader.onReadIndex(from, message, this);
       case 'readIndexReply':

@@ -235,6 +235,7 @@ const messageV4 = union<PeerMessage>({
     id: ['id', count],
     question: ['question', bytes],
     needsQuorum: ['needsQuorum', optional(flag)],
+    promised: ['promised', optional(ballotV4)],
   },
   readReply: { id: ['id', count], reply: ['reply', anything], acceptsBatches: ['acceptsBatches', optional(flag)] },
   readIndex: {

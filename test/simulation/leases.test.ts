@@ -242,8 +242,8 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
   },
   'a leader that keeps leases alive when another may lead': {
     reader: class extends Reader {
-      override onConsult(consult: Consult, replica: Replica): void {
-        if (!replica.isLeader) return super.onConsult(consult, replica);
+      override onConsult(from: Address, consult: Consult, replica: Replica): void {
+        if (!replica.isLeader) return super.onConsult(from, consult, replica);
         replica.learner.machine.prepareConsult(consult.question, this.now());
         const reply = replica.learner.machine.consult(consult.question, this.now());
         this.send(consult.client, { type: 'readReply', id: consult.id, reply });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Group } from '../../../test/simulation/group.ts';
 import { address, nodeOf } from '../../exports/kernel.ts';
+import type { Ballot } from '../ballot.ts';
 import { HandGroup, run, type SentMessage } from '../verification/by-hand.fixture.ts';
 
 const CLIENT = address('outside', 'client');
@@ -116,6 +117,20 @@ test("a follower's promise replaces the heartbeat round only for its ballot, in 
   assert.equal(answersAtOnce(three, { promised: { round: 9, node: 'c' } }), false);
   three.give('a', { type: 'changeMembership', client: CLIENT, id: 1, change: { type: 'addLearner', node: 'd' } });
   assert.equal(answersAtOnce(three), false, 'a membership change is pending');
+});
+
+test("a forwarded query is confirmed by its follower's promise, unless that is for a later leader", () => {
+  const isAnsweredWithoutHeartbeat = (promised?: Ballot): boolean => {
+    const group = new HandGroup('abc');
+    group.begin('a');
+    const consult = { type: 'consult', client: CLIENT, id: 1, question: new Uint8Array(), needsQuorum: true } as const;
+    if (promised !== undefined) group.replica('b').acceptor.promised = promised;
+    group.give('b', consult);
+    for (const forwarded of group.take(({ message }) => message.type === 'consult')) group.deliver(forwarded);
+    return group.take(({ message }) => message.type === 'readReply').length > 0;
+  };
+  assert.equal(isAnsweredWithoutHeartbeat(), true);
+  assert.equal(isAnsweredWithoutHeartbeat({ round: 9, node: 'c' }), false);
 });
 
 test('a quorum read takes one round trip at each of three voters', () => {

@@ -17,6 +17,7 @@
  * The request carries the follower's promise. If that is the leader's ballot, the request says what an acknowledged
  * heartbeat would: this voter had promised no later leader when the reads arrived. So if the two are an accept quorum, as
  * with three voters, step 2 needs no heartbeats. This confirms no other read, because the request may be arbitrarily old.
+ * A query that only the leader answers (`consult`) is confirmed in the same way if a follower has forwarded it.
  *
  * Invariant: no follower executes a slot before the leader has finished it. The leader answers reads from its own state
  * while it executes a long command in several steps, so a follower that finished first would show a write that the
@@ -105,12 +106,13 @@ export class Reader extends Role {
     else if (this.batched.push(reading) === 1) this.setTimer('askIndex', 0);
   }
 
-  onConsult(consult: Consult, replica: Replica): void {
+  onConsult(from: Address, consult: Consult, replica: Replica): void {
     const { leader } = replica.election;
+    const { promised } = replica.acceptor;
     this.noteReadMode(consult, replica);
-    if (replica.isLeader) this.confirm(consult, replica);
+    if (replica.isLeader) this.confirm(consult, replica, this.isConfirmedByPromise(from, consult, replica));
     else if (leader === null || leader === replica.node) this.refuseRead(consult);
-    else this.send(this.peer(leader), { ...consult, ...readModeFields(this.mode) }, EARLY);
+    else this.send(this.peer(leader), { ...consult, promised, ...readModeFields(this.mode) }, EARLY);
   }
 
   /** Must be called before a request from another member is confirmed. */
@@ -315,10 +317,14 @@ export class Reader extends Role {
 
   onReadIndex(follower: Address, request: ReadIndex, replica: Replica): void {
     this.noteReadMode(request, replica);
-    const { id, promised } = request;
-    const isConfirmed =
-      promised !== undefined && this.leadsWith(promised, replica) && this.formsQuorumWith(nodeOf(follower), replica);
-    this.confirm({ type: 'index', follower, id }, replica, isConfirmed);
+    const isConfirmed = this.isConfirmedByPromise(follower, request, replica);
+    this.confirm({ type: 'index', follower, id: request.id }, replica, isConfirmed);
+  }
+
+  /** Returns whether the promise in a follower's request confirms that request, in place of a round of heartbeats. */
+  private isConfirmedByPromise(follower: Address, { promised }: Consult | ReadIndex, replica: Replica): boolean {
+    if (promised === undefined) return false;
+    return this.leadsWith(promised, replica) && this.formsQuorumWith(nodeOf(follower), replica);
   }
 
   /** Returns whether this replica leads with `ballot`, has promised no higher one, and has waited out earlier leases. */
