@@ -41,7 +41,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
         '--against-defaults',
         '--serve-flag=--record',
         '--client=minimal',
-        '--reads=lease',
+        '--reads=quorum',
         '--no-steady-state',
         '--loads=put-1,put-1000,get-1000',
       ],

@@ -40,14 +40,14 @@ const partition: Fault = (leader, network) => network.isolate(leader);
 
 /** `serveFlags` are Coterie's. etcd always has its defaults, which include quorum reads. */
 const CASES: readonly { name: string; fault: Fault; serveFlags?: readonly string[] }[] = [
-  { name: 'killed, with quorum reads', fault: kill, serveFlags: ['--reads', 'quorum'] },
-  { name: 'killed, with lease reads', fault: kill },
+  { name: 'killed', fault: kill },
+  { name: 'killed, with lease reads', fault: kill, serveFlags: ['--reads', 'lease'] },
   { name: 'frozen', fault: freeze },
   { name: 'partitioned', fault: partition },
 ];
 
 const flags = parseFlags({
-  usage: "failover [--rounds 30] [--only 'coterie killed, with quorum'] [--package DIR]",
+  usage: "failover [--rounds 30] [--only 'coterie killed, with lease'] [--package DIR]",
   quick: '--rounds 1 --only partitioned',
   options: {
     rounds: { type: 'string', default: '30' },

@@ -46,7 +46,7 @@ const USAGE = `regions [flags]
   --round-trips 80,150,220  milliseconds between the members a and b, a and c, and b and c
   --mbit 25                 Mbit/s of each link in each direction
   --package DIR             a built package, or a checkout to run its sources. Default: build this checkout
-  --serve-flag=FLAG         for coterie serve, repeatable: --serve-flag=--reads=quorum`;
+  --serve-flag=FLAG         for coterie serve, repeatable: --serve-flag=--reads=lease`;
 /** Time for the links to drain, before a load and after it. */
 const SETTLE_MS = 1_000;
 

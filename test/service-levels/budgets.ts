@@ -89,3 +89,5 @@ export const ORDERS_PEER_MESSAGES_MAX = 82;
 export const VALUE_COPIES = 4;
 /** Allowance for each request and each round: twenty messages of 150 bytes. The docs promise no figure for it. */
 export const OVERHEAD_BYTES = 3_000;
+/** A read on shards is confirmed by the core and then by its shard, each with two heartbeats and their acknowledgements. */
+export const CONFIRMATION_BYTES: Record<Topology, number> = { 'single group': 0, sharded: 8 * 150 };

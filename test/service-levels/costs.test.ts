@@ -4,7 +4,7 @@ import { coterieShop } from '../../bench/checkout/coterie-shop.ts';
 import { newOrder } from '../../bench/checkout/shop.ts';
 import { Random } from '../../src/kernel/random.ts';
 import { median } from '../support/quantile.ts';
-import { COSTS, ORDER_COST, ORDERS_PEER_MESSAGES_MAX, OVERHEAD_BYTES, VALUE_COPIES } from './budgets.ts';
+import { CONFIRMATION_BYTES, COSTS, ORDER_COST, ORDERS_PEER_MESSAGES_MAX, OVERHEAD_BYTES, VALUE_COPIES } from './budgets.ts';
 import { Deployment, TOPOLOGIES } from './deployment.ts';
 import type { Cost } from './meter.ts';
 import { LARGE_VALUE, OPERATIONS } from './operations.ts';
@@ -31,7 +31,8 @@ for (const topology of TOPOLOGIES) {
         const valueBytes = name === 'large put' ? LARGE_VALUE.length : 0;
         // Rounding down leaves out the occasional entry of a background task.
         assert.deepEqual([requests, Math.floor(writes / REPLICAS)], [COSTS[name].requests, rounds], found);
-        assert(bytes > valueBytes && bytes <= VALUE_COPIES * valueBytes + (requests + rounds) * OVERHEAD_BYTES, found);
+        const overheadBytes = (requests + rounds) * OVERHEAD_BYTES + (rounds === 0 ? CONFIRMATION_BYTES[topology] : 0);
+        assert(bytes > valueBytes && bytes <= VALUE_COPIES * valueBytes + overheadBytes, found);
       }
     }));
 }

@@ -21,10 +21,16 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
 
   describe(`on a fast network, seed ${seed}`, () => {
     for (const protocol of ['native', 'grpc'] as const) {
-      test(`with quorum reads, a put over ${protocol} succeeds within 100 ms of a kill`, () =>
-        Regions.run({ ...fast, protocol, reads: 'quorum' }, async (regions) => {
+      test(`a put over ${protocol} succeeds within 100 ms of a kill`, () =>
+        Regions.run({ ...fast, protocol }, async (regions) => {
           await regions.deployment.kill(regions.deployment.leader);
           assertWithin(await timeUntilPut(regions), 100);
+        }));
+
+      test(`with lease reads, a put over ${protocol} succeeds within 350 ms of a kill`, () =>
+        Regions.run({ ...fast, protocol, reads: 'lease' }, async (regions) => {
+          await regions.deployment.kill(regions.deployment.leader);
+          assertWithin(await timeUntilPut(regions), 350);
         }));
 
       test(`a leader that can send but not receive is replaced within 1.5 s, over ${protocol}`, () =>
@@ -84,8 +90,8 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
         assertWithin(await timeUntilPut(regions, MEGABYTE), 600);
       }));
 
-    test("with quorum reads, a client's lease neither ends early nor stays after a kill", () =>
-      Regions.run({ ...fast, reads: 'quorum' }, async ({ deployment, stores }) => {
+    test("a client's lease neither ends early nor stays after a kill", () =>
+      Regions.run(fast, async ({ deployment, stores }) => {
         await stores.b.put('a/leased', 'x', { ttlMs: 3_000 });
         await deployment.kill(deployment.leader);
         await deployment.sleep(2_900);

@@ -20,7 +20,7 @@ export interface Setting {
   readonly links: Links | null;
   /** The member that leads the core. */
   readonly leader: Region;
-  readonly reads?: 'quorum';
+  readonly reads?: DeploymentOptions['reads'];
   readonly disk?: DeploymentOptions['disk'];
 }
 
