@@ -57,8 +57,8 @@ for (const [name, setUp, home] of [
       putWestMs: medianMs(store, PUT, 'c'),
       getWestMs: medianMs(store, range(PUT.key), 'c'),
     });
-    const without = measure(setUp(new TwoRegions([])).elect('c'));
-    const store = setUp(new TwoRegions('east/1')).elect('c');
+    const without = measure(setUp(new TwoRegions([], { reads: 'quorum' })).elect('c'));
+    const store = setUp(new TwoRegions('east/1', { reads: 'quorum' })).elect('c');
     const returnMs = assertReturns(store, home);
     const preferred = measure(store);
     t.diagnostic(JSON.stringify({ without, preferred, returnMs }));
