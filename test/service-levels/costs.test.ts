@@ -4,7 +4,14 @@ import { coterieShop } from '../../bench/checkout/coterie-shop.ts';
 import { newOrder } from '../../bench/checkout/shop.ts';
 import { Random } from '../../src/kernel/random.ts';
 import { median } from '../support/quantile.ts';
-import { CONFIRMATION_BYTES, COSTS, ORDER_COST, ORDERS_PEER_MESSAGES_MAX, OVERHEAD_BYTES, VALUE_COPIES } from './budgets.ts';
+import {
+  CONFIRMATION_BYTES,
+  COSTS,
+  ORDER_COST,
+  ORDERS_PEER_MESSAGES_MAX,
+  OVERHEAD_BYTES,
+  VALUE_COPIES,
+} from './budgets.ts';
 import { Deployment, TOPOLOGIES } from './deployment.ts';
 import type { Cost } from './meter.ts';
 import { LARGE_VALUE, OPERATIONS } from './operations.ts';

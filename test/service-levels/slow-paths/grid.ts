@@ -1,4 +1,4 @@
-/** Flow control should shed nothing that the store could serve without it. `MISSES` and `MEANS` list where it still does. */
+/** Flow control should shed nothing that the store could serve without it. The three maps list where it still does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Cell, measure, measureWithoutWindow, WORKLOADS } from './measure.ts';
@@ -16,8 +16,8 @@ const CALLS_PER_SECOND = { 'single group': [50, 200], sharded: [40, 120] };
 type Row = readonly [change: Cell['change'], ms: number, timeoutMs: number, releasedPercent: readonly number[]];
 
 /**
- * The last column has what the best of 0.8, 0.9 and 0.10 serves, with `measure.ts` run on their sources: at the
- * lower and the higher rate through `connect()`, and then at both over gRPC.
+ * The last column has what the best of 0.8, 0.9 and 0.10 serves, with `measure.ts` run on their sources, which have
+ * lease reads: at the lower and the higher rate through `connect()`, and then at both over gRPC.
  */
 const ROWS: Record<Cell['workload'], readonly Row[]> = {
   puts: [
@@ -114,6 +114,23 @@ const MEANS = new Map([
   ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 66],
 ]);
 
+/**
+ * The cells that quorum reads slow down, with the lowest percentage of the seeds that were tried. A node that leads the
+ * core gets a revision at once under a lease, but now waits for up to two round trips. These calls then take more than two
+ * thirds of their timeout. With lease reads, these cells keep the budgets above.
+ */
+const QUORUM_MISSES = new Map([
+  ['puts in a shard, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 51],
+  ['puts in a shard, round trips of 200 ms, timeout 1000 ms, 120 a second, native', 11],
+  ['puts in a shard, round trips of 500 ms, timeout 3000 ms, 120 a second, native', 0],
+  ['gets in a shard, round trips of 400 ms, timeout 1000 ms, 40 a second, grpc', 4],
+  ['gets in a shard, round trips of 400 ms, timeout 1000 ms, 120 a second, grpc', 2],
+  ['transactions across shards, failover of 150 ms, timeout 1000 ms, 120 a second, native', 46],
+  ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 51],
+  ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 0],
+  ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 120 a second, native', 0],
+]);
+
 interface GridCell extends Cell {
   readonly title: string;
   readonly releasedPercent: number;
@@ -149,11 +166,21 @@ async function meanPercent(cell: Cell, seedCount: number): Promise<number> {
   return Math.round(sum / seedCount);
 }
 
+function assertNoWorse(percent: number, before: number): void {
+  assert(percent >= before - BUDGET.pointsLostMax, `${percent}% were served, against ${before}% before`);
+}
+
 async function judge(cell: GridCell): Promise<void> {
+  const quorumPercent = QUORUM_MISSES.get(cell.title);
+  if (quorumPercent === undefined) return judgeAgainstReleases(cell);
+  assertNoWorse((await measure(cell)).percent, quorumPercent);
+  await judgeAgainstReleases({ ...cell, reads: 'lease' });
+}
+
+async function judgeAgainstReleases(cell: GridCell): Promise<void> {
   const percent = await meanPercent(cell, MEANS.has(cell.title) ? SEED_COUNT : 1);
   const knownPercent = MEANS.get(cell.title) ?? MISSES.get(cell.title);
-  const before = knownPercent ?? cell.releasedPercent;
-  assert(percent >= before - BUDGET.pointsLostMax, `${percent}% were served, against ${before}% before`);
+  assertNoWorse(percent, knownPercent ?? cell.releasedPercent);
   if (percent >= BUDGET.percentMin || knownPercent !== undefined) return;
   const control = await measureWithoutWindow(cell);
   assert(

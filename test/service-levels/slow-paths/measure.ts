@@ -3,7 +3,7 @@ import { SendQueue } from '../../../src/replication/flow-control/send-queue.ts';
 import { DEFAULT_DISK } from '../../../src/runtimes/sim/options.ts';
 import type { Store } from '../../../src/store/facade/store.ts';
 import { quantile } from '../../support/quantile.ts';
-import type { Deployment, Topology } from '../deployment.ts';
+import type { Deployment, DeploymentOptions, Topology } from '../deployment.ts';
 import { REGIONS, Regions } from '../pressure/regions.ts';
 
 /** The load goes on for this time after the change, and its last part is judged. */
@@ -52,6 +52,7 @@ export interface Cell {
   readonly perSecond: number;
   readonly workload: keyof typeof WORKLOADS;
   readonly protocol: 'native' | 'grpc';
+  readonly reads?: DeploymentOptions['reads'];
 }
 
 /** What the callers saw at the end of the load. */
@@ -66,10 +67,11 @@ function setRoundTrip({ simulation }: Deployment, machines: readonly string[], m
   simulation.degrade(links, { extraMs: ms / 2, loss: 0 });
 }
 
-export function measure({ change, ms, timeoutMs, perSecond, workload, protocol }: Cell, seed = 1): Promise<Service> {
+export function measure(cell: Cell, seed = 1): Promise<Service> {
+  const { change, ms, timeoutMs, perSecond, workload, protocol, reads } = cell;
   const { topology, call } = WORKLOADS[workload];
   const sync = { ...DEFAULT_DISK.sync };
-  return Regions.run({ topology, protocol, seed, leader: 'a', links: null, disk: { sync } }, async (regions) => {
+  return Regions.run({ topology, protocol, seed, leader: 'a', links: null, reads, disk: { sync } }, async (regions) => {
     const instance = regions.deployment.addInstance(timeoutMs);
     const store = protocol === 'native' ? instance.store : instance.connectOverGrpc(timeoutMs);
     let turn = 0;
