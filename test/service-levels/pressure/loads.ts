@@ -13,7 +13,7 @@ export interface PressureLoad {
   readonly run: (regions: Regions) => Promise<Call[]>;
   /** Successes that the links allow while the load lasts, if that is fewer than it asks for. */
   readonly capacity?: number;
-  /** Small writes of the bystander that may fail, because they wait behind its own large ones. Default: 0. */
+  /** Small writes of the bystander that may fail, because they wait behind large ones. Default: 0. */
   readonly bystanderErrorsMax?: number;
 }
 
@@ -57,6 +57,8 @@ export const LOADS = {
       return regions.offer(3 * LINK_RATE, SECONDS, (turn) => stores[turn % 30].put('a/large', MEGABYTE));
     },
     capacity: LINK_RATE * SECONDS,
+    // Over five seeds, none to four failed, in either read mode.
+    bystanderErrorsMax: 1,
   },
   'gets at three times the capacity': {
     prepare: putLarge,

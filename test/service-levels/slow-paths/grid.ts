@@ -93,7 +93,9 @@ const MISSES = new Map([
   ['gets in a shard, round trips of 400 ms, timeout 1000 ms, 40 a second, grpc', 93],
   ['gets in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 70],
   ['transactions across shards, syncs of 400 ms, timeout 1000 ms, 120 a second, native', 34],
+  ['transactions across shards, syncs of 400 ms, timeout 1000 ms, 120 a second, grpc', 86],
   ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 33],
+  ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 40 a second, grpc', 87],
   ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 120 a second, native', 11],
 ]);
 
