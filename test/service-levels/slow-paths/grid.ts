@@ -112,7 +112,8 @@ const MEANS = new Map([
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, native', 24],
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 93],
   ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 65],
-  ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 55],
+  // A seed serves either about 30% or 100%, so even the mean varies. That of 0.10 was 55.
+  ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 38],
   ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 66],
 ]);
 
