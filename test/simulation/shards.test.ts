@@ -4,7 +4,7 @@ import { replayTrace } from '../../src/exports/kernel.ts';
 import type { Moment } from '../../src/exports/protocols.ts';
 import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
 import { type Lock, readWriteSetOf } from '../../src/store/api/read-write-set.ts';
-import type { GroupQuery, RoutedRequest, SplitCommand } from '../../src/store/sharding/messages.ts';
+import type { GroupQuery, RequestId, RoutedRequest, SplitCommand } from '../../src/store/sharding/messages.ts';
 import type { ShardableNodeOptions } from '../../src/store/sharding/node.ts';
 import { Admission } from '../../src/store/sharding/shard/admission.ts';
 import type { GroupMachine } from '../../src/store/sharding/shard/machine.ts';
@@ -178,3 +178,34 @@ for (const [property, name, groupMachine] of MUTANTS) testCatches(property, name
 for (const [name, groupReplica] of Object.entries(READ_MUTANTS))
   testCatches('serializable', name, { groupReplica }, RACING);
 testCatches('serializable', 'a batch of gets that ignores locks', GETS_IGNORE_LOCKS, RACING);
+
+/** Records expire before a lost message is resent. */
+const FORGETFUL = {
+  ...RACING,
+  workload: { ...RACING.workload, through: 'gateways' },
+  limits: { deduplicationTtlMs: 20 },
+};
+
+class WithoutHorizon extends InstrumentedGroup {
+  override readonly deduplication = new (class extends DeduplicationTable {
+    override find(requestId: RequestId) {
+      const found = super.find(requestId);
+      return found === 'belowHorizon' ? null : found;
+    }
+  })();
+}
+
+test("'serializable' catches a group that ignores its horizon, in a run that passes with the horizon", () => {
+  const checked = { ...FORGETFUL, holds: ['serializable', 'answersWhenHealed'] };
+  const sound = storeTrial(checked);
+  const broken = storeTrial(checked, {
+    node: (options) => instrumentedNode({ ...options, groupMachine: WithoutHorizon }),
+  });
+  for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
+    const plan = sound.plan(seed);
+    if (!plan.system.clients.usesStamps) continue;
+    assert.equal(sound.run(plan).failure, null, `seed ${seed}`);
+    if (broken.run(plan).failure?.property === 'serializable') return;
+  }
+  assert.fail(`${SEEDS_MAX} seeds did not catch it`);
+});

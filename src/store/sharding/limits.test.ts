@@ -22,11 +22,11 @@ test("a client that acknowledges nothing loses its own oldest deduplication reco
   const ticket = (client: string, sequence: number) => ({ client, sequence, acknowledged: 0 });
   const long = Array(1_000).fill(1);
   const [source, heir] = [new DeduplicationTable(), new DeduplicationTable()];
-  source.add(ticket('modest', 1), [7], 0, LIMITS);
-  for (let sequence = 1; sequence <= 1_500; sequence += 1) source.add(ticket('greedy', sequence), long, 0, LIMITS);
+  source.add(ticket('modest', 1), [7], 7, 0, LIMITS);
+  for (let sequence = 1; sequence <= 1_500; sequence += 1) source.add(ticket('greedy', sequence), long, 7, 0, LIMITS);
   heir.inherit({ receipts: source.clients, through: 0, compacted: -1, reprieves: [], leases: [] }, 0);
   assert.equal(heir.find(ticket('greedy', 1)), long);
-  for (let sequence = 1_501; sequence <= 3_000; sequence += 1) heir.add(ticket('greedy', sequence), long, 0, LIMITS);
+  for (let sequence = 1_501; sequence <= 3_000; sequence += 1) heir.add(ticket('greedy', sequence), long, 7, 0, LIMITS);
   assert(heir.find(ticket('greedy', 1)) === 'acknowledged');
   assert.equal(heir.find(ticket('greedy', 3_000)), long);
   assert.deepEqual(heir.find(ticket('modest', 1)), [7]);
@@ -79,14 +79,14 @@ test('a shard reads no values for ranges that it knows to be too large', (t) => 
 test('no number of other clients makes a group evict a deduplication record early', () => {
   const receipts = new DeduplicationTable();
   const ticketOf = (client: number | string) => ({ client: String(client), sequence: 1, acknowledged: 0 });
-  for (let client = 0; client <= CLIENTS_MAX; client += 1) receipts.add(ticketOf(client), [7], 0, LIMITS);
-  receipts.expire(DEDUPLICATION_TTL_MS - 1);
+  for (let client = 0; client <= CLIENTS_MAX; client += 1) receipts.add(ticketOf(client), [7], 7, 0, LIMITS);
+  receipts.expire(DEDUPLICATION_TTL_MS - 1, LIMITS);
   assert.deepEqual(receipts.find(ticketOf(0)), [7]);
   assert.deepEqual(
     [0, 'a/router', 'new'].map((client) => receipts.hasCapacityFor(ticketOf(client))),
     [true, true, false],
   );
-  receipts.expire(DEDUPLICATION_TTL_MS);
+  receipts.expire(DEDUPLICATION_TTL_MS, LIMITS);
   assert(receipts.hasCapacityFor(ticketOf('new')));
 });
 

@@ -1,4 +1,5 @@
 import { DEFAULT_LIMITS } from '../../replication/options.ts';
+import { DEDUPLICATION_TTL_MS } from '../api/deduplication-ttl.ts';
 
 /**
  * Size and time thresholds of a sharded store. All nodes must use the same values. Simulation tests choose much smaller
@@ -44,6 +45,8 @@ export interface ShardingLimits {
    * Limit on the total size of a shard's deduplication records, which a split or a snapshot sends in a single message.
    */
   readonly deduplicationBytesMax: number;
+  /** Lifetime of an unused deduplication record. Clients assume the default, and so must every release. */
+  readonly deduplicationTtlMs: number;
 
   /**
    * Maximum number of copy passes in a split before the source hands off its keys. Each pass copies what was written
@@ -77,6 +80,7 @@ export const DEFAULT_SHARDING_LIMITS: ShardingLimits = {
   leaseBatchSizeMax: 100,
   leaseBatchesMax: 8,
   deduplicationBytesMax: DEFAULT_LIMITS.outcomeBytesMax,
+  deduplicationTtlMs: DEDUPLICATION_TTL_MS,
   splitPassesMax: 8,
   purgePauseMs: 10,
   compactionGraceMs: 2_000,

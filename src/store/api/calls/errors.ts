@@ -99,6 +99,17 @@ export class ShardUnknownOutcomeError extends UnknownOutcomeError {
   }
 }
 
+/** A shard has refused a write that is older than its deduplication records; see `sharding/txn/horizon.ts`. */
+export class BelowHorizonError extends UnknownOutcomeError {
+  /** A stamp that is valid if no other router has received the write. */
+  readonly routerStamp: number;
+
+  constructor(routerStamp: number) {
+    super('the write reached its shard so late that the shard no longer knows whether it has executed it');
+    this.routerStamp = routerStamp;
+  }
+}
+
 /** Whether the store could not be reached, or did not respond in time. An idempotent request may be sent again. */
 export function isUnavailableOrUnknown(error: unknown): error is UnavailableError | UnknownOutcomeError {
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError;

@@ -1,4 +1,5 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
+import { BelowHorizonError } from '../../api/calls/errors.ts';
 import { explainFailure, OWN_PROCESS, PendingCalls } from '../../api/calls/pending-calls.ts';
 import type { Blocker } from '../../api/shard.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
@@ -138,6 +139,8 @@ export class Dispatcher {
 
   /** While the disk holds up work, an error names the disk, and not a leader or a group that seems to be down. */
   #settle(outcome: Exclude<RouterOutput, { readonly type: 'blocked' }>): void {
+    if (outcome.routerStamp !== undefined)
+      return this.#calls.settle(outcome, new BelowHorizonError(outcome.routerStamp));
     const why = outcome.type === 'answered' ? null : this.#describeHoldUp(outcome.blocker !== undefined);
     if (why === null) this.#calls.settle(outcome);
     else this.#calls.settle({ ...outcome, blocker: undefined }, explainFailure(outcome, why));

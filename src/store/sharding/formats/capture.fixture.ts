@@ -9,11 +9,12 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 const SEAL_BYTES = 4;
+const FORMAT_OF_0_10 = 11;
 
 export async function capture(root: string): Promise<string[]> {
   const load = (path: string) => import(pathToFileURL(join(root, 'src', path)).href);
   const { encode, decode, address, nodeOf } = await load('exports/kernel.ts');
-  const { isPeerMessage } = await load('exports/protocols.ts');
+  const { isPeerMessage, membershipOf } = await load('exports/protocols.ts');
   const { ByHand } = await load('store/sharding/by-hand.fixture.ts');
   const { ReplicaManager } = await load('store/sharding/replica-manager.ts');
   const { GroupReplica } = await load('store/sharding/shard/replica.ts');
@@ -41,7 +42,10 @@ export async function capture(root: string): Promise<string[]> {
     return checkpoint.call(this, records);
   };
 
-  const store = new ByHand({}, { isGrown: false });
+  const store = new ByHand(
+    { initial: { ...membershipOf(['a', 'b', 'c']), format: FORMAT_OF_0_10 } },
+    { isGrown: false },
+  );
   const asked = new Map<string, string>();
   // biome-ignore lint/suspicious/noExplicitAny: the types are those of another source tree
   store.holdAll(({ from, to, message }: any) => {

@@ -6,7 +6,8 @@
  *     reply    the fields of all results, as one flat array
  *
  * The arrays are positional, because field names and schemas would cost more than executing a put. Each command or
- * result starts with its tag. A list is its length, followed by its items.
+ * result starts with its tag. A list is its length, followed by its items. Since format 12, the tag of a write or
+ * a prepare may be followed by its stamp, which is a number where the client's name would be.
  */
 
 import { CodecError } from '../../../kernel/data/codec.ts';
@@ -82,7 +83,9 @@ function writeCommand(command: BatchedCommand, fields: unknown[]): void {
 }
 
 function writeRequest(tag: number, { requestId, age, authRevision, body }: RoutedRequest, fields: unknown[]): void {
-  fields.push(tag, requestId.client, requestId.sequence, requestId.acknowledged, age, authRevision, body);
+  fields.push(tag);
+  if (requestId.stamp !== undefined) fields.push(requestId.stamp);
+  fields.push(requestId.client, requestId.sequence, requestId.acknowledged, age, authRevision, body);
 }
 
 function writeAttempt({ id, startRevision, participantCount, participants }: Attempt, fields: unknown[]): void {
@@ -203,7 +206,10 @@ function withDeleteLimit<const Command>(command: Command, reader: FieldReader): 
 }
 
 function readRequestId(reader: FieldReader): RequestId {
-  return { client: reader.text(), sequence: reader.number(), acknowledged: reader.number() };
+  const first = reader.next();
+  if (typeof first === 'string') return { client: first, sequence: reader.number(), acknowledged: reader.number() };
+  if (typeof first !== 'number') return malformed();
+  return { client: reader.text(), sequence: reader.number(), acknowledged: reader.number(), stamp: first };
 }
 
 function readAttempt(reader: FieldReader): Attempt {

@@ -12,6 +12,7 @@ import { CoreMachine } from '../core/machine.ts';
 import { decodeEnvelope, encodeEnvelope } from '../messages.ts';
 import { GroupMachine } from '../shard/machine.ts';
 import { capture } from './capture.fixture.ts';
+import { decodeBatch, encodeBatch } from './command-batch.ts';
 import { managerRecordV6, seedV6 } from './replica-manager.ts';
 import { isReply } from './replies.ts';
 import { commandV6, queryV6 } from './requests.ts';
@@ -97,7 +98,49 @@ test('the replies and Paxos messages of 0.2 are accepted', () => {
   for (const bytes of samplesOf('paxos')) assert(isPeerMessage(decode(bytes)), hex(bytes));
 });
 
-test('this version stores and sends the field names that 0.10 did', async () => {
+const HORIZON = { revision: 5, routerSequences: new Map([['a/router', 6]]) };
+const STAMPED_ID = { client: 'c', sequence: 2, acknowledged: 1, stamp: 3 };
+
+test('a horizon and the revision of a record keep the bytes of format 12, and a snapshot without them removes them', () => {
+  const machine = new GroupMachine(new MemoryStorage(), 9, address('a', 'router'));
+  const rowOf11 = savedBy(machine);
+  machine.deduplication.add(STAMPED_ID, [7], 8, 9, machine.shardingLimits);
+  machine.deduplication.horizon = HORIZON;
+  const row = savedBy(machine);
+  assert.equal(
+    hex(encode(decode(row)[3])),
+    'b3086163636f756e7473cb018163b50c61636b6e6f776c65646765640105627974657348086f7574636f6d6573cb0102a107087573656441744d7309087265766973696f6e080562797465734807686f72697a6f6eb2087265766973696f6e050f726f7574657253657175656e636573cb0188612f726f7574657206',
+  );
+  assert.deepEqual(reloaded('group', row).deduplication, machine.deduplication);
+  machine.versions.storage.set(STATE_ROW, rowOf11);
+  while (!machine.reload());
+  assert.equal(hex(savedBy(machine)), hex(rowOf11));
+});
+
+test('commands with a stamp or a horizon keep the bytes of format 12', () => {
+  const receipts = new Map([['c', { acknowledged: 1, outcomes: new Map([[2, [7]]]), revision: 8 }]]);
+  const inherited = { through: 9, compacted: -1, reprieves: [], receipts, horizon: HORIZON, leases: [] };
+  const routed = { requestId: STAMPED_ID, age: 4, authRevision: 0, body: Uint8Array.of(1) };
+  const write = { type: 'write', ...routed, epoch: 1, rejection: null };
+  const open = { type: 'open', shard: { group: 2, epoch: 1, from: '', to: 'm', partition: null }, inherited };
+  for (const [command, golden] of [
+    [
+      write,
+      '00677270b70474797065857772697465067469636b6574b406636c69656e7481630873657175656e6365020c61636b6e6f776c656467656401057374616d700303616765040765646974696f6e0004626f6479c801010565706f6368010664656e69616cc1',
+    ],
+    [
+      open,
+      '00677270b30474797065846f70656e057368617264b50567726f7570020565706f6368010466726f6d8002746f816d09706172746974696f6ec10762657175657374b6077468726f7567680909636f6d706163746564c50009726570726965766573a0087265636569707473cb018163b30c61636b6e6f776c656467656401086f7574636f6d6573cb0102a107087265766973696f6e0807686f72697a6f6eb2087265766973696f6e050f726f7574657253657175656e636573cb0188612f726f7574657206066c6561736573a0',
+    ],
+  ]) {
+    assert.equal(hex(encodeEnvelope(commandV6, command)), golden);
+    assert.deepEqual(decodeEnvelope(commandV6, Uint8Array.from(Buffer.from(golden, 'hex'))), command);
+  }
+  assert.equal(hex(encodeBatch([write])), '0067726201ab0003816302010400c8010101c1c0');
+  assert.deepEqual(decodeBatch(encodeBatch([write])), [write]);
+});
+
+test('below format 12, this version stores and sends the field names that 0.10 did', async () => {
   const namesIn = (value) => {
     if (value instanceof Map || Array.isArray(value)) return [...value.values()].flatMap(namesIn);
     if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return [];

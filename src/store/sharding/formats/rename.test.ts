@@ -29,8 +29,8 @@ test('renaming fields of runtime classes changes no stored or sent byte', (t) =>
   for (const folder of ['kernel', 'replication', 'protocols', 'exports', 'runtimes', 'store'])
     cpSync(join(ROOT, 'src', folder), join(copy, 'src', folder), { recursive: true });
 
-  // As an editor's rename does, this changes identifiers and leaves string literals alone.
-  const identifier = new RegExp(`(?<!')\\b(${FIELDS.join('|')})\\b(?!')`, 'g');
+  // As an editor's rename does, this changes identifiers and leaves string literals and file names alone.
+  const identifier = new RegExp(`(?<!')\\b(${FIELDS.join('|')})\\b(?!'|\\.ts)`, 'g');
   const renamed = new Set();
   for (const path of readdirSync(join(copy, 'src/store'), { recursive: true }).filter((name) => name.endsWith('.ts'))) {
     const file = join(copy, 'src/store', path);

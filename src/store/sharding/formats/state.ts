@@ -1,6 +1,6 @@
 /**
  * Format of the storage row in which the core and each shard group save their sharding state (everything but users'
- * keys). Formats 7 and 8 add optional fields.
+ * keys). Formats 7, 8 and 12 add optional fields.
  */
 import {
   bigint,
@@ -32,7 +32,7 @@ import type { DeduplicationTable } from '../txn/deduplication.ts';
 import type { LockRequest, Participant, PreparedAttempt } from '../txn/participant.ts';
 import { shardV6, storeMapV6 } from './map.ts';
 import { pendingRestoreV7, restoreProgressV7 } from './restore.ts';
-import { attemptV6, outcomesV6, PREPARE_FIELDS_V6, spanV6, voteV6 } from './transactions.ts';
+import { attemptV6, horizonV12, outcomesV6, PREPARE_FIELDS_V6, spanV6, voteV6 } from './transactions.ts';
 
 /** Key of the row that holds a group's sharding state. All sharding rows have the prefix `g`, which backups omit. */
 export const STATE_ROW = 'gparts';
@@ -114,10 +114,12 @@ const clientRecordV6 = record<ValueOf<DeduplicationTable['clients']>>({
   bytes: ['bytes', number],
   outcomes: ['outcomes', outcomesV6],
   usedAtMs: ['usedAtMs', number],
+  revision: ['revision', optional(number)],
 });
 const deduplicationV6 = record<StateOf<DeduplicationTable>>({
   clients: ['accounts', map(text, clientRecordV6)],
   bytes: ['bytes', number],
+  horizon: ['horizon', optional(horizonV12)],
 });
 
 const activeHoldV6 = record<ValueOf<CompactionHolds['holds']>>({
@@ -180,6 +182,8 @@ export function reloadGroup(storage: Storage, group: GroupParts): void {
   group.participant.horizon = participant.horizon;
   group.deduplication.clients = deduplication.clients;
   group.deduplication.bytes = deduplication.bytes;
+  if (deduplication.horizon === undefined) delete group.deduplication.horizon;
+  else group.deduplication.horizon = deduplication.horizon;
   group.compactionHolds.target = compactionHolds.target;
   group.compactionHolds.holds = compactionHolds.holds;
 }

@@ -12,6 +12,7 @@ import {
   oneOf,
   optional,
   or,
+  readonlyMap,
   record,
   type Schema,
   text,
@@ -20,7 +21,7 @@ import type { Outcome } from '../../../replication/state-machine.ts';
 import { StoreErrorCode } from '../../api/command_pb.ts';
 import type { Span } from '../../api/span.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
-import type { Attempt, ExpiredLease, PrepareCommand, RequestId, RoutedRequest, Vote } from '../messages.ts';
+import type { Attempt, ExpiredLease, Horizon, PrepareCommand, RequestId, RoutedRequest, Vote } from '../messages.ts';
 import { shardV6 } from './map.ts';
 
 export const spanV6: Schema<Span> = record<Span>({ single: ['single', flag], from: ['from', text], to: ['to', text] });
@@ -33,6 +34,12 @@ const requestIdV6 = record<RequestId>({
   client: ['client', text],
   sequence: ['sequence', number],
   acknowledged: ['acknowledged', number],
+  stamp: ['stamp', optional(number)],
+});
+
+export const horizonV12: Schema<Horizon> = record<Horizon>({
+  revision: ['revision', number],
+  routerSequences: ['routerSequences', readonlyMap(text, number)],
 });
 
 export const ROUTED_REQUEST_FIELDS_V6: Fields<RoutedRequest> = {

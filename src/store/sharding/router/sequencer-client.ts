@@ -121,7 +121,7 @@ export class SequencerClient extends Part<RevisionsAssigned | FetchNow, Sequence
 
   private distribute(reply: SequencerReply, fetches: readonly RevisionFetch[], router: Router): void {
     let { position } = reply;
-    router.knownRevision = Math.max(router.knownRevision, position);
+    router.learnRevision(position);
     for (const { id, count, group } of fetches) {
       if (group === null) router.settle(id, reply);
       else

@@ -4,6 +4,7 @@ import type { Moment } from '../../../replication/state-machine.ts';
 import type { ShardingLimits } from '../limits.ts';
 import type { GroupCommand, InheritedState } from '../messages.ts';
 import { DeduplicationTable } from '../txn/deduplication.ts';
+import { combineHorizons, INITIAL_HORIZON } from '../txn/horizon.ts';
 import { ANY_SHARD, addLeaseReferences } from './lease-references.ts';
 import type { GroupMachine } from './machine.ts';
 
@@ -18,15 +19,16 @@ export function collectInheritedState({
     compacted: Math.max(compaction.revision, state.historyFloor ?? -1),
     reprieves: Array.from(compactionHolds.holds.values(), ({ name, revision, forMs }) => ({ name, revision, forMs })),
     receipts: copyRecords(deduplication),
+    ...(deduplication.horizon && { horizon: deduplication.horizon }),
     leases: [],
   };
 }
 
 function copyRecords({ clients }: DeduplicationTable): InheritedState['receipts'] {
   return new Map(
-    Array.from(clients, ([client, { acknowledged, outcomes }]) => [
+    Array.from(clients, ([client, { acknowledged, outcomes, revision }]) => [
       client,
-      { acknowledged, outcomes: new Map(outcomes) },
+      { acknowledged, outcomes: new Map(outcomes), ...(revision !== undefined && { revision }) },
     ]),
   );
 }
@@ -35,11 +37,13 @@ function copyRecords({ clients }: DeduplicationTable): InheritedState['receipts'
 export function combineInheritedStates(a: InheritedState, b: InheritedState, limits: ShardingLimits): InheritedState {
   // If both sources have a compaction hold of one name, keep the one with the lower revision.
   const holds = [...a.reprieves, ...b.reprieves].sort((one, other) => other.revision - one.revision);
+  const horizon = combineHorizons(a.horizon ?? INITIAL_HORIZON, b.horizon ?? INITIAL_HORIZON);
   return {
     through: Math.max(a.through, b.through),
     compacted: Math.max(a.compacted, b.compacted),
     reprieves: [...new Map(holds.map((hold) => [hold.name, hold])).values()],
     receipts: combineRecords(a, b, limits),
+    ...((a.horizon ?? b.horizon) && { horizon }),
     leases: [],
   };
 }
@@ -50,9 +54,12 @@ function combineRecords(a: InheritedState, b: InheritedState, limits: ShardingLi
   for (const client of new Set([...a.receipts.keys(), ...b.receipts.keys()])) {
     const records = [a, b].flatMap(({ receipts }) => receipts.get(client) ?? []);
     const acknowledged = Math.max(...records.map((record) => record.acknowledged));
-    table.inherit({ ...a, receipts: new Map([[client, { acknowledged, outcomes: new Map() }]]) }, 0);
+    const revision = Math.max(...records.map((record) => record.revision ?? 0));
+    const combined = { acknowledged, outcomes: new Map(), ...(revision > 0 && { revision }) };
+    table.inherit({ receipts: new Map([[client, combined]]) }, 0);
     const outcomes = records.flatMap((record) => [...record.outcomes]).sort(([one], [other]) => one - other);
-    for (const [sequence, outcome] of outcomes) table.add({ client, sequence, acknowledged }, outcome, 0, limits);
+    for (const [sequence, outcome] of outcomes)
+      table.add({ client, sequence, acknowledged }, outcome, revision, 0, limits);
   }
   return copyRecords(table);
 }

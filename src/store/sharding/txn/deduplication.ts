@@ -2,10 +2,9 @@ import { assert } from '../../../kernel/assert.ts';
 import { renewed } from '../../../kernel/data/renewed.ts';
 import { outcomeBytes } from '../../../replication/sessions/sessions.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
-import { DEDUPLICATION_TTL_MS } from '../../api/deduplication-ttl.ts';
 import type { ShardingLimits } from '../limits.ts';
-import { ROUTER } from '../map.ts';
-import type { InheritedState, RequestId } from '../messages.ts';
+import type { Horizon, InheritedState, RequestId } from '../messages.ts';
+import { combineHorizons, horizonOfRecord, INITIAL_HORIZON, isBelowHorizon, isRouterClient } from './horizon.ts';
 
 export const CLIENTS_MAX = 100_000;
 
@@ -14,6 +13,8 @@ interface ClientRecord {
   acknowledged: number;
   bytes: number;
   outcomes: Map<number, Outcome>;
+  /** Revision of the last command that recorded a stamped request. Absent if there was none. */
+  revision?: number;
 }
 
 /**
@@ -28,11 +29,20 @@ export class DeduplicationTable {
    * Estimated size of all recorded results. It is bounded because a split or a snapshot sends them in a single message.
    */
   bytes = 0;
+  /** Absent until a stamped request arrives, so that the state stays that of 0.10 below format 12. */
+  declare horizon?: Horizon;
 
-  find({ client, sequence }: RequestId): Outcome | 'acknowledged' | null {
-    const record = this.clients.get(client);
-    if (record === undefined) return null;
-    return record.outcomes.get(sequence) ?? (sequence <= record.acknowledged ? 'acknowledged' : null);
+  onRequest({ stamp }: RequestId): void {
+    if (stamp !== undefined) this.horizon ??= INITIAL_HORIZON;
+  }
+
+  /** Returns null only if the request has not been executed in this group, or its record expired before format 12. */
+  find(requestId: RequestId): Outcome | 'acknowledged' | 'belowHorizon' | null {
+    const record = this.clients.get(requestId.client);
+    const outcome = record?.outcomes.get(requestId.sequence);
+    if (outcome !== undefined) return outcome;
+    if (record !== undefined && requestId.sequence <= record.acknowledged) return 'acknowledged';
+    return this.horizon !== undefined && isBelowHorizon(requestId, this.horizon) ? 'belowHorizon' : null;
   }
 
   /**
@@ -40,19 +50,25 @@ export class DeduplicationTable {
    * exempt because there are few of them.
    */
   hasCapacityFor({ client }: RequestId): boolean {
-    return this.clients.size < CLIENTS_MAX || this.clients.has(client) || client.endsWith(ROUTER);
+    return this.clients.size < CLIENTS_MAX || this.clients.has(client) || isRouterClient(client);
   }
 
-  expire(timeMs: number): void {
-    for (const [client, { usedAtMs, bytes }] of this.clients) {
-      if (timeMs - usedAtMs < DEDUPLICATION_TTL_MS) return;
+  expire(timeMs: number, { deduplicationTtlMs }: ShardingLimits): void {
+    for (const [client, { usedAtMs, bytes, acknowledged, outcomes, revision }] of this.clients) {
+      if (timeMs - usedAtMs < deduplicationTtlMs) return;
       this.clients.delete(client);
       this.bytes -= bytes;
+      if (this.horizon === undefined) continue;
+      const lastSequence = outcomes.keys().reduce((a, b) => Math.max(a, b), acknowledged);
+      this.horizon = combineHorizons(this.horizon, horizonOfRecord(client, lastSequence, revision));
     }
   }
 
-  add({ client, sequence, acknowledged }: RequestId, outcome: Outcome, timeMs: number, limits: ShardingLimits): void {
+  /** @param revision  that of the command which records the outcome */
+  add(requestId: RequestId, outcome: Outcome, revision: number, timeMs: number, limits: ShardingLimits): void {
+    const { client, sequence, acknowledged, stamp } = requestId;
     const record = this.touch(client, timeMs);
+    if (stamp !== undefined) record.revision = revision;
     record.acknowledged = Math.max(record.acknowledged, acknowledged);
     this.evict(record, record.bytes);
     this.addOutcome(record, sequence, outcome);
@@ -62,10 +78,12 @@ export class DeduplicationTable {
     }
   }
 
-  inherit({ receipts }: InheritedState, timeMs: number): void {
-    for (const [client, { acknowledged, outcomes }] of receipts) {
+  inherit({ receipts, horizon }: Pick<InheritedState, 'receipts' | 'horizon'>, timeMs: number): void {
+    if (horizon !== undefined) this.horizon = horizon;
+    for (const [client, { acknowledged, outcomes, revision }] of receipts) {
       const record = this.touch(client, timeMs);
       record.acknowledged = acknowledged;
+      if (revision !== undefined) record.revision = revision;
       for (const [sequence, outcome] of outcomes) this.addOutcome(record, sequence, outcome);
     }
   }

@@ -74,6 +74,8 @@ export interface ClientsOptions {
    * for each listed member. It connects to that member first, and knows all the others.
    */
   readonly native?: readonly NodeId[];
+  /** Whether a write that is retried at other routers has a stamp; see `sharding/txn/horizon.ts`. Default: false. */
+  readonly usesStamps?: boolean;
 }
 
 /** Returns the node of the native client that connects to the given member first. */

@@ -74,6 +74,7 @@ const SHARDING_CHOICES: Choices<ShardingLimits> = {
   leaseBatchSizeMax: [1, 2],
   leaseBatchesMax: [1],
   deduplicationBytesMax: [500, 4_000],
+  deduplicationTtlMs: [100, 1_000],
   splitPassesMax: [1, 2],
   purgePauseMs: [1, 50],
   compactionGraceMs: [0, 200],

@@ -67,6 +67,8 @@ export class ShardClients extends StoreClients {
   readonly moved: Set<NodeId> = new Set();
   /** Revisions seen in responses, in order of arrival. */
   readonly seen: number[] = [];
+  /** The highest revision in any response. */
+  knownRevision = 0;
   /** Number of duplicate responses, from two routers that handled the same request id. */
   answeredTwice = 0;
   partsWritten = 0;
@@ -127,7 +129,9 @@ export class ShardClients extends StoreClients {
     const afterMs = isDeduplicated ? this.choose(RETRY_DELAYS_MS) : null;
     if (afterMs === null) return this.route(id, node, job);
     const [oldest = id] = this.pending.keys();
-    this.route(id, node, { ...job, requestId: { client: this.self, sequence: id, acknowledged: oldest - 1 } });
+    const stamp = this.options.usesStamps && { stamp: this.knownRevision };
+    const requestId = { client: this.self, sequence: id, acknowledged: oldest - 1, ...stamp };
+    this.route(id, node, { ...job, requestId });
     this.caller.scheduleRetry({ type: 'repeat', id, afterMs });
   }
 
@@ -165,7 +169,10 @@ export class ShardClients extends StoreClients {
     if (code === 'moved' && processOf(from) !== GATEWAY) return this.onFenced(id);
     if (code === 'moved') return this.pending.has(id) ? this.sendToRouter(id, node, request) : undefined;
     this.exchanges.set(id, { ...exchange, completeAt: this.now(), response: reply });
-    if (reply.type !== 'refused' && reply.revision > 0) this.seen.push(reply.revision);
+    if (reply.type !== 'refused' && reply.revision > 0) {
+      this.seen.push(reply.revision);
+      this.knownRevision = Math.max(this.knownRevision, reply.revision);
+    }
     this.onOutcome(code === 'noSpace' ? { type: 'unavailable', id, reason: code } : { type: 'answered', id, reply });
   }
 
