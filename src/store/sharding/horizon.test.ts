@@ -13,6 +13,7 @@ import { NODES } from './cluster.fixture.ts';
 import { CORE, ROUTER } from './map.ts';
 import { GroupReplica } from './shard/replica.ts';
 
+const LOW = 2;
 const TTL_MS = 3_000;
 const LIMITS = { limits: { deduplicationTtlMs: TTL_MS } };
 const AT_BASE_FORMAT = { ...LIMITS, initial: { ...membershipOf(NODES), format: BASE_FORMAT } };
@@ -171,14 +172,29 @@ describe('a first write succeeds although the horizon has passed all that its ro
 
   test('from a client without stamps, through a router that was idle', () => {
     const store = new ByHand(LIMITS);
-    const leaders = [1, 2, 3].map((group) => store.leaderOf(group));
-    const idle = NODES.find((node) => node !== 'c' && node !== leaders[1]);
+    const leader = store.leaderOf(LOW);
+    const idle = NODES.find((node) => node !== 'c' && node !== leader);
     store.wait(61_000);
-    store.call(setAll(['f'], 'other'), leaders[1]);
+    store.call(setAll(['f'], 'other'), leader);
     store.wait(TTL_MS + 500);
     store.call(setAll(['f'], 'new'), 'c');
     store.reply(begin(store, setAll(['f'], 'last'), { client: 'native', sequence: 1, acknowledged: 0 }, idle));
   });
+});
+
+test('writes keep their order while an idle router learns a recent revision', () => {
+  const store = new ByHand({});
+  const node = NODES.find((each) => each !== store.leaderOf(CORE));
+  store.wait(61_000);
+  const ids = Array.from({ length: 200 }, (_, index) => {
+    store.wait(0.1);
+    return begin(store, setAll(['f'], `${index}`), { client: 'native', sequence: index + 1, acknowledged: 0 }, node);
+  });
+  const revisions = ids.map((id) => store.reply(id).revision);
+  assert.deepEqual(
+    revisions,
+    revisions.toSorted((a, b) => a - b),
+  );
 });
 
 describe('below format 12', () => {

@@ -1,4 +1,4 @@
-import { untilAborted } from '../../api/calls/until-aborted.ts';
+import { onAbort } from '../../api/calls/abort.ts';
 import type { StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { STAMP_AGE_MS_MAX } from '../../api/deduplication-ttl.ts';
 import { txn } from '../../machine/requests.ts';
@@ -16,6 +16,14 @@ interface Instant {
   readonly wallMs: number;
 }
 
+/** A write that waits for a recent stamp. */
+interface Waiter {
+  readonly deadlineMs: number;
+  readonly resolve: (refusal: StoreRefusal | null) => void;
+  readonly reject: (error: unknown) => void;
+  readonly stopListening: (() => void) | undefined;
+}
+
 type Read = (request: StoreRequest, deadlineMs: number) => Promise<StoreResponse>;
 
 /**
@@ -27,8 +35,8 @@ export class RequestStamps {
   readonly #read: Read;
   /** The revision of a response, and when its request was sent. Null before the first response. */
   #known: { readonly revision: number; readonly sentAt: Instant } | null = null;
-  /** The read in flight, which concurrent writes share. */
-  #refreshing: { readonly response: Promise<StoreResponse>; readonly deadlineMs: number } | null = null;
+  readonly #waiters = new Set<Waiter>();
+  #isRefreshing = false;
 
   constructor(clock: Clock, read: Read) {
     this.#clock = clock;
@@ -41,9 +49,7 @@ export class RequestStamps {
 
   /** Also true during a refresh, so that a write does not overtake those that wait for it. */
   get needsRefresh(): boolean {
-    if (this.#known === null || this.#refreshing !== null) return true;
-    const [now, { sentAt }] = [this.now(), this.#known];
-    return Math.max(now.monotonicMs - sentAt.monotonicMs, Math.abs(now.wallMs - sentAt.wallMs)) > STAMP_AGE_MS_MAX;
+    return this.#isRefreshing || !this.#isRecent();
   }
 
   now(): Instant {
@@ -53,31 +59,56 @@ export class RequestStamps {
   /** A member answers stale reads and lease queries with whichever revision it knows, which may be old. */
   onResponse(request: StoreRequest, response: StoreResponse, sentAt: Instant): void {
     if (response.type === 'refused' || isStaleRead(request) || isLeaseQuery(request)) return;
-    if (this.#known === null || sentAt.monotonicMs >= this.#known.sentAt.monotonicMs)
-      this.#known = { revision: response.revision, sentAt };
+    this.#known = { revision: response.revision, sentAt };
   }
 
-  /** Resolves with null once there is a recent stamp, or with the refusal of the read that was to get one. */
-  async refresh(deadlineMs: number, signal: AbortSignal | undefined): Promise<StoreRefusal | null> {
-    while (this.needsRefresh) {
-      signal?.throwIfAborted();
-      this.#refreshing ??= { response: this.#readRevision(deadlineMs), deadlineMs };
-      const shared = this.#refreshing;
-      try {
-        const response = await untilAborted(shared.response, signal);
-        if (response.type === 'refused') return response;
-      } catch (error) {
-        const nowMs = this.#clock.now();
-        if (signal?.aborted || nowMs < shared.deadlineMs || deadlineMs - nowMs < RETRY_MS_MIN) throw error;
-      }
+  /**
+   * Resolves with null once there is a recent stamp, or with the refusal of the read that was to get one. Concurrent
+   * writes share that read, and resume in the order of their calls.
+   */
+  refresh(deadlineMs: number, signal: AbortSignal | undefined): Promise<StoreRefusal | null> {
+    signal?.throwIfAborted();
+    const { promise, resolve, reject } = Promise.withResolvers<StoreRefusal | null>();
+    const stopListening = signal && onAbort(signal, () => this.#remove(waiter).reject(signal.reason));
+    const waiter: Waiter = { deadlineMs, resolve, reject, stopListening };
+    this.#waiters.add(waiter);
+    if (!this.#isRefreshing) void this.#serveWaiters();
+    return promise;
+  }
+
+  async #serveWaiters(): Promise<void> {
+    this.#isRefreshing = true;
+    for (let [first] = this.#waiters; first !== undefined; [first] = this.#waiters) {
+      if (this.#isRecent()) {
+        for (const waiter of this.#waiters) this.#remove(waiter).resolve(null);
+        await Promise.resolve(); // those writes go on before a new one can
+      } else await this.#readRevision(first.deadlineMs);
     }
-    return null;
+    this.#isRefreshing = false;
   }
 
-  async #readRevision(deadlineMs: number): Promise<StoreResponse> {
+  async #readRevision(deadlineMs: number): Promise<void> {
     const sentAt = this.now();
-    const response = await this.#read(READ_REVISION, deadlineMs).finally(() => (this.#refreshing = null));
-    this.onResponse(READ_REVISION, response, sentAt);
-    return response;
+    try {
+      const response = await this.#read(READ_REVISION, deadlineMs);
+      this.onResponse(READ_REVISION, response, sentAt);
+      if (response.type === 'refused') for (const waiter of this.#waiters) this.#remove(waiter).resolve(response);
+    } catch (error) {
+      const nowMs = this.#clock.now();
+      for (const waiter of this.#waiters)
+        if (nowMs < deadlineMs || waiter.deadlineMs - nowMs < RETRY_MS_MIN) this.#remove(waiter).reject(error);
+    }
+  }
+
+  #remove(waiter: Waiter): Waiter {
+    this.#waiters.delete(waiter);
+    waiter.stopListening?.();
+    return waiter;
+  }
+
+  #isRecent(): boolean {
+    if (this.#known === null) return false;
+    const [now, { sentAt }] = [this.now(), this.#known];
+    return Math.max(now.monotonicMs - sentAt.monotonicMs, Math.abs(now.wallMs - sentAt.wallMs)) <= STAMP_AGE_MS_MAX;
   }
 }

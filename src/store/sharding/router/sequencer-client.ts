@@ -43,6 +43,8 @@ export type SequencerTimer = 'fetch' | 'fetchPause';
 export class SequencerClient extends Part<RevisionsAssigned | FetchNow, SequencerTimer> {
   /** Fetches that wait for the next query. */
   queued: RevisionFetch[] = [];
+  /** Ids of the effects that wait for the router to learn any revision. */
+  revisionWaiters: number[] = [];
   /** Groups whose local leader waits for `fetchNow`. */
   readonly waitingGroups: Set<GroupId> = new Set();
   inFlight: { readonly id: number; readonly sentAtMs: number; readonly fetches: readonly RevisionFetch[] } | null =
@@ -59,6 +61,11 @@ export class SequencerClient extends Part<RevisionsAssigned | FetchNow, Sequence
     this.queued.push(fetch);
     const isAwaited = this.queued.length === 1 || fetch.group !== null;
     if (this.mayQuery && isAwaited) this.setTimer('fetch', 0);
+  }
+
+  awaitAnyRevision(id: number): void {
+    this.revisionWaiters.push(id);
+    this.fetch({ id, count: 0, group: null });
   }
 
   onLeaderWaiting(group: GroupId, router: Router): void {
@@ -137,6 +144,7 @@ export class SequencerClient extends Part<RevisionsAssigned | FetchNow, Sequence
 
   onTick(router: Router): void {
     this.queued = this.queued.filter(({ id, group }) => group !== null || router.scheduler.waiters.has(id));
+    this.revisionWaiters = this.revisionWaiters.filter((id) => router.scheduler.waiters.has(id));
     // Every request on this node waits behind the one query, so its loss must not cost a whole timeout.
     if (this.inFlight !== null) router.links.repeat(this.inFlight.id, router);
   }
