@@ -67,9 +67,16 @@ async function upgrade(t: TestContext, { isSharded, choice, credentials, strange
   const runRelease = (line: string, input?: string) => run(release.main, [...line.split(' '), ...access], input);
   const untilReady = (node: TestNode) =>
     eventually(async () => {
-      const probe = await execute('curl', ['--fail-with-body', '--silent', '--noproxy', '*', '--cacert', ca, `https://${node.client}/readyz`]);
-      assert.equal(probe.code, 0, probe.stdout + node.complaints);
-    });
+      const probe = await execute('curl', [
+        '--fail',
+        '--noproxy',
+        '*',
+        '--cacert',
+        ca,
+        `https://${node.client}/readyz`,
+      ]);
+      return probe.code === 0;
+    }, `${node.name} to be ready`);
   const restart = async (node: TestNode, program: string): Promise<void> => {
     await node.stop();
     node.program = program;
@@ -107,7 +114,7 @@ async function upgrade(t: TestContext, { isSharded, choice, credentials, strange
   }
   step('A sharded store gets format 12');
   step('Other stores stay at format 11');
-  for (const node of nodes) await eventually(async () => assert.equal(await node.format(), isSharded ? 12 : 11));
+  for (const node of nodes) await eventually(async () => (await node.format()) === (isSharded ? 12 : 11));
 
   step('Upgrade `backup --follow`, the clients');
   assert.equal(await uploader.stop(), 0, uploader.complaints);
