@@ -22,7 +22,7 @@ export interface ServerTls {
 /** Connections that were accepted with `authenticatesUsers: false`. */
 const anonymous = new WeakSet<Socket>();
 /** Connections that were accepted without a certificate, and without `allowsAnonymous`. */
-const strangers = new WeakSet<Socket>();
+const withoutCertificate = new WeakSet<Socket>();
 
 /** Handshake timeout. It runs from the start of the connection, so sending bytes slowly does not extend it. */
 export const HANDSHAKE_MS_MAX = 10_000;
@@ -118,7 +118,7 @@ export class TlsAcceptor {
     const notAllowed = checkAllowed(raw, this.#tls.credentials.policy);
     if (notAllowed !== null) return this.#refuse(socket, `its certificate ${notAllowed}`);
     if (this.#tls.authenticatesUsers === false) anonymous.add(socket);
-    if (raw === undefined && this.#tls.allowsAnonymous !== true) strangers.add(socket);
+    if (raw === undefined && this.#tls.allowsAnonymous !== true) withoutCertificate.add(socket);
     clearTimeout(this.#pending.get(addressesOf(socket))?.timeout);
     this.#pending.delete(addressesOf(socket));
     socket.disableRenegotiation();
@@ -244,8 +244,8 @@ export function certifiedName(socket: Socket): string | null {
 }
 
 /** Whether a TLS caller presented no certificate to a listener that does not allow anonymous callers. */
-export function isStranger(socket: Socket): boolean {
-  return strangers.has(socket);
+export function lacksCertificate(socket: Socket): boolean {
+  return withoutCertificate.has(socket);
 }
 
 function isEncrypted(socket: Socket): socket is TLSSocket {

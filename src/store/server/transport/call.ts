@@ -40,10 +40,10 @@ export interface Origin {
   /** The user named by the client's TLS certificate, or the anonymous principal. A token overrides it. */
   readonly principal: string;
   /**
-   * Whether the client must log in to be served, because it uses TLS without a certificate. `principal` does not show
-   * that, because a certificate need not name a user.
+   * Whether the client uses TLS without a certificate, at a listener that does not allow anonymous clients. `principal`
+   * does not show that, because a certificate need not name a user.
    */
-  readonly isStranger?: boolean | undefined;
+  readonly lacksCertificate?: boolean | undefined;
 }
 
 export type HeaderList = readonly (readonly [name: string, value: string])[];

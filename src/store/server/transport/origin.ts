@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { certifiedName, isStranger } from '../../../runtimes/host/tls/tls.ts';
+import { certifiedName, lacksCertificate } from '../../../runtimes/host/tls/tls.ts';
 import { TRUSTED, toPrincipal, UNAUTHENTICATED } from '../../machine/auth/principal.ts';
 import type { Origin } from './call.ts';
 
@@ -23,5 +23,9 @@ export function socketOrigin(socket: Duplex): Origin {
   const name = certifiedName(socket);
   // A listener on both IPv6 and IPv4 reports an IPv4 client as ::ffff:10.0.0.1.
   const address = socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? '';
-  return { address, principal: name === null ? UNAUTHENTICATED : toPrincipal(name), isStranger: isStranger(socket) };
+  return {
+    address,
+    principal: name === null ? UNAUTHENTICATED : toPrincipal(name),
+    lacksCertificate: lacksCertificate(socket),
+  };
 }

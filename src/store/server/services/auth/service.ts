@@ -108,7 +108,7 @@ function serveQueries(registry: ServiceRegistry, member: Member): void {
   serve(authService.authStatus, async (_request, { origin }) => {
     await member.catchUp();
     const { isEnabled: enabled, revision: authRevision } = auth.state;
-    const hidesHeader = enabled || origin.isStranger; // anonymous callers must not learn its ids or revision
+    const hidesHeader = enabled || origin.lacksCertificate; // anonymous callers must not learn its ids or revision
     return { ...(hidesHeader ? { revision: 0 } : currentHeader(member)), enabled, authRevision };
   });
   serve(authService.userList, () => ({

@@ -8,7 +8,7 @@ import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
 import { type DataProblems, notChecked } from '../../../pages/problems.ts';
 import type { Member } from '../../api.ts';
 import type { HostCheck, HttpRequest, HttpResponse, Site } from '../../transport/http/site.ts';
-import { checkStranger, countAuthRefusal, httpPrincipal } from '../auth/authenticator.ts';
+import { checkClientCertificate, countAuthRefusal, httpPrincipal } from '../auth/authenticator.ts';
 import type { CallCounts } from '../call-counts.ts';
 import { probe } from './probes.ts';
 
@@ -80,8 +80,8 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
   ): Promise<HttpResponse> => {
     if (refusal !== null) return { status: 403, body: refusal };
     if (!member.isAuthLoaded) return explainNotLoaded(member);
-    const stranger = checkStranger(member, request.origin);
-    if (stranger !== null) return { status: 403, body: `${countAuthRefusal('http', stranger).message}\n` };
+    const authError = checkClientCertificate(member, request.origin);
+    if (authError !== null) return { status: 403, body: `${countAuthRefusal('http', authError).message}\n` };
     const principal = await httpPrincipal(member, request, monitor?.calls);
     if (principal !== null) return serve(principal);
     countRefusal('http', 'unauthenticated');

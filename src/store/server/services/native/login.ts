@@ -66,7 +66,7 @@ export class NativeLogin {
    * authentication is disabled, so a client without a certificate is checked on every message.
    */
   admits(type: 'open' | 'execute' | 'read' | 'echo' | 'cancel'): boolean {
-    const mustBeUser = type === 'open' || this.#origin.isStranger;
+    const mustBeUser = type === 'open' || this.#origin.lacksCertificate;
     const isAllowed = this.#isAdmitted && (!mustBeUser || this.#isUser);
     if (!isAllowed) this.#refuse();
     return isAllowed;
