@@ -126,6 +126,17 @@ test('the gateway and the pages need a certificate, and the probes do not', asyn
     assert.match(await fetchText(served.address, path), /^200 /, path);
 });
 
+test('/metrics names queues only to a client that may read their keys', async () => {
+  await using served = await serve();
+  await using store = connect(served.address, app);
+  await store.queue('invoices-of-acme').add({});
+  const scrape = (options?: RequestOptions) => fetchText(served.address, '/metrics', undefined, options);
+  await eventually(async () => (await scrape(presenting(app))).includes('queue="invoices-of-acme"'));
+  const metrics = await scrape();
+  assert.match(metrics, /^coterie_queue_jobs\{state="waiting"\} 1$/m);
+  assert.doesNotMatch(metrics, /acme/);
+});
+
 test('a certificate needs no common name, but must be signed by the CA', async () => {
   const nameless = { cert: join(directory, 'nameless.pem'), key: join(directory, 'nameless.key') };
   const subject = ['-subj', '/O=shop', '-newkey', 'ed25519', '-noenc', '-keyout', nameless.key];

@@ -5,17 +5,13 @@ import { queueMetrics } from './queue-metrics.ts';
 import { type SampledMember, Sampler } from './sampler.ts';
 
 /** Returns the metrics that come from the store's keys. It never rejects. */
-export type DataMetrics = () => Promise<Family[]>;
+export type DataMetrics = (showsNames: () => boolean) => Promise<Family[]>;
 
 /** Queues and crons have separate limits, so that many queues hide no cron. */
-export function dataMetrics(
-  member: SampledMember,
-  namespaces: readonly string[],
-  showsNames: () => boolean,
-): DataMetrics {
+export function dataMetrics(member: SampledMember, namespaces: readonly string[]): DataMetrics {
   const queueSampler = new Sampler(new QueueCollector(), member, namespaces);
   const cronSampler = new Sampler(CRONS, member, namespaces);
-  return async () => {
+  return async (showsNames) => {
     const [queues, crons] = await Promise.all([queueSampler.sample(), cronSampler.sample()]);
     return [...queueMetrics(queues, showsNames()), ...cronMetrics(crons, showsNames())];
   };

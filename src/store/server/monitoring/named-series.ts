@@ -10,8 +10,8 @@ type Named = InNamespace & { readonly name: string };
 type Group<Item> = readonly [Labels, readonly Item[]];
 
 /**
- * Returns the items of each series. `showsNames` is false while authentication is enabled: `/metrics` needs no
- * credentials and a name is part of its keys, so one series then covers all items of all namespaces.
+ * Returns the items of each series. `showsNames` is false if the caller may not read keys, of which a name is a part.
+ * One series then covers all items of all namespaces.
  */
 export function seriesGroups<Item extends Named>(
   label: Label,

@@ -19,8 +19,11 @@ export interface Monitoring {
   readonly namespaces: readonly string[];
   /** Whether a fatal error has stopped the member. A program that embeds it keeps running. */
   readonly hasFailed: boolean;
-  /** Returns the metrics in Prometheus's text format. */
-  renderMetrics(status: MemberStatus): Promise<string>;
+  /**
+   * Returns the metrics in Prometheus's text format.
+   * @param showsNames  whether to name queues and crons. It is asked after they have been read
+   */
+  renderMetrics(status: MemberStatus, showsNames: () => boolean): Promise<string>;
   /** Returns the first page, with links to the console's other pages if it is served. */
   renderPage(status: MemberStatus, console: MemberConsole | undefined, data: DataProblems): Promise<HttpResponse>;
 }
@@ -56,14 +59,15 @@ const AUTH_NOT_LOADED = { status: 503, body: "this member is still receiving its
 
 /**
  * Serves the probes and `/metrics` without authentication, as etcd does. They contain no addresses or keys, and name
- * queues and crons only while authentication is disabled.
+ * queues and crons only while authentication is disabled, and not to a client that lacks a certificate.
  */
 export function publicSite(member: Member | null, monitor?: Monitoring): Site {
-  return async ({ url }) => {
+  return async ({ url, origin }) => {
     if (url.pathname !== '/metrics' || member === null || monitor === undefined) return probe(member, url);
     if (monitor.hasFailed) return STOPPED;
     await Promise.all([member.refresh(), member.estimateHistory()]);
-    return { status: 200, body: await monitor.renderMetrics(member.status()), headers: PROMETHEUS_TEXT };
+    const showsNames = (): boolean => member.isAuthLoaded && !member.auth.state.isEnabled && !origin.lacksCertificate;
+    return { status: 200, body: await monitor.renderMetrics(member.status(), showsNames), headers: PROMETHEUS_TEXT };
   };
 }
 
