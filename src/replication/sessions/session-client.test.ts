@@ -141,3 +141,18 @@ test('restarted timeouts run again in full, but only those of exempt calls are r
   const failedAt = (nowMs: number) => failedIds({ type: 'timer', timer: 'retry' }, nowMs);
   assert.deepEqual([1_000, 1_899, 1_900].map(failedAt), [[0], [], [1]]);
 });
+
+test("a router's refusal of a cancelled write shows a slow path, as a late reply does", () => {
+  const client = new SessionClient({ node: 'client', life: 1, replica: REPLICA, retryMs: 100, isRouted: true });
+  client.session = { type: 'open', session: 7 };
+  const give = (message: SessionClientMessage, now: number) =>
+    step(client, { type: 'message', from: REPLICA, message }, { self: address('client'), now, choose: () => 0 });
+  give({ type: 'call', id: 1, body: new Uint8Array(0), timeoutMs: 3_000 }, 0);
+  give({ type: 'cancel', id: 1 }, 1_000);
+  const { window } = client.queue.lanes.write;
+  const refusal = { type: 'refused', of: 1, session: 7, definite: false } as const;
+  give({ ...refusal, reason: 'noLeader' }, 1_500);
+  assert.equal(window.lastReply.ms, 0, 'an outage is no slow path');
+  give({ ...refusal, reason: 'overloaded' }, 1_500);
+  assert(window.lastReply.ms > window.givenUpMs);
+});

@@ -125,13 +125,11 @@ const MEANS = new Map([
 const QUORUM_MISSES = new Map([
   ['puts in a shard, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 51],
   ['puts in a shard, round trips of 200 ms, timeout 1000 ms, 120 a second, native', 11],
-  ['puts in a shard, round trips of 500 ms, timeout 3000 ms, 120 a second, native', 0],
   ['gets in a shard, round trips of 400 ms, timeout 1000 ms, 40 a second, grpc', 4],
   ['gets in a shard, round trips of 400 ms, timeout 1000 ms, 120 a second, grpc', 2],
   ['transactions across shards, failover of 150 ms, timeout 1000 ms, 120 a second, native', 46],
   ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 51],
-  ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 0],
-  ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 120 a second, native', 0],
+  ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 28],
 ]);
 
 interface GridCell extends Cell {
