@@ -28,9 +28,7 @@ export interface TopicOptions {
 }
 
 export interface SubscribeOptions extends CallOptions {
-  /**
-   * Delivers the messages published after this revision. Default: only the messages published after the call.
-   */
+  /** Delivers the messages published after this revision. Default: only the messages published after the call. */
   readonly after?: number;
   /**
    * Called, and awaited, before the subscriber continues past a part of the topic in which messages may have expired

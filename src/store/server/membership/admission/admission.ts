@@ -57,8 +57,8 @@ export class Admission {
       lostData: new RefusalFile(LOST_DATA, member.node.guard, options.onLog),
       removed: new RefusalFile(REMOVED, member.node.guard, options.onLog),
     };
-    const founders = this.#own.names.clusterId === '' ? clusterFlagOf(options) : null;
-    const gate = founders === null ? null : new EmptyLogGate(member, founders);
+    const initialMembers = this.#own.names.clusterId === '' ? clusterFlagOf(options) : null;
+    const gate = initialMembers === null ? null : new EmptyLogGate(member, initialMembers);
     this.#gate = gate;
     member.awaitedMembers = () => gate?.awaited ?? [];
     member.node.handshakes.policy = {

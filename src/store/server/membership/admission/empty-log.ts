@@ -29,10 +29,10 @@ export class EmptyLogGate implements PeerGate {
   readonly #peers: ReadonlyMap<NodeId, Endpoint>;
   readonly #answers: Map<NodeId, ClusterAnswer>;
 
-  /** @param founders  the members in `--cluster` */
-  constructor(member: RunningMember, founders: ReadonlyMap<NodeId, Endpoint>) {
+  /** @param initialMembers  the members in `--cluster` */
+  constructor(member: RunningMember, initialMembers: ReadonlyMap<NodeId, Endpoint>) {
     this.#member = member;
-    this.#peers = new Map(founders.entries().filter(([name]) => name !== member.name));
+    this.#peers = new Map(initialMembers.entries().filter(([name]) => name !== member.name));
     this.#answers = new Map(this.#peers.keys().map((name) => [name, 'silent']));
   }
 
