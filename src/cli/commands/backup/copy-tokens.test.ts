@@ -11,6 +11,7 @@ import { connect, open } from '../../../exports/coterie.ts';
 import { serveEtcd } from '../../../store/server/etcd.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../../../store/server/served.fixture.ts';
 import { startServer } from '../../../store/server/start.ts';
+import { CORE } from '../../../store/sharding/map.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const newPath = pathsIn(temporaryDirectory());
@@ -110,6 +111,18 @@ test("a copy needs no flag for a store that has reached the source's revision", 
   await using store = await open(to);
   assert.equal((await store.get('key')).modRevision, 3);
   assert.equal((await firstChange(store, 2)).value.kv.valueText, to);
+});
+
+test('a repeated copy does not wait for a split of the destination', async (t) => {
+  const { to, members } = await cluster(t, ['m']);
+  const [{ member }, , stopped] = members;
+  await succeed('copy', source, to);
+  await stopped[Symbol.asyncDispose]();
+  const [shard] = member.core.machine.state.map.shards;
+  const command = { type: 'split', shard, at: 'f', replicas: [stopped.member.name] };
+  await member.run({ type: 'order', group: CORE, command }, LONG_TIMEOUT);
+  await succeed('copy', source, to);
+  assert.equal(member.core.machine.state.map.splits.length, 1);
 });
 
 test('the continuous backup of a raised store goes on', async () => {

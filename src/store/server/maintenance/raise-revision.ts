@@ -12,6 +12,7 @@ import { type AdminHost, submit } from './admin-host.ts';
 /**
  * Returns false, and changes nothing, if a key was ever written: the jump compacts, and would take that key's history.
  * Leases and users have no history, and do not count. The member must have caught up with the core.
+ * A first write that races with this call keeps its key, but may lose its history.
  */
 export async function raiseUnwritten(host: AdminHost, revision: number): Promise<boolean> {
   const { machine } = host.core;
@@ -30,6 +31,12 @@ export async function raiseUnwritten(host: AdminHost, revision: number): Promise
 async function wereShardsWritten(host: AdminHost): Promise<boolean> {
   const { map, shardedAt } = host.core.machine.state;
   if (shardedAt > EMPTY_REVISION) return true;
+  // The groups' reports count every write, even if a compaction has removed its rows, and need no stable shard map.
+  const { groups, retiredRevisions = 0 } = await host.run<Overview>({ type: 'overview' });
+  if (retiredRevisions > 0 || groups.some(({ revisions }) => revisions > 0)) return true;
+  if (groups.some(({ leader }) => leader === null)) throw new UnavailableError('a group of the target has no leader');
+
+  // The reports lag, so only the shards' rows show the latest writes.
   const reshaping = new UnavailableError('the target is splitting or merging its shards');
   if (map.shards.length === 0 || isReshaping(map)) throw reshaping;
   const { position } = await host.run<SequencerReply>({ type: 'position' });
@@ -39,8 +46,5 @@ async function wereShardsWritten(host: AdminHost): Promise<boolean> {
     if (page === 'outdated') throw reshaping;
     if (page.rows.length > 0) return true;
   }
-  // The groups' reports lag, but they still count the writes whose rows a compaction has removed.
-  const { groups, retiredRevisions = 0 } = await host.run<Overview>({ type: 'overview' });
-  if (groups.some(({ leader }) => leader === null)) throw new UnavailableError('a shard of the target has no leader');
-  return retiredRevisions > 0 || groups.some(({ revisions }) => revisions > 0);
+  return false;
 }
