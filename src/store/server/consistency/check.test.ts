@@ -6,6 +6,7 @@ import { until } from '../../../../test/support/until.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { nodeOf } from '../../../kernel/address.ts';
 import { alarms } from '../../admin/alarms.ts';
+import { forceNewCluster } from '../../admin/force-new-cluster.ts';
 import { clusterStatus } from '../../admin/status.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
@@ -153,7 +154,9 @@ describe('the consistency check', { concurrency: true }, () => {
     for (const served of cluster.running) await served[Symbol.asyncDispose]();
 
     const directory = cluster.directoryOf('c');
-    await using forced = await serveMember({ name: 'c', directory, kind: { type: 'offline' }, forceNewCluster: true });
+    const { startRevision } = await forceNewCluster(directory, {});
+    await using forced = await serveMember({ name: 'c', directory, kind: { type: 'offline' } });
+    assert.equal(forced.member.status().revision, startRevision);
     assert.equal((await forced.member.call(range(Buffer.from('key')), LONG_TIMEOUT)).count, 1);
     assert.equal(forced.member.status().corruptReplicas, undefined);
   });
