@@ -19,7 +19,7 @@ const authority = await CertificateAuthority.open(temporaryDirectory());
 const { ca } = authority;
 const memberPair = await authority.issue('member', ['127.0.0.1'], 1);
 const appPair = await authority.issue('app', [], 1);
-const STRANGER = { ca, discover: false, timeoutMs: PATIENCE_MS };
+const WITHOUT_CERTIFICATE = { ca, discover: false, timeoutMs: PATIENCE_MS };
 const ROOT = { user: 'root', password: 'correct horse' };
 
 const flagsOf = (options: object): string[] => Object.entries(options).map(([name, value]) => `--${name}=${value}`);
@@ -33,8 +33,8 @@ function readSteps(): (text: string) => void {
   };
 }
 
-async function strangerReads({ client }: TestNode): Promise<string | undefined> {
-  await using store = connect(client, STRANGER);
+async function readAnonymously({ client }: TestNode): Promise<string | undefined> {
+  await using store = connect(client, WITHOUT_CERTIFICATE);
   return await store.get('card').then(
     (kv) => kv?.valueText,
     (error) => error.code,
@@ -47,12 +47,12 @@ interface Variant {
   readonly choice: string;
   /** What the clients present from the first step on. */
   readonly credentials: ConnectOptions;
-  /** What a stranger's read gives on an upgraded member. */
-  readonly strangerGets: string;
+  /** What an anonymous read gives on an upgraded member. */
+  readonly anonymousOutcome: string;
   prepare?(t: TestContext, runRelease: (line: string, input?: string) => Promise<void>): Promise<void>;
 }
 
-async function upgrade(t: TestContext, { isSharded, choice, credentials, strangerGets, prepare }: Variant) {
+async function upgrade(t: TestContext, { isSharded, choice, credentials, anonymousOutcome, prepare }: Variant) {
   const step = readSteps();
   const directory = temporaryDirectory(t);
   const cluster = await TestCluster.prepare(3, flagsOf({ ca, ...memberPair }), release.main);
@@ -93,7 +93,7 @@ async function upgrade(t: TestContext, { isSharded, choice, credentials, strange
   for (const node of nodes) await untilReady(node);
   if (isSharded) await runRelease('shards grow --at d,m');
   await runRelease('put card 4242');
-  for (const node of nodes) assert.equal(await strangerReads(node), '4242');
+  for (const node of nodes) assert.equal(await readAnonymously(node), '4242');
 
   step('1. Prepare the store');
   step(choice);
@@ -110,7 +110,7 @@ async function upgrade(t: TestContext, { isSharded, choice, credentials, strange
     for (const each of nodes) assert((await each.format()) <= 11, 'a member of 0.10 keeps the way back');
     await restart(node, MAIN);
     await oldLoad.progress(10);
-    for (const upgraded of nodes.slice(0, index + 1)) assert.equal(await strangerReads(upgraded), strangerGets);
+    for (const upgraded of nodes.slice(0, index + 1)) assert.equal(await readAnonymously(upgraded), anonymousOutcome);
   }
   step('A sharded store gets format 12');
   step('Other stores stay at format 11');
@@ -138,12 +138,12 @@ async function upgrade(t: TestContext, { isSharded, choice, credentials, strange
   await newLoad.verify([cluster.node('a').client], options);
 }
 
-test('a sharded cluster whose clients get certificates is upgraded, and then refuses strangers', (t) =>
+test('a sharded cluster whose clients get certificates is upgraded, and then refuses anonymous clients', (t) =>
   upgrade(t, {
     isSharded: true,
     choice: 'Give every client a certificate',
     credentials: appPair,
-    strangerGets: 'authOff',
+    anonymousOutcome: 'authOff',
   }));
 
 test('a cluster that enables authentication is upgraded, and its clients need only their passwords', (t) =>
@@ -151,7 +151,7 @@ test('a cluster that enables authentication is upgraded, and its clients need on
     isSharded: false,
     choice: 'or enable authentication',
     credentials: ROOT,
-    strangerGets: 'noUser',
+    anonymousOutcome: 'noUser',
     async prepare(_, runRelease) {
       await runRelease('user add root', ROOT.password);
       await runRelease('user grant root root');
@@ -164,7 +164,7 @@ test('a cluster with COTERIE_ALLOW_ANONYMOUS is upgraded, admits everyone as bef
     isSharded: false,
     choice: 'set `COTERIE_ALLOW_ANONYMOUS=true`, which 0.10 ignores',
     credentials: {},
-    strangerGets: '4242',
+    anonymousOutcome: '4242',
     async prepare(t) {
       process.env['COTERIE_ALLOW_ANONYMOUS'] = 'true';
       t.after(() => delete process.env['COTERIE_ALLOW_ANONYMOUS']);
