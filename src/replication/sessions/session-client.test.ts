@@ -152,7 +152,7 @@ test("a router's refusal of a cancelled write shows a slow path, as a late reply
   const { window } = client.queue.lanes.write;
   const refusal = { type: 'refused', of: 1, session: 7, definite: false } as const;
   give({ ...refusal, reason: 'noLeader' }, 1_500);
-  assert.equal(window.lastReply.ms, 0, 'an outage is no slow path');
+  assert.equal(window.lastReply.ms, 0, 'a missing leader is no slow path');
   give({ ...refusal, reason: 'overloaded' }, 1_500);
   assert(window.lastReply.ms > window.givenUpMs);
 });
