@@ -142,7 +142,7 @@ test('restarted timeouts run again in full, but only those of exempt calls are r
   assert.deepEqual([1_000, 1_899, 1_900].map(failedAt), [[0], [], [1]]);
 });
 
-test("a router's refusal of a cancelled write shows a slow path, as a late reply does", () => {
+test("a router's refusal of a cancelled write counts as a late reply, once a reply has shown a slow path", () => {
   const client = new SessionClient({ node: 'client', life: 1, replica: REPLICA, retryMs: 100, isRouted: true });
   client.session = { type: 'open', session: 7 };
   const give = (message: SessionClientMessage, now: number) =>
@@ -151,8 +151,11 @@ test("a router's refusal of a cancelled write shows a slow path, as a late reply
   give({ type: 'cancel', id: 1 }, 1_000);
   const { window } = client.queue.lanes.write;
   const refusal = { type: 'refused', of: 1, session: 7, definite: false } as const;
+  give({ ...refusal, reason: 'overloaded' }, 1_500);
+  assert.equal(window.lastReply.ms, 0, 'the disks may have stalled');
+  window.lastReply = { ms: window.givenUpMs, atMs: 1_500 };
   give({ ...refusal, reason: 'noLeader' }, 1_500);
-  assert.equal(window.lastReply.ms, 0, 'a missing leader is no slow path');
+  assert.equal(window.lastReply.ms, window.givenUpMs, 'a missing leader is no slow path');
   give({ ...refusal, reason: 'overloaded' }, 1_500);
   assert(window.lastReply.ms > window.givenUpMs);
 });
