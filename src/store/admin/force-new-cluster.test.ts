@@ -44,7 +44,8 @@ test('a forced cluster continues above the lost revisions, and reports the revis
   const { root, directory, revision, lostRevision } = await withLaggingSurvivor(t);
   assert.equal((await salvage(directory, join(root, 'salvaged'))).revision, revision);
   assert.equal((await forceNewCluster(directory, {})).revision, revision);
-  await assert.rejects(forceNewCluster(directory, {}), /already the only member/);
+  const comparison = new RegExp(`already the only member.*compare the backup with revision ${revision}$`);
+  for (let runs = 0; runs < 2; runs += 1) await assert.rejects(forceNewCluster(directory, {}), { message: comparison });
   await assertJumped(directory, lostRevision);
 });
 

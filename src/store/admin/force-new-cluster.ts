@@ -5,7 +5,11 @@
  * The lost members may have issued higher revisions, so the store jumps and compacts its history, as in the recovery of a
  * sharded store. The jump and the new membership become durable together.
  */
+import { join } from 'node:path';
 import { assert } from '../../kernel/assert.ts';
+import { count, record, text } from '../../kernel/data/schema.ts';
+import { readHintFile } from '../../runtimes/host/directory/hint-file.ts';
+import { replaceDurably } from '../../runtimes/host/disk.ts';
 import type { MemberStatus } from '../api/member-status.ts';
 import type { ConnectOptions } from '../client/connection.ts';
 import { Members } from '../client/members.ts';
@@ -20,6 +24,12 @@ import { RECOVERY_MARGIN, unseenRevision } from './start-revision.ts';
 
 /** Timeout of the check whether another member is still running. A running member responds much sooner. */
 const PROBE_TIMEOUT_MS = 2_000;
+
+const JUMP_FILE = 'coterie-forced-cluster.json';
+const jumpV1 = record<{ readonly clusterId: string; readonly revision: number }>({
+  clusterId: ['clusterId', text],
+  revision: ['revision', count],
+});
 
 export interface NewCluster extends Pick<MemberStatus, 'name' | 'clusterId'> {
   /** The revision that the member had before the jump. A backup with a higher one has writes that the member lacks. */
@@ -47,12 +57,8 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
   // An interrupted run may have stored the new cluster id in only one of the log and the directory's identity.
   const before = await startMember({ ...options, replacesClusterId: true });
   const old = before.status();
-  try {
-    if (old.members.length === 1) await flushState(before); // that run may not have flushed either
-  } finally {
-    await before.close();
-  }
-  if (old.members.length === 1) throw alreadyAlone(before);
+  if (old.members.length === 1) throw alreadyAlone(old.name, await finish(before, directory));
+  await before.close();
   if (old.groups) {
     throw new AdminError(
       `cannot force a new cluster: the store is sharded, so "${owner.node}" may lack entire shards and parts of transactions. ` +
@@ -64,20 +70,41 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
   const firstCommands = jumpCommands(startRevision).map((command) => encodeEnvelope(coreCommandV6, command));
   const member = await startMember({ ...options, forceNewCluster: true, firstCommands });
   const { name, clusterId } = member.status();
-  const revision = member.core.machine.revisionBeforeJump;
-  await flushState(member).finally(() => member.close());
+  const revision = await finish(member, directory);
   assert(revision !== null, () => `the store must have jumped to revision ${startRevision}`);
   const lost = old.members.map((other) => other.name).filter((other) => other !== name);
   return { name, clusterId, revision, startRevision, lost };
 }
 
-/** An interrupted run may have jumped without printing the earlier revision. After a flush, only the rows tell that. */
-function alreadyAlone({ name, core: { machine, learner } }: RunningMember): AdminError {
-  const { revision, written } = machine.versions;
-  const mayHaveJumped = learner.membership.removed.length > 0 && revision > written;
-  const comparison = mayHaveJumped
-    ? `. If this command was interrupted, first compare the backup with revision ${machine.revisionBeforeJump ?? written}`
-    : '';
+/**
+ * Returns the revision from before the jump with which this cluster began, or null if there was none. The state machine
+ * knows it only until the next flush, so it is saved first, in case this run is interrupted before it has printed it.
+ */
+function keepRevisionBeforeJump(member: RunningMember, directory: string): number | null {
+  const file = join(directory, JUMP_FILE);
+  const clusterId = member.core.learner.membership.cluster;
+  const revision = member.core.machine.revisionBeforeJump;
+  if (revision !== null) replaceDurably(file, `${JSON.stringify(jumpV1.save({ clusterId, revision }))}\n`);
+  const saved = readHintFile(file, jumpV1);
+  return saved?.clusterId === clusterId ? saved.revision : null;
+}
+
+/** Flushes a member that is alone in its cluster, and closes it. Returns the revision from before its jump, if any. */
+async function finish(member: RunningMember, directory: string): Promise<number | null> {
+  try {
+    const revision = keepRevisionBeforeJump(member, directory);
+    await flushState(member);
+    return revision;
+  } finally {
+    await member.close();
+  }
+}
+
+function alreadyAlone(name: string, revisionBeforeJump: number | null): AdminError {
+  const comparison =
+    revisionBeforeJump === null
+      ? ''
+      : `. If it has not run since this command was interrupted, first compare the backup with revision ${revisionBeforeJump}`;
   return new AdminError(
     `"${name}" is already the only member of its cluster, so there is no need to force a new one: start it as usual${comparison}`,
   );
