@@ -20,7 +20,7 @@ test('two members with empty disks serve nothing while the third is down, and sa
   for (const { directory } of [a, b]) await rm(directory, { recursive: true });
 
   await Promise.all([a.start(), b.start()]);
-  for (const node of [a, b]) await node.complaint(/waits before it votes: "c" at 127\.0\.0\.1:\d+ cannot be reached/);
+  for (const node of [a, b]) await node.complaint(/does not vote yet: "c" at 127\.0\.0\.1:\d+ cannot be reached/);
   const probe = async (path: string) => (await fetch(`http://${a.client}/${path}`)).status;
   assert.deepEqual([await probe('livez'), await probe('readyz'), await probe('health')], [200, 503, 503]);
 

@@ -96,13 +96,13 @@ async function upgrade(t: TestContext, { isSharded, choice, credentials, anonymo
   for (const node of nodes) assert.equal(await readAnonymously(node), '4242');
 
   step('1. Prepare the store');
+  step('Take a backup');
+  await run(release.main, ['backup', join(directory, 'before.backup'), ...access]);
   step(choice);
   await prepare?.(t, runRelease);
   const options = { ca, timeoutMs: PATIENCE_MS, ...credentials };
   await using oldLoad = new Load(endpoints, 2, release.connect(endpoints, options));
   await follow(release.main);
-  step('Take a backup');
-  await run(release.main, ['backup', join(directory, 'before.backup'), ...access]);
 
   step('3. Upgrade');
   step('Restart the members with 0.11');

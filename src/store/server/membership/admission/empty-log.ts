@@ -63,7 +63,7 @@ export class EmptyLogGate implements PeerGate {
   async reportWait(): Promise<void> {
     const { environment, lifecycle, onLog } = this.#member;
     const reporter = new WaitReporter(environment, (reason) =>
-      onLog?.(`has no data, and waits before it votes: ${reason}`, {
+      onLog?.(`has no data, so it does not vote yet: ${reason}`, {
         level: 'warn',
         event: 'waitingForMembers',
         members: this.awaited,
