@@ -45,6 +45,10 @@ export const KEPT_OBJECTS: readonly RegExp[] = [
   /^BackedStore\.#(watches|inFlight), pages$/,
   // Pools, which are as large as their peak use.
   /^(ReceiptKeys\.#free|EventQueue\.#freeSlots)$/,
+  // The arrays of the dispatcher's lanes, which keep the capacity of their largest burst.
+  /^PacedEvents\.#lanes$/,
+  // The last 512 sampled writes of a busy shard.
+  /^LoadSampler\.sampledWrites$/,
   // Caches of a fixed size, for decoding strings and headers.
   /, (shortStrings|CODES)$/,
   /^HeaderReader\.#cachedHeaders$/,
