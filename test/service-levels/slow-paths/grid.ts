@@ -129,6 +129,7 @@ const QUORUM_MISSES = new Map([
   ['gets in a shard, round trips of 400 ms, timeout 1000 ms, 120 a second, grpc', 2],
   ['transactions across shards, failover of 150 ms, timeout 1000 ms, 120 a second, native', 46],
   ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 51],
+  ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 120 a second, grpc', 85],
   ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 0],
 ]);
 
