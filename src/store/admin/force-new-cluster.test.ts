@@ -1,12 +1,19 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { cpSync, lstatSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { skipUnless } from '../../../test/support/tools.ts';
 import { open } from '../../exports/coterie.ts';
 import { salvage } from '../backup/restore/salvage/salvage.ts';
 import { remove } from '../machine/requests.ts';
-import { PATIENT, stoppedCluster, write } from '../server/membership/admission/stopped-cluster.fixture.ts';
+import { raiseUnwritten } from '../server/maintenance/raise-revision.ts';
+import { newCluster, PATIENT, stoppedCluster, write } from '../server/membership/admission/stopped-cluster.fixture.ts';
+import { jumpCommands } from '../sharding/disaster-recovery/commands.ts';
+import { coreCommandV6 } from '../sharding/formats/requests.ts';
+import { encodeEnvelope } from '../sharding/messages.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
 
 test('a forced member keeps no log or snapshot of its old cluster, which a joiner would refuse', async (t) => {
@@ -30,7 +37,7 @@ async function withLaggingSurvivor(t) {
   await c.close();
   for (let writes = 0; writes < 20; writes += 1) await write(a);
   await Promise.all([a.close(), b.close()]);
-  return { root, directory: join(root, 'c'), revision, lostRevision: revision + 20 };
+  return { root, start, directory: join(root, 'c'), revision, lostRevision: revision + 20 };
 }
 
 async function assertJumped(directory: string, lostRevision: number): Promise<void> {
@@ -61,4 +68,42 @@ test('a second run repairs a directory in which a crash has left only one of the
   assert.equal((await forceNewCluster(oldLog, {})).revision, revision);
   await assert.rejects(forceNewCluster(directory, {}), /already the only member.*compare the backup with revision/);
   for (const repaired of [oldLog, directory]) await assertJumped(repaired, lostRevision);
+});
+
+/** Copies the directory of a running member as a kill would leave it. Sockets cannot be copied. */
+function copyAsKilled(from: string, to: string): void {
+  cpSync(from, to, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
+}
+
+test('a run that is killed right after its jump leaves the earlier revision to the next runs', async (t) => {
+  const { root, directory, revision, lostRevision, start } = await withLaggingSurvivor(t);
+  const firstCommands = jumpCommands(1_000).map((command) => encodeEnvelope(coreCommandV6, command));
+  await start('c', { cluster: null, kind: { type: 'offline' }, forceNewCluster: true, firstCommands });
+  const killed = join(root, 'killed');
+  copyAsKilled(directory, killed);
+
+  const comparison = new RegExp(`compare the backup with revision ${revision}$`);
+  for (let runs = 0; runs < 2; runs += 1) await assert.rejects(forceNewCluster(killed, {}), { message: comparison });
+  await assertJumped(killed, lostRevision);
+});
+
+test('the jump that `copy` makes in a single member is not taken for an interrupted run', async (t) => {
+  const { root, start } = await newCluster(t, 'a');
+  const member = await start('a');
+  assert(await member.catchUp(PATIENT.timeoutMs));
+  assert(await raiseUnwritten(member.adminHost, 1_000));
+  await write(member);
+  copyAsKilled(join(root, 'a'), join(root, 'killed'));
+
+  await assert.rejects(forceNewCluster(join(root, 'killed'), {}), { message: /start it as usual$/ });
+});
+
+const skip = skipUnless(process.getuid?.() === 0, 'needs root');
+
+test("the file that root adds to another user's directory is private to that user", { skip }, async (t) => {
+  const { directory } = await withLaggingSurvivor(t);
+  execFileSync('chown', ['-R', '54321', directory]);
+  await forceNewCluster(directory, {});
+  const { uid, mode } = lstatSync(join(directory, 'coterie-forced-cluster.json'));
+  assert.deepEqual([uid, mode & 0o777], [54_321, 0o600]);
 });

@@ -8,8 +8,9 @@
 import { join } from 'node:path';
 import { assert } from '../../kernel/assert.ts';
 import { count, record, text } from '../../kernel/data/schema.ts';
+import { IDENTITY_FILE } from '../../runtimes/host/directory/guard.ts';
 import { readHintFile } from '../../runtimes/host/directory/hint-file.ts';
-import { replaceDurably } from '../../runtimes/host/disk.ts';
+import { copyOwner, replaceDurably } from '../../runtimes/host/disk.ts';
 import type { MemberStatus } from '../api/member-status.ts';
 import type { ConnectOptions } from '../client/connection.ts';
 import { Members } from '../client/members.ts';
@@ -82,9 +83,13 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
  */
 function keepRevisionBeforeJump(member: RunningMember, directory: string): number | null {
   const file = join(directory, JUMP_FILE);
-  const clusterId = member.core.learner.membership.cluster;
+  const { cluster: clusterId, removed } = member.core.learner.membership;
   const revision = member.core.machine.revisionBeforeJump;
-  if (revision !== null) replaceDurably(file, `${JSON.stringify(jumpV1.save({ clusterId, revision }))}\n`);
+  // `copy` also makes a store jump, but only a forced cluster has lost its other members.
+  if (revision !== null && removed.length > 0) {
+    replaceDurably(file, `${JSON.stringify(jumpV1.save({ clusterId, revision }))}\n`);
+    copyOwner(join(directory, IDENTITY_FILE), file);
+  }
   const saved = readHintFile(file, jumpV1);
   return saved?.clusterId === clusterId ? saved.revision : null;
 }
