@@ -67,18 +67,24 @@ test('replies to cancelled stale reads do not make an outage look like a slow pa
     await Promise.all([regions.offer(1, 20, cancelStaleRead), assertWaitedOut(regions, endMs)]);
   }));
 
-test("a router's refusals of cancelled writes do not make stalled disks look like a slow path", () =>
-  Regions.run({ ...CALM, topology: 'sharded' }, async (regions) => {
-    const { deployment } = regions;
-    const [timeoutMs, stallMs] = [7_000, 9_000];
-    const { store } = deployment.addInstance(timeoutMs);
-    await store.put('a/a', '');
-    let turn = 0;
-    const offered = regions.offer(100, 11, () => store.put(`a/${turn++}`, ''));
-    await deployment.sleep(1_000);
-    const endMs = regions.nowMs + stallMs;
-    for (const member of REGIONS) deployment.simulation.stallDisk(member, stallMs);
-    const inTime = (await offered).filter(({ startMs }) => startMs + timeoutMs > endMs + 3_000);
-    assert.notEqual(inTime.length, 0);
-    assert.equal(inTime.filter(({ error }) => error !== null).length, 0);
-  }));
+const STALL_SETTINGS = {
+  'one site': CALM,
+  'three continents': { ...CALM, seed: 9, leader: 'c', links: { roundTripsMs: [80, 150, 220], megabits: 25 } },
+} as const;
+
+for (const [network, setting] of Object.entries(STALL_SETTINGS))
+  test(`a router's refusals of cancelled writes do not make stalled disks look like a slow path: ${network}`, () =>
+    Regions.run({ ...setting, topology: 'sharded' }, async (regions) => {
+      const { deployment } = regions;
+      const [timeoutMs, stallMs] = [7_000, 9_000];
+      const { store } = deployment.addInstance(timeoutMs);
+      await store.put('a/a', '');
+      let turn = 0;
+      const offered = regions.offer(100, 11, () => store.put(`a/${turn++}`, ''));
+      await deployment.sleep(1_000);
+      const endMs = regions.nowMs + stallMs;
+      for (const member of REGIONS) deployment.simulation.stallDisk(member, stallMs);
+      const inTime = (await offered).filter(({ startMs }) => startMs + timeoutMs > endMs + 3_000);
+      assert.notEqual(inTime.length, 0);
+      assert.equal(inTime.filter(({ error }) => error !== null).length, 0);
+    }));
