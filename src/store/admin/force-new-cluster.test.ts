@@ -6,6 +6,7 @@ import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { skipUnless } from '../../../test/support/tools.ts';
+import { eventually } from '../../../test/support/until.ts';
 import { open } from '../../exports/coterie.ts';
 import { salvage } from '../backup/restore/salvage/salvage.ts';
 import { remove } from '../machine/requests.ts';
@@ -78,7 +79,9 @@ function copyAsKilled(from: string, to: string): void {
 test('a run that is killed right after its jump leaves the earlier revision to the next runs', async (t) => {
   const { root, directory, revision, lostRevision, start } = await withLaggingSurvivor(t);
   const firstCommands = jumpCommands(1_000).map((command) => encodeEnvelope(coreCommandV6, command));
-  await start('c', { cluster: null, kind: { type: 'offline' }, forceNewCluster: true, firstCommands });
+  const { node } = await start('c', { cluster: null, kind: { type: 'offline' }, forceNewCluster: true, firstCommands });
+  const { written } = node.logPositions;
+  await eventually(() => node.logPositions.durable >= written);
   const killed = join(root, 'killed');
   copyAsKilled(directory, killed);
 
