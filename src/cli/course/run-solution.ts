@@ -11,7 +11,7 @@ import type { Arguments } from '../arguments.ts';
 import { EXIT, type ExitCode, UsageError } from '../command.ts';
 import { parseStepTimeout } from '../flags/exec.ts';
 import { printWarning, toJsonLine } from '../output/json.ts';
-import { loopbackEndpoints } from '../processes/fork-node.ts';
+import { reserveEndpoints } from '../processes/reserve-endpoints.ts';
 import type { Terminal } from '../terminal.ts';
 import { SECOND_MS } from '../values/duration.ts';
 import { saveFailureFile } from './failure-files.ts';
@@ -79,12 +79,13 @@ async function buildAndRun(
   // A build blocks the event loop, so until here Ctrl-C must keep its default effect.
   const interrupted = terminal.interrupted();
   using scratch = scratchDirectory('coterie-run-');
+  using reserved = await reserveEndpoints(Object.keys(plan.nodes));
   const deployment = {
     lab,
     plan,
     program: { command: executable.command, cwd, stepTimeoutMs, showsLogs: given.has('logs') },
     directory: scratch,
-    endpoints: await loopbackEndpoints(Object.keys(plan.nodes)),
+    endpoints: reserved.endpoints,
     onLog: (node: string, text: string) => {
       terminal.progress(null);
       for (const line of text.trimEnd().split(/\r?\n/)) terminal.warn(printable(`${node}: ${line}`));

@@ -2,15 +2,6 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Stream } from 'node:stream';
-import type { NodeId } from '../../kernel/address.ts';
-import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
-import { freePorts } from '../../store/admin/ports.ts';
-
-/** Returns a free port on loopback for each node. */
-export async function loopbackEndpoints(nodes: readonly NodeId[]): Promise<Map<NodeId, Endpoint>> {
-  const ports = await freePorts(nodes.length);
-  return new Map(nodes.map((node, index) => [node, { host: '127.0.0.1', port: ports[index] ?? 0 }]));
-}
 
 interface ForkOptions {
   /** Default: the environment of this process. */

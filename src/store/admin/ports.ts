@@ -36,16 +36,3 @@ async function takeUdp(listen: Endpoint): Promise<void> {
   const link = await openUdpLink(listen, () => undefined);
   await link.close();
 }
-
-/** Returns `count` distinct free TCP ports on loopback. */
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  const ports: number[] = [];
-  for (const server of servers) {
-    await once(server.listen({ host: '127.0.0.1', port: 0, exclusive: true }), 'listening');
-    const address = server.address();
-    if (typeof address === 'object' && address !== null) ports.push(address.port);
-  }
-  await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.close(() => resolve()))));
-  return ports;
-}

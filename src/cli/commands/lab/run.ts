@@ -15,8 +15,8 @@ import { withExternalNodes } from '../../modules/external-nodes.ts';
 import { importModule } from '../../modules/import-module.ts';
 import { protocolNamed } from '../../modules/protocol-named.ts';
 import { requireProtocol } from '../../modules/unknown-subject.ts';
-import { loopbackEndpoints } from '../../processes/fork-node.ts';
 import { ProtocolProcesses } from '../../processes/protocol-processes.ts';
+import { reserveEndpoints } from '../../processes/reserve-endpoints.ts';
 import { SECOND_MS } from '../../values/duration.ts';
 
 export const run: Command = {
@@ -50,10 +50,10 @@ Example:
     external.stop(); // each node's process starts its own instance of the program
     const kept = given.text('data');
     const directory = kept === undefined ? await mkdtemp(join(tmpdir(), 'coterie-run-')) : resolve(kept);
-    const endpoints = await loopbackEndpoints([...protocol.nodes.keys()]);
+    using reserved = await reserveEndpoints([...protocol.nodes.keys()]);
     const system = new ProtocolProcesses(
       protocol,
-      { subject, directory, endpoints, exec: external.exec },
+      { subject, directory, endpoints: reserved.endpoints, exec: external.exec },
       terminal,
       given.has('json'),
     );
