@@ -16,30 +16,12 @@ import { Leases } from '../../machine/lease/leases.ts';
 import { put } from '../../machine/requests.ts';
 import { startMember } from '../member/start-member.ts';
 import { enableSharding } from '../served.fixture.ts';
-import { CLOCK_FILE, ClockFile, encodeRecord, LATEST_TIME_FILE } from './clock-file.ts';
+import { passHours, readClockFile } from './clock-file.fixture.ts';
+import { CLOCK_FILE, ClockFile, LATEST_TIME_FILE } from './clock-file.ts';
 
 const newPath = pathsIn(temporaryDirectory());
 const HOUR_MS = 3_600_000;
 const ENTRY = new URL('../../../exports/coterie.ts', import.meta.url);
-
-const readClockFile = (directory: string): string => readFileSync(join(directory, CLOCK_FILE), 'utf8');
-
-/** Has the effect of waiting. */
-function passHours(directory: string, hours: number, changes = {}): void {
-  const latest = join(directory, LATEST_TIME_FILE);
-  if (existsSync(latest))
-    writeFileSync(
-      latest,
-      JSON.stringify({ wallMs: JSON.parse(readFileSync(latest, 'utf8')).wallMs - hours * HOUR_MS }),
-    );
-  const text = readClockFile(directory);
-  if (text === '') return;
-  const record = JSON.parse(text);
-  writeFileSync(
-    join(directory, CLOCK_FILE),
-    encodeRecord({ ...record, originMs: record.originMs - hours * HOUR_MS, ...changes }),
-  );
-}
 
 /** Returns a closed store whose keys `short` and `long` have TTLs of one hour and of ten. */
 async function createStore(): Promise<string> {
