@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { calm } from '../../client/calm.fixture.ts';
+import { KeyMemory } from './key-memory.ts';
 import { Permits } from './permits.ts';
 import { RateLimiters } from './rate-limiter.ts';
 
@@ -107,4 +108,68 @@ test('packing again keeps what was read since, and that a bucket was given up af
     await assert.rejects(failing.takeUnconditionally(1), /no answer/);
     await resume(failing).takeUnconditionally(1);
     assert.equal(await store.count({ prefix: 'limit/' }), 3);
+  }));
+
+/** Returns a function that calls with a new key of 1 MiB. Its limiter shares `memory`, and its store keeps nothing. */
+function scanner(clock, memory) {
+  const store = { clock, commit: async () => ({ succeeded: true, revision: 1 }) };
+  const limiter = new RateLimiters(store, async () => 0, memory).named('scan', { limit: 1, windowMs: 3_600_000 });
+  let count = 0;
+  return () => limiter.take(String(count++).padEnd(2 ** 20, 'x'));
+}
+
+test('a caller with a window of a second loses no permit during a scan', () =>
+  calm(async ({ store }) => {
+    const memory = new KeyMemory(store.clock);
+    const scan = scanner(store.clock, memory);
+    const limiter = new RateLimiters(store, async () => 0, memory).named('api', { limit: 1, windowMs: 1_000 });
+    for (let second = 0; second < 3; second += 1) {
+      assert.equal((await limiter.take('ada')).allowed, true);
+      for (let call = 0; call < 34; call += 1) await scan();
+      await store.clock.wait(1_000);
+    }
+  }));
+
+test('a key with a call waiting is not forgotten', () =>
+  calm(async ({ store }) => {
+    const memory = new KeyMemory(store.clock);
+    const scan = scanner(store.clock, memory);
+    let commits = 0;
+    const commit = async (txn) => {
+      commits += 1;
+      await store.clock.wait(30_000);
+      return store.commit(txn);
+    };
+    const slow = new RateLimiters({ clock: store.clock, commit }, async () => 0, memory);
+    const limiter = slow.named('api', { limit: 5, windowMs: 600_000 });
+    const first = limiter.take('ada');
+    for (let call = 0; call < 34; call += 1) await scan();
+    await store.clock.wait(20_000);
+    const second = limiter.take('ada');
+    assert.equal(commits, 1, 'the second call waits for the first');
+    assert.deepEqual([(await first).remaining, (await second).remaining], [4, 3]);
+  }));
+
+test('a scan through other namespaces forgets the key that was called longest ago, whose permit returns by TTL', () =>
+  calm(async ({ store }) => {
+    const rate = { limit: 1, windowMs: 60_000 };
+    const limiter = store.rateLimiter('api', rate);
+    for (const key of ['recent', 'old']) await limiter.take(key);
+    // A call that the store refuses leaves its key in memory too.
+    const scan = async (first, count) => {
+      for (let index = first; index < first + count; index += 1) {
+        const other = store.namespace(`tenant-${index}/`).rateLimiter('api', rate);
+        await assert.rejects(other.take('x'.repeat(2 ** 21)), { code: 'requestTooLarge' });
+      }
+    };
+    await scan(0, 10);
+    await limiter.take('recent');
+    await scan(10, 10);
+    await store.clock.wait(30_000);
+    const [recent, old] = [await limiter.take('recent'), await limiter.take('old')];
+    assert.deepEqual([recent.allowed, old.allowed], [false, false]);
+    assert.ok(recent.retryAfterMs <= 30_600, `${recent.retryAfterMs} ms`);
+    assert.ok(old.retryAfterMs > 31_000 && old.retryAfterMs < 40_000, `${old.retryAfterMs} ms`);
+    await store.clock.wait(old.retryAfterMs);
+    assert.equal((await limiter.take('old')).allowed, true);
   }));

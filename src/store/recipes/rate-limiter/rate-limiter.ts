@@ -11,6 +11,7 @@ import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { keysRead } from '../../client/kv/results.ts';
 import { asRecipe } from '../../client/kv/transact/bodies.ts';
 import { keyPrefix } from '../names.ts';
+import { type ActiveKey, KeyMemory, type LeaseExpiry, type PackedState } from './key-memory.ts';
 import { Permits, type RateLimit, validRateLimit } from './permits.ts';
 
 export interface RateLimitResult {
@@ -38,41 +39,28 @@ interface Waiter extends PromiseWithResolvers<RateLimitResult> {
   readonly signal: AbortSignal | undefined;
 }
 
-/** When the store will have deleted the keys of a lease, on `clock.now()`. */
-interface LeaseExpiry {
-  readonly lease: bigint;
-  readonly atMs: number;
-}
-
-/** What is kept of a `LimitedKey` between calls. A client may have hundreds of thousands. */
-interface IdleKey {
-  /** The result of `Permits.pack`. */
-  readonly permits: string;
-  readonly expiry: LeaseExpiry | null;
-  /** When the store has normally deleted every bucket in `permits`, on `clock.now()`. */
-  readonly obsoleteAtMs: number;
-}
-
 /** After this many failed compares, a client takes its permits without one. */
 const CONFLICTS_MAX = 2;
 /** A call waits out the margin for clock drift, instead of being denied, if the margin is no longer than this. */
 const MARGIN_WAIT_MS_MAX = 1_000;
 /** Covers the rounding of a lease's remaining time, and the store's delay in deleting its keys. */
 const EXPIRY_DELAY_MS = 2_000;
-const SWEEP_SIZE_MIN = 64;
 
-/** The limits that one client uses. Limiters with the same name and options share their state. */
+/** What the limiters of a client and of all its namespaces share. */
+export type LimiterMemory = KeyMemory<LimitedKey>;
+
+/** The limits that one store or namespace uses. Limiters with the same name and options share their state. */
 export class RateLimiters {
   readonly #store: KeyValueStore;
   readonly #secondsLeft: SecondsLeft;
-  readonly #keys = new Map<string, LimitedKey | IdleKey>();
-  /** The key that fell idle last. It stays unpacked, because a denied caller often calls again at once. */
-  #lastIdleId: string | null = null;
-  #sweepSize = SWEEP_SIZE_MIN;
+  readonly #memory: LimiterMemory;
+  readonly #scope: string;
 
-  constructor(store: KeyValueStore, secondsLeft: SecondsLeft) {
+  constructor(store: KeyValueStore, secondsLeft: SecondsLeft, memory: LimiterMemory = new KeyMemory(store.clock)) {
     this.#store = store;
     this.#secondsLeft = secondsLeft;
+    this.#memory = memory;
+    this.#scope = memory.newScope();
   }
 
   named(name: string, options: RateLimit): RateLimiter {
@@ -91,37 +79,20 @@ export class RateLimiters {
   }
 
   #limitedKey(prefix: string, rate: RateLimit): LimitedKey {
-    const id = `${prefix}${rate.limit}/${rate.windowMs}`;
-    const known = this.#keys.get(id);
-    if (known instanceof LimitedKey) return known;
-    if (known === undefined && this.#keys.size >= this.#sweepSize) this.#sweep();
-    const created = new LimitedKey(this.#store, prefix, rate, this.#secondsLeft, () => this.#onIdle(id));
-    if (known !== undefined) created.resume(known);
-    this.#keys.set(id, created);
-    return created;
-  }
-
-  #onIdle(id: string): void {
-    const previousId = this.#lastIdleId;
-    this.#lastIdleId = id;
-    if (previousId === null || previousId === id) return;
-    const previous = this.#keys.get(previousId);
-    if (previous instanceof LimitedKey && !previous.isServing) this.#keys.set(previousId, previous.pack());
-  }
-
-  #sweep(): void {
-    const nowMs = this.#store.clock.now();
-    for (const [id, key] of this.#keys)
-      if (!(key instanceof LimitedKey) && nowMs > key.obsoleteAtMs) this.#keys.delete(id);
-    this.#sweepSize = Math.max(SWEEP_SIZE_MIN, 2 * this.#keys.size);
+    const id = `${this.#scope}${prefix}${rate.limit}/${rate.windowMs}`;
+    return this.#memory.activate(id, (packed) => {
+      const created = new LimitedKey(this.#store, prefix, rate, this.#secondsLeft, () => this.#memory.onIdle(id));
+      if (packed !== null) created.resume(packed);
+      return created;
+    });
   }
 }
 
 /**
  * Serves the calls for one key in arrival order. Calls that arrive during a request share the next one. Between calls,
- * an `IdleKey` can take its place.
+ * its `PackedState` can take its place.
  */
-class LimitedKey {
+class LimitedKey implements ActiveKey {
   readonly #store: KeyValueStore;
   readonly #rate: RateLimit;
   readonly #permits: Permits;
@@ -144,12 +115,12 @@ class LimitedKey {
     return this.#isServing;
   }
 
-  pack(): IdleKey {
-    const obsoleteAtMs = this.#store.clock.now() + 2 * (this.#rate.windowMs + EXPIRY_DELAY_MS);
-    return { permits: this.#permits.pack(), expiry: this.#expiry, obsoleteAtMs };
+  pack(): PackedState {
+    const usefulForMs = 2 * (this.#rate.windowMs + EXPIRY_DELAY_MS);
+    return { permits: this.#permits.pack(), expiry: this.#expiry, usefulForMs };
   }
 
-  resume({ permits, expiry }: IdleKey): void {
+  resume({ permits, expiry }: PackedState): void {
     this.#permits.unpack(permits);
     this.#expiry = expiry;
   }

@@ -1,0 +1,153 @@
+/**
+ * What one client remembers of its rate limiters' keys, in a bounded amount of memory.
+ *
+ * The store has all permits, so forgetting a key never grants too many. It only loses their age: they then return when
+ * their TTL ends, which is a little later. The idle keys are in a list, least recently used first. While they exceed
+ * `IDLE_BYTES_MAX`, the first is forgotten, once it has been idle for `IDLE_MS_MIN`. That protects the keys with a short
+ * window, for which a TTL is too coarse.
+ */
+
+import type { Clock } from '../../client/kv/clock.ts';
+
+/** When the store will have deleted the keys of a lease, on `clock.now()`. */
+export interface LeaseExpiry {
+  readonly lease: bigint;
+  readonly atMs: number;
+}
+
+/** What is kept of a key between calls. */
+export interface PackedState {
+  /** The result of `Permits.pack`. */
+  readonly permits: string;
+  readonly expiry: LeaseExpiry | null;
+  /** Time after which the store has normally deleted every bucket in `permits`. */
+  readonly usefulForMs: number;
+}
+
+export interface ActiveKey {
+  /** Whether a call is waiting. */
+  readonly isServing: boolean;
+  pack(): PackedState;
+}
+
+interface IdleKey extends PackedState {
+  readonly id: string;
+  /** On `clock.now()`. */
+  readonly idleSinceMs: number;
+  older: IdleKey | null;
+  newer: IdleKey | null;
+}
+
+/** The budget is 32 MiB. The rest of it is for the key that stays unpacked. */
+const IDLE_BYTES_MAX = 31.5 * 2 ** 20;
+const IDLE_MS_MIN = 10_000;
+/** Heap that an `IdleKey` and its slot in a map take, without the characters. `memory.test.ts` checks these sizes. */
+const KEY_OVERHEAD_BYTES = 270;
+const EXPIRY_BYTES = 80;
+/** Minimum delay of the timer that forgets the excess if no further call does. */
+const TRIM_DELAY_MS_MIN = 1_000;
+const SWEEP_INTERVAL_KEYS_MIN = 64;
+
+export class KeyMemory<Key extends ActiveKey> {
+  readonly #clock: Clock;
+  /** The keys that have a call waiting, and that of `#lastIdleId`. */
+  readonly #active = new Map<string, Key>();
+  readonly #idle = new Map<string, IdleKey>();
+  #oldest: IdleKey | null = null;
+  #newest: IdleKey | null = null;
+  /** Size of the idle keys. */
+  #bytes = 0;
+  /** The key that fell idle last. It stays unpacked, because a denied caller often calls again at once. */
+  #lastIdleId: string | null = null;
+  /** Number of new keys until the next sweep. */
+  #keysUntilSweep = SWEEP_INTERVAL_KEYS_MIN;
+  #isTrimScheduled = false;
+  #scopeCount = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Returns a prefix for ids, which keeps the keys of one namespace apart from those of the others. */
+  newScope(): string {
+    this.#scopeCount += 1;
+    return `${this.#scopeCount}/`;
+  }
+
+  /**
+   * Returns the key for a call. Call `onIdle` when it has served its calls.
+   * @param id  only ASCII, so that each character takes one byte
+   * @param create  gets null if the key is new or forgotten
+   */
+  activate(id: string, create: (packed: PackedState | null) => Key): Key {
+    const active = this.#active.get(id);
+    if (active !== undefined) return active;
+    const idle = this.#idle.get(id) ?? null;
+    if (idle === null) this.#sweepIfDue();
+    else this.#remove(idle);
+    const created = create(idle);
+    this.#active.set(id, created);
+    return created;
+  }
+
+  onIdle(id: string): void {
+    const previousId = this.#lastIdleId;
+    this.#lastIdleId = id;
+    if (previousId === null || previousId === id) return;
+    const previous = this.#active.get(previousId);
+    if (previous === undefined || previous.isServing) return;
+    this.#active.delete(previousId);
+    this.#append(previousId, previous.pack());
+    this.#trim();
+  }
+
+  #trim(): void {
+    while (this.#oldest !== null && this.#bytes > IDLE_BYTES_MAX) {
+      const protectedMs = this.#oldest.idleSinceMs + IDLE_MS_MIN - this.#clock.now();
+      if (protectedMs > 0) return this.#trimAfter(Math.max(protectedMs, TRIM_DELAY_MS_MIN));
+      this.#remove(this.#oldest);
+    }
+  }
+
+  #trimAfter(delayMs: number): void {
+    if (this.#isTrimScheduled) return;
+    this.#isTrimScheduled = true;
+    this.#clock.after(delayMs, () => {
+      this.#isTrimScheduled = false;
+      this.#trim();
+    });
+  }
+
+  /** Drops the keys whose buckets are gone, so that they do not displace keys with a longer window. */
+  #sweepIfDue(): void {
+    this.#keysUntilSweep -= 1;
+    if (this.#keysUntilSweep > 0) return;
+    const nowMs = this.#clock.now();
+    for (const key of this.#idle.values()) if (nowMs > key.idleSinceMs + key.usefulForMs) this.#remove(key);
+    this.#keysUntilSweep = Math.max(SWEEP_INTERVAL_KEYS_MIN, this.#idle.size);
+  }
+
+  #append(id: string, { permits, expiry, usefulForMs }: PackedState): void {
+    const older = this.#newest;
+    const key: IdleKey = { id, permits, expiry, usefulForMs, idleSinceMs: this.#clock.now(), older, newer: null };
+    if (older === null) this.#oldest = key;
+    else older.newer = key;
+    this.#newest = key;
+    this.#idle.set(id, key);
+    this.#bytes += sizeOf(key);
+  }
+
+  #remove(key: IdleKey): void {
+    const { older, newer } = key;
+    if (older === null) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === null) this.#newest = older;
+    else newer.older = older;
+    this.#idle.delete(key.id);
+    this.#bytes -= sizeOf(key);
+  }
+}
+
+function sizeOf({ id, permits, expiry }: IdleKey): number {
+  return KEY_OVERHEAD_BYTES + id.length + permits.length + (expiry === null ? 0 : EXPIRY_BYTES);
+}
