@@ -35,8 +35,8 @@ export const KEPT_OBJECTS: readonly RegExp[] = [
   /^(UsedLeases\.keys|CoreMachine\.state)$/,
   // The leases of keys with a TTL, until they expire.
   /^(Leases\.(granted|checkpointed)|LeaseTimers\.timers|SharedLeases\.#(leases|further))$/,
-  // The permits of a rate limiter's keys. Those older than two windows go whenever the number of keys has doubled.
-  /^RateLimiters\.#keys$/,
+  // The permits of a rate limiter's keys, up to 32 MiB. Those older than two windows go as new keys come.
+  /^KeyMemory\.#(active|idle|oldest|newest)$/,
   // The last 1,000 closed namespaces, and 1,000 prefixes of collections.
   /^UsedPrefixes\.#(views|closed|namespaces)$/,
   // The samples for the console's charts, and the last metrics of a limited number of queues.

@@ -36,8 +36,9 @@ import {
 } from '../recipes/lock/lock.ts';
 import { type Queue, type QueueOptions, StoredQueue } from '../recipes/queue/queue.ts';
 import type { Worker } from '../recipes/queue/worker/worker.ts';
+import { KeyMemory } from '../recipes/rate-limiter/key-memory.ts';
 import type { RateLimit } from '../recipes/rate-limiter/permits.ts';
-import { type RateLimiter, RateLimiters } from '../recipes/rate-limiter/rate-limiter.ts';
+import { type LimiterMemory, type RateLimiter, RateLimiters } from '../recipes/rate-limiter/rate-limiter.ts';
 import type { StandardSchema } from '../recipes/standard-schema.ts';
 import { StoredTopic, type Topic, type TopicOptions } from '../recipes/topic/topic.ts';
 import { type ClearOptions, clearNamespace } from './namespaces/clear.ts';
@@ -54,11 +55,12 @@ interface Shared {
   readonly namespaces: OpenNamespaces<BackedStore>;
   readonly prefixes: UsedPrefixes;
   readonly collections: CollectionCaches;
+  readonly limiterMemory: LimiterMemory;
 }
 
 /** Implements `Store` by adding namespaces, the recipes and backups to the key-value client. */
 export class BackedStore extends BackedKeyValueStore implements Store {
-  readonly #rateLimiters = new RateLimiters(this, (id) => this.secondsLeft(id));
+  readonly #rateLimiters: RateLimiters;
   readonly #shared: Shared;
   /** Null until the first backup. */
   #backups: Backups | null = null;
@@ -72,7 +74,9 @@ export class BackedStore extends BackedKeyValueStore implements Store {
       namespaces: new OpenNamespaces(),
       prefixes: new UsedPrefixes(),
       collections: new CollectionCaches(),
+      limiterMemory: new KeyMemory(backend.clock),
     };
+    this.#rateLimiters = new RateLimiters(this, (id) => this.secondsLeft(id), this.#shared.limiterMemory);
   }
 
   /** The whole prefix of a namespace, or no bytes for a store. It is not part of `Store`. */
