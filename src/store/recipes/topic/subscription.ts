@@ -9,14 +9,12 @@
 
 import { isWaiter } from '../../api/lock-keys.ts';
 import { type Change, REPORTS_START, type WatchProgress } from '../../client/kv/change.ts';
-import { RefusedError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
-import { op, type ReadShape } from '../../client/kv/operations.ts';
-import { keysRead } from '../../client/kv/results.ts';
 import { WatchCompactedError } from '../../client/kv/watch-position.ts';
 import type { WatchStart } from '../../client/kv/watch-start.ts';
-import { comparePositions, isAfter } from './positions.ts';
+import { Backlog } from './backlog.ts';
+import { isAfter } from './positions.ts';
 
 /** A part of a topic in which messages may have expired before a subscriber received them. */
 export interface PossibleGap {
@@ -36,8 +34,6 @@ export interface SubscriptionOptions {
   readonly progressIntervalMs: number | undefined;
   readonly signal: AbortSignal;
 }
-
-const PAGE_SIZE = 128;
 
 export class Subscription {
   readonly #store: KeyValueStore;
@@ -97,51 +93,21 @@ export class Subscription {
     return this.#store.watch(this.#keys, options);
   }
 
-  /** Yields the messages that remained at `oldest`. If that revision is compacted too, it reads the latest state. */
+  /** Yields the messages that remained at `oldest`. */
   async *#catchUp(oldest: number, start: number): AsyncGenerator<KeyValue> {
-    let revision = oldest;
+    const backlog = new Backlog(this.#store, this.#keys.prefix, oldest, this.#signal);
     let isReported = false;
-    for (;;) {
-      const page = await this.#page(revision);
-      if (page === null) {
-        revision = (await this.#store.commit({ success: [op.count(this.#keys.prefix)] }, { signal: this.#signal }))
-          .revision;
-        isReported = false;
-        continue;
-      }
-      const { kvs, last, hasOlderMessage } = page;
+    for await (const { kvs, last } of backlog.pages(this.#next)) {
       const unexplained = last - this.#next + 1 - new Set(kvs.map((kv) => kv.createRevision)).size;
-      // Before the last page, the second unexplained revision may be yet to come.
-      if (!isReported && unexplained > (last === revision ? 1 : 0)) {
+      // The revision that deleted a message may be in a later page, or after `oldest` if the backlog was read later.
+      const hasSeenAllRevisions = last === oldest && !backlog.isOvertaken;
+      if (!isReported && unexplained > (hasSeenAllRevisions ? 1 : 0)) {
         isReported = true;
-        await this.#onPossibleGap({ after: Math.max(start, this.#next - 1), through: revision, hasOlderMessage });
+        const hasOlderMessage = backlog.oldestMessage <= this.#next;
+        await this.#onPossibleGap({ after: Math.max(start, this.#next - 1), through: oldest, hasOlderMessage });
       }
       yield* kvs;
       this.#next = last + 1;
-      if (last === revision) return;
-    }
-  }
-
-  /** Reads all messages from `#next` to some revision `last`. Returns null if `revision` is compacted. */
-  async #page(revision: number): Promise<{ kvs: KeyValue[]; last: number; hasOlderMessage: boolean } | null> {
-    const read = async (shape: ReadShape): Promise<readonly KeyValue[]> => {
-      const success = [op.get(this.#keys, { ...shape, revision })];
-      return keysRead((await this.#store.commit({ success }, { signal: this.#signal })).results[0]);
-    };
-    try {
-      let kvs = await read({ sortBy: 'create', minCreateRevision: this.#next, limit: PAGE_SIZE });
-      const last = kvs[PAGE_SIZE - 1]?.createRevision ?? revision;
-      if (kvs.length === PAGE_SIZE) {
-        // The limit may have cut off some messages of the last transaction.
-        const rest = await read({ minCreateRevision: last, maxCreateRevision: last });
-        kvs = [...kvs.filter((kv) => kv.createRevision < last), ...rest];
-      }
-      const older = await read({ maxCreateRevision: this.#next, limit: 1, keysOnly: true });
-      const hasOlderMessage = older.some((kv) => !isWaiter(kv));
-      return { kvs: kvs.toSorted(comparePositions), last, hasOlderMessage };
-    } catch (error) {
-      if (error instanceof RefusedError && error.code === 'compacted') return null;
-      throw error;
     }
   }
 }
