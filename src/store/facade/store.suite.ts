@@ -8,6 +8,7 @@ import { additionSuite } from '../client/kv/transact/addition.suite.ts';
 import { largeTransactionsSuite } from '../client/kv/transact/large-transactions.suite.ts';
 import { outsideCallsSuite } from '../client/kv/transact/outside-calls.suite.ts';
 import { watchCursorsSuite } from '../client/kv/watch-cursors.suite.ts';
+import { watchPreviousSuite } from '../client/kv/watch-previous.suite.ts';
 import { tenantsSuite } from './namespaces/tenants.suite.ts';
 
 /** Gives an empty store of its own, and takes it down again. */
@@ -33,6 +34,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
 
     keysSuite(() => store);
     watchCursorsSuite(() => store);
+    watchPreviousSuite(() => store);
     additionSuite(() => store);
     largeTransactionsSuite(() => store);
     outsideCallsSuite(() => store);

@@ -68,7 +68,7 @@ Example:
 function withFlagName(error: unknown): unknown {
   if (!(error instanceof WatchCompactedError)) return error;
   const problem = `the watch needs revision ${error.nextRevision}, but history before revision ${error.oldestRevision} is compacted`;
-  const advice = 'read the current keys and watch from their revision, or pass --initial';
+  const advice = 'read the current keys and watch from their revision plus one, or pass --initial';
   const failure = new CommandFailure(`${refuse('compacted').message}: ${problem}; ${advice}`, { cause: error });
   return Object.assign(failure, { code: error.code });
 }

@@ -19,7 +19,10 @@ export interface WatchOptions extends CallOptions {
    * Default, and for null or '': start as the other options say.
    */
   readonly after?: string | null | undefined;
-  /** Includes the key's previous value in each change, unless that value has been compacted. Default: false. */
+  /**
+   * Includes the key's previous value in each change. If that value is compacted, the watch rejects with `compacted`.
+   * With `initial` it reads the keys again instead, as long as they take less than about 8 MiB. Default: false.
+   */
   readonly previous?: boolean | undefined;
 }
 
@@ -44,6 +47,9 @@ export const DELETES_ONLY: unique symbol = Symbol('deletesOnly');
 
 /** An option of our own watches, which makes the first progress item come even if the store is still before `revision`. */
 export const REPORTS_START: unique symbol = Symbol('reportsStart');
+
+/** An option of our own watches, which is like `previous`, but leaves out the values that are compacted. */
+export const WANTS_PREVIOUS: unique symbol = Symbol('wantsPrevious');
 
 /** An option of our own watches, which makes `hasMore` work for their changes. */
 export const MARKS_BATCHES: unique symbol = Symbol('marksBatches');
@@ -75,6 +81,6 @@ export type Change = {
    * from a watch has it.
    */
   readonly cursor?: string;
-  /** The key before the change. Null if it did not exist, was compacted, or the `previous` option was not set. */
+  /** The key before the change. Null if it did not exist, for the initial keys, and without the `previous` option. */
   readonly previous: KeyValue | null;
 } & ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });

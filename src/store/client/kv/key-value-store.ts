@@ -73,8 +73,9 @@ export interface KeyValueStore {
    * Streams the changes to the selected keys, each exactly once and in revision order. The watch starts at this
    * call, and resumes where it left off after a disconnect or failover. To end it, break out of the loop, abort the
    * signal or call the iterator's `return()`. To resume after a restart, pass the last change's `cursor` as `after`.
-   * @throws RefusedError `compacted`, if the next change has been compacted. Read the current state and watch from its
-   *   revision, or pass `initial: true`, which does so automatically unless the watch has `after`.
+   * @throws RefusedError `compacted`, if the next change has been compacted, or with `previous` the value that it
+   *   replaced. Read the current state and watch from its revision plus one, or pass `initial: true`, which does so
+   *   automatically unless the watch has `after`.
    *
    * @example
    * ```ts

@@ -28,10 +28,15 @@ export class WatchCompactedError extends RefusedError {
   /** Oldest revision that can still be read. */
   readonly oldestRevision: number;
 
-  constructor(next: number, oldest: number) {
+  /** @param lost  `previous` if revision `next` may still be there, but not the values that it has replaced */
+  constructor(next: number, oldest: number, lost: 'events' | 'previous' = 'events') {
     const { code, message } = refuse('compacted');
-    const advice = `the watch needs revision ${next}, but history before revision ${oldest} is compacted; read the current keys and watch from their revision, or pass \`initial: true\``;
-    super(code, `${message}: ${advice}. ${CLOSED_STORE_ADVICE}`);
+    const problem =
+      lost === 'events'
+        ? `the watch needs revision ${next}, but history before revision ${oldest} is compacted`
+        : `the watch needs the previous values of revision ${next}, but they are compacted`;
+    const remedy = 'read the current keys and watch from their revision plus one, or start again with `initial: true`';
+    super(code, `${message}: ${problem}; ${remedy}. ${CLOSED_STORE_ADVICE}`);
     this.nextRevision = next;
     this.oldestRevision = oldest;
   }
@@ -52,6 +57,10 @@ export class WatchPosition {
 
   get checkpoint(): Checkpoint {
     return this.#checkpoint;
+  }
+
+  get repeats(): number {
+    return this.#repeats;
   }
 
   enter(phase: Checkpoint['phase'], revision: number): void {

@@ -3,7 +3,14 @@
 import { compareBytes } from '../../api/byte-string.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Bytes, toText } from './bytes.ts';
-import { DELETES_ONLY, MARKS_BATCHES, REPORTS_START, WATCH_OPTIONS, type WatchProgressOptions } from './change.ts';
+import {
+  DELETES_ONLY,
+  MARKS_BATCHES,
+  REPORTS_START,
+  WANTS_PREVIOUS,
+  WATCH_OPTIONS,
+  type WatchProgressOptions,
+} from './change.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { positive, wholeNumber } from './operations.ts';
 import { checkOptions } from './options/check-options.ts';
@@ -17,7 +24,8 @@ export interface WatchSpec {
   readonly start: Checkpoint;
   /** Whether `start` comes from a cursor. */
   readonly isResumed: boolean;
-  readonly previous: boolean;
+  /** `required` never delivers an update or a delete without its previous value, and `wanted` does. */
+  readonly previous: 'none' | 'wanted' | 'required';
   readonly deletesOnly: boolean;
   readonly marksBatches: boolean;
   readonly reportsStart: boolean;
@@ -26,7 +34,9 @@ export interface WatchSpec {
   readonly cursors: CursorCodec;
 }
 
-type InternalOptions = Partial<Record<typeof DELETES_ONLY | typeof MARKS_BATCHES | typeof REPORTS_START, boolean>>;
+type InternalOptions = Partial<
+  Record<typeof DELETES_ONLY | typeof MARKS_BATCHES | typeof REPORTS_START | typeof WANTS_PREVIOUS, boolean>
+>;
 
 export function toWatchSpec(
   store: object,
@@ -39,6 +49,7 @@ export function toWatchSpec(
     [DELETES_ONLY]: deletesOnly = false,
     [MARKS_BATCHES]: marksBatches = false,
     [REPORTS_START]: reportsStart = false,
+    [WANTS_PREVIOUS]: wantsPrevious = false,
   } = options;
   const range = toKeyRange(keys);
   const revision = wholeNumber(options.revision, 'revision');
@@ -62,7 +73,7 @@ export function toWatchSpec(
     range,
     start,
     isResumed: after !== null,
-    previous,
+    previous: previous ? 'required' : wantsPrevious ? 'wanted' : 'none',
     deletesOnly,
     marksBatches,
     reportsStart,

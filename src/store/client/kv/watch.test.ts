@@ -5,6 +5,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { eventually } from '../../../../test/support/until.ts';
 import { op, open, UnavailableError } from '../../../exports/coterie.ts';
+import { WatchResponse } from '../../api/watch_pb.ts';
 import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
 import { BackedStore } from '../../facade/backed-store.ts';
 import { outliving } from '../../recipes/embedded.fixture.ts';
@@ -171,6 +172,21 @@ test('a watch rejects instead of skipping changes if its revision has lost event
   const [, { cursor }] = await take(store.watch(ALL, { revision: 1 }), 2);
   for (lost = 1; lost <= 4; lost += 1)
     await assert.rejects(take(store.watch(ALL, { after: cursor }), 1), { code: 'compacted' });
+});
+
+test('a watch goes on if a member reports a compaction that its reported progress has passed', async () => {
+  let compactRevision = 0;
+  await using store = await openRelayed(function* (response) {
+    if (compactRevision > 0) return yield response;
+    compactRevision = response.revision + 1;
+    yield response;
+    yield WatchResponse.of({ canceled: true, compactRevision });
+  });
+  await store.put('a', '');
+  const changes = take(store.watch(ALL, { revision: 1 }), 2);
+  await eventually(() => compactRevision > 0);
+  await store.put('b', '');
+  assert.deepEqual(keysOf(await changes), ['a', 'b']);
 });
 
 test('an idle initial watch does not keep the values that it has delivered', async () => {

@@ -1,3 +1,4 @@
+import { assert } from '../../../kernel/assert.ts';
 import { compareBytes, fromByteString, toByteString } from '../../api/byte-string.ts';
 import { RangeRequest } from '../../api/kv_pb.ts';
 import { refuse } from '../../api/refusal.ts';
@@ -9,12 +10,14 @@ import { type Change, HAS_MORE, type WatchOptions, type WatchProgress } from './
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
+import { KnownKeys, keptValue, revisionOf } from './known-keys.ts';
 import { toKeyValue } from './results.ts';
 import { type Selection, toSelection } from './selection.ts';
 import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
 import { type WithCursor, withCursor } from './watch-cursor.ts';
 import { type Checkpoint, CLOSED_STORE_ADVICE, WatchCompactedError, WatchPosition } from './watch-position.ts';
+import { revisionWithoutPrevious } from './watch-previous.ts';
 import { ProgressSchedule } from './watch-progress.ts';
 import type { WatchSpec } from './watch-spec.ts';
 import { currentRevision, type WatchStart } from './watch-start.ts';
@@ -53,11 +56,8 @@ class ChangeStream {
   readonly #spec: WatchSpec;
   readonly #signal: AbortSignal;
   readonly #position: WatchPosition;
-  /**
-   * The mod revision of each key that exists as far as the caller knows, by the key as a byte string. A reread delivers
-   * the differences from this. Null if the watch ends at a compaction instead.
-   */
-  readonly #known: Map<string, number> | null;
+  /** Null if the watch ends at a compaction, instead of reading the keys again. */
+  #known: KnownKeys | null;
   /** Null if the watch yields only changes. */
   readonly #progress: ProgressSchedule | null = null;
   readonly #start: WatchStart | null;
@@ -70,7 +70,8 @@ class ChangeStream {
     this.#start = start;
     this.#signal = signal;
     this.#position = new WatchPosition(spec.start);
-    this.#known = spec.start.phase === 'initial' && !spec.isResumed ? new Map() : null;
+    this.#known =
+      spec.start.phase === 'initial' && !spec.isResumed ? new KnownKeys(spec.previous === 'required') : null;
     if (spec.progressIntervalMs === null) return;
     const knownRevision = spec.start.phase === 'events' && !spec.reportsStart ? spec.start.revision : 0;
     const progress = new ProgressSchedule(store.clock, spec.progressIntervalMs, knownRevision);
@@ -114,21 +115,24 @@ class ChangeStream {
   async *#readKeys(): AsyncGenerator<WithCursor<Change>, void> {
     const start = this.#position.beginStream();
     for await (const kv of this.#keysAt(start))
-      if (this.#position.passKey(kv.key)) yield this.#toChange(kv.key, existing(kv));
+      if (this.#position.passKey(kv.key)) yield this.#toChange(kv.key, existing(kv, null));
     this.#position.enter('events', start.revision);
   }
 
   /** After an interruption it starts again at the first key, and `#known` keeps it from repeating a change. */
   async *#rereadKeys(): AsyncGenerator<WithCursor<Change>, void> {
     const start = this.#position.beginStream();
-    const unseen = new Map(this.#known);
+    assert(this.#known !== null, 'a watch that rereads must know its keys');
+    const unseen = this.#known.copy();
     for await (const kv of this.#keysAt(start)) {
       const key = toByteString(kv.key);
-      if (unseen.get(key) !== kv.modRevision) yield this.#toChange(kv.key, existing(kv));
+      const known = unseen.get(key);
+      if (revisionOf(known) !== kv.modRevision) yield this.#toChange(kv.key, existing(kv, keptValue(known)));
       unseen.delete(key);
     }
-    const deleted: ChangeFields = { type: 'delete', revision: start.revision - 1, kv: null, previous: null };
-    for (const key of unseen.keys()) yield this.#toChange(fromByteString(key), deleted);
+    const deleted = { type: 'delete', revision: start.revision - 1, kv: null } as const;
+    for (const [key, known] of unseen)
+      yield this.#toChange(fromByteString(key), { ...deleted, previous: keptValue(known) });
     this.#position.enter('events', start.revision);
   }
 
@@ -140,7 +144,7 @@ class ChangeStream {
     const { range, previous, deletesOnly } = this.#spec;
     const request = WatchCreate.of({
       ...range,
-      previous,
+      previous: previous !== 'none',
       filters: deletesOnly ? ['noPut'] : [],
       startRevision: this.#position.beginStream().revision,
       progressNotify: true,
@@ -154,12 +158,17 @@ class ChangeStream {
     const position = this.#position;
     const { events, fragment, compactRevision } = response;
     this.#backoffMs = BACKOFF_MS_MIN;
-    if (compactRevision > 0) throw new WatchCompactedError(position.checkpoint.revision, compactRevision);
+    if (compactRevision > position.checkpoint.revision)
+      throw new WatchCompactedError(position.checkpoint.revision, compactRevision);
+    // After loading a snapshot, etcd and earlier releases forget the progress that they have reported for an idle watch.
+    if (compactRevision > 0) throw new UnavailableError('the member has lost the position of the watch');
     if (response.canceled) throw new InvalidArgumentError(`the server cancelled the watch: ${response.cancelReason}`);
+    const incomplete = this.#spec.previous === 'required' ? revisionWithoutPrevious(events, position.repeats) : null;
     let passed = 0;
     for (const event of events) {
       if (event.kv === null) throw new Error('the watch failed: the server sent a malformed event that has no key');
       const { key, modRevision: revision } = event.kv;
+      if (revision === incomplete) throw new WatchCompactedError(revision, revision, 'previous');
       passed += 1;
       const isLast = passed === events.length ? !fragment : events[passed]?.kv?.modRevision !== revision;
       if (!position.passEvent(revision, key, isLast)) continue;
@@ -180,8 +189,9 @@ class ChangeStream {
   }
 
   #toChange(key: Uint8Array, fields: ChangeFields): WithCursor<Change> {
-    if (fields.type === 'put') this.#known?.set(toByteString(key), fields.revision);
-    else this.#known?.delete(toByteString(key));
+    this.#known?.record(toByteString(key), fields.kv);
+    // A reread that has begun must be able to start again.
+    if (this.#known?.isTooLarge && this.#position.checkpoint.phase !== 'reread') this.#known = null;
     const { cursors } = this.#spec;
     const { checkpoint } = this.#position;
     return withCursor(createChange(key, fields), () => cursors.encode(checkpoint));
@@ -239,7 +249,10 @@ function cannotResume(): RefusedError {
   const remedy =
     'discard what it has delivered, and watch with `initial: true` and without "after". ' +
     `To keep the cursor of quiet keys usable, pass "progressIntervalMs". ${CLOSED_STORE_ADVICE}`;
-  return new RefusedError(code, `${message}: a resumed watch cannot know what was deleted meanwhile; ${remedy}`);
+  return new RefusedError(
+    code,
+    `${message}: a resumed watch cannot know what was deleted or overwritten meanwhile; ${remedy}`,
+  );
 }
 
 /**
@@ -282,8 +295,8 @@ function lastCompleteRevision({ events, created, revision }: WatchResponse): num
 type ChangeFields = Pick<Change, 'revision' | 'previous'> &
   ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });
 
-function existing(kv: KeyValue): ChangeFields {
-  return { type: 'put', revision: kv.modRevision, kv, previous: null };
+function existing(kv: KeyValue, previous: KeyValue | null): ChangeFields {
+  return { type: 'put', revision: kv.modRevision, kv, previous };
 }
 
 /** Creates a change whose JSON form encodes the key as `KeyValue.toJSON` does. */
