@@ -66,6 +66,19 @@ test('a watch goes on at the compacted revision, deletions included, and not bel
   assert.deepEqual(revisionsOf(machine, there), [12]);
 });
 
+test('an idle watch goes on after a snapshot that has compacted only revisions which the watch has passed', () => {
+  const machine = machineOf(1);
+  const [idle, lagging] = ['quiet', 'k'].map((key) =>
+    machine.openWatch(WatchCreate.of({ key: Buffer.from(key) }), () => {}),
+  );
+  for (let n = 0; n < 10; n += 1) execute(machine, put(Buffer.from('k'), Buffer.from('')));
+  execute(machine, compact(10));
+  while (!machine.reload());
+  execute(machine, put(Buffer.from('quiet'), Buffer.from('')));
+  assert.deepEqual(revisionsOf(machine, idle), [13]);
+  assert.equal(revisionsOf(machine, lagging), 'compacted at 10');
+});
+
 test('a watch sees a deletion once it is whole, whether it kept up, fell behind, or began in the middle of it', () => {
   const machine = new StoreMachine(new MemoryStorage());
   for (let n = 0; n < 3_000; n += 1) execute(machine, put(Buffer.from(`k${n}`), Buffer.from('')));

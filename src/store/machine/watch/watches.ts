@@ -150,9 +150,16 @@ export class Watches {
     this.touched.add(watch);
   }
 
-  /** The store has loaded a snapshot, so every watch must read the skipped revisions from history. */
-  onReload(): void {
-    for (const watch of this.all) watch.buffer = null;
+  /**
+   * The store has loaded a snapshot, so every watch must read the skipped revisions from history. An idle watch must not
+   * need the earlier ones, which may be compacted.
+   * @param through  the last revision whose changes have reached the buffers
+   */
+  onReload(through: number): void {
+    for (const watch of this.all) {
+      if (watch.isCaughtUp) advance(watch, through, []);
+      watch.buffer = null;
+    }
     this.wakeAll();
   }
 
