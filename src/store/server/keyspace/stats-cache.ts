@@ -55,6 +55,12 @@ export class StatsCache implements KeyspaceStats {
     return { revision, compactRevision: compacted, ...this.#totals };
   }
 
+  /** Returns the highest revision that this member has heard of or executed. It sends no message. */
+  highestKnownRevision(): number {
+    this.#readLocalReplicas();
+    return this.stats().revision;
+  }
+
   /** Without word from the sequencer, only the local replicas know how far the store has got. */
   #readLocalReplicas(): void {
     for (const name of this.#node.processes)

@@ -34,6 +34,7 @@ const NEVER = Number.POSITIVE_INFINITY;
  * It doubles after each timeout, because a shard may be slow.
  */
 const HISTORY_TIMEOUT_MS = 1_000;
+const POSITION_TIMEOUT_MS = 10_000;
 /** Limits the memory of the batches in flight, when many watchers become unsynced at once. */
 const HISTORY_READS_MAX = 16;
 
@@ -54,8 +55,9 @@ const HISTORY_READS_MAX = 16;
  * unsynced, and reads history until it has caught up. After a split or merge, the feeds of the new shards continue where
  * the old feeds stopped.
  *
- * Periodic progress reports the revision of the watched groups, which may lag the store's. While a new replica is
- * copied to this node, its group's events come late: usually by one retry timeout, and by seconds on a slow link.
+ * Periodic progress reports the revision of the watched groups, which may lag the store's. `advanceIdleFeeds` limits that
+ * lag, so that a watch of an idle shard can still resume after a compaction. While a new replica is copied to this node,
+ * its group's events come late: usually by one retry timeout, and by seconds on a slow link.
  *
  * Each watch is also registered with the core's state machine, which counts it and wakes it when permissions change.
  * `watch.arrived` is null while the watch has something to read.
@@ -72,6 +74,8 @@ export class ShardedWatches {
   private map: StoreMap = NO_MAP;
   /** A revision that the sequencer is known to have reached. No feed is beyond it. */
   private knownRevision = 0;
+  /** The store's revision and compaction revision at the last call of `advanceIdleFeeds`. */
+  private checked = { revision: 0, compacted: -1 };
   private historyReads = 0;
   /** Reads that wait for a history read to end. */
   private readonly queued: Set<() => void> = new Set();
@@ -191,6 +195,30 @@ export class ShardedWatches {
   }
 
   // -------------------------------------------------------------------------------------------------------- feeds
+
+  /**
+   * Called periodically. Asks the shards whose feeds have not reached the revision of the previous call for their
+   * progress. So an idle shard is woken only while other shards are written.
+   * @param revision  the highest revision that this node knows
+   */
+  advanceIdleFeeds(revision: number): void {
+    const { checked } = this;
+    const { compacted } = this.core.state;
+    this.checked = { revision, compacted };
+    if (this.feeds.size === 0) return;
+    this.knownRevision = Math.max(this.knownRevision, revision);
+    this.advanceFeedsBelow(checked.revision);
+    if (compacted === checked.compacted) return;
+    // A node that has no replica of a busy shard, and routes no request, learns of writes only by their compaction.
+    this.run<SequencerReply>({ type: 'position' }, POSITION_TIMEOUT_MS, (now) => {
+      if (now !== null) this.advanceFeedsBelow(now.position);
+    });
+  }
+
+  private advanceFeedsBelow(revision: number): void {
+    this.knownRevision = Math.max(this.knownRevision, revision);
+    for (const feed of this.feeds.values()) if (feed.through < revision) this.requestProgress(feed);
+  }
 
   /**
    * Replaces the feed's long poll with a query that returns once the shard has caught up with the latest known
