@@ -123,7 +123,8 @@ export class KeyMemory<Key extends ActiveKey> {
     this.#keysUntilSweep -= 1;
     if (this.#keysUntilSweep > 0) return;
     const nowMs = this.#clock.now();
-    for (const key of this.#idle.values()) if (nowMs > key.idleSinceMs + key.usefulForMs) this.#remove(key);
+    for (const key of this.#idle.values())
+      if (nowMs > key.idleSinceMs + Math.max(key.usefulForMs, IDLE_MS_MIN)) this.#remove(key);
     this.#keysUntilSweep = Math.max(SWEEP_INTERVAL_KEYS_MIN, this.#idle.size);
   }
 
