@@ -258,6 +258,24 @@ test('idle watches let groups quiesce, survive compactions, splits and merges, a
   for (const { keys, cancellations } of clients) assert.deepEqual([keys, cancellations], [['x'], 0]);
 });
 
+test('the feed of an idle shard follows the writes of other shards, and then lets the groups quiesce', () => {
+  const cluster = grown();
+  const client = cluster.watch({ key: bytes('x') });
+  cluster.wait(500);
+  const { watches } = cluster.servers.at(client.node);
+  const revisions = Array.from({ length: 10 }, () => cluster.call(write('a')).revision);
+  for (let check = 0; check < 2; check += 1) watches.advanceIdleFeeds(revisions.at(-1));
+  cluster.wait(500);
+  client.reach(0);
+  cluster.wait(100);
+  assert.ok(client.next > revisions.at(-1), `the watch is at ${client.next}`);
+
+  const rests = () => cluster.simulation.all(GroupReplica).every(([, { quiescence }]) => quiescence?.isQuiescent);
+  cluster.until(rests);
+  for (let check = 0; check < 3; check += 1) watches.advanceIdleFeeds(revisions.at(-1));
+  assert.equal(cluster.simulation.run({ until: () => !rests(), untilMs: cluster.simulation.nowMs + 3_000 }), 'time');
+});
+
 test('a group without a quorum holds up only the watches of its keys, and of those that a transaction with it has locked', () => {
   const cluster = grown();
   const clients = [{ key: bytes('a') }, { key: bytes('b') }, EVERYTHING].map((keys) => cluster.watch(keys));

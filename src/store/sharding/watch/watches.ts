@@ -34,7 +34,6 @@ const NEVER = Number.POSITIVE_INFINITY;
  * It doubles after each timeout, because a shard may be slow.
  */
 const HISTORY_TIMEOUT_MS = 1_000;
-const POSITION_TIMEOUT_MS = 10_000;
 /** Limits the memory of the batches in flight, when many watchers become unsynced at once. */
 const HISTORY_READS_MAX = 16;
 
@@ -74,8 +73,8 @@ export class ShardedWatches {
   private map: StoreMap = NO_MAP;
   /** A revision that the sequencer is known to have reached. No feed is beyond it. */
   private knownRevision = 0;
-  /** The store's revision and compaction revision at the last call of `advanceIdleFeeds`. */
-  private checked = { revision: 0, compacted: -1 };
+  /** The argument of the last call of `advanceIdleFeeds`. */
+  private checkedRevision = 0;
   private historyReads = 0;
   /** Reads that wait for a history read to end. */
   private readonly queued: Set<() => void> = new Set();
@@ -198,26 +197,14 @@ export class ShardedWatches {
 
   /**
    * Called periodically. Asks the shards whose feeds have not reached the revision of the previous call for their
-   * progress. So an idle shard is woken only while other shards are written.
+   * progress. So an idle shard is woken only while other shards are written. A compaction advances every shard too, but too
+   * late for a client that reconnects before its next progress notification.
    * @param revision  the highest revision that this node knows
    */
   advanceIdleFeeds(revision: number): void {
-    const { checked } = this;
-    const { compacted } = this.core.state;
-    this.checked = { revision, compacted };
-    if (this.feeds.size === 0) return;
     this.knownRevision = Math.max(this.knownRevision, revision);
-    this.advanceFeedsBelow(checked.revision);
-    if (compacted === checked.compacted) return;
-    // A node that has no replica of a busy shard, and routes no request, learns of writes only by their compaction.
-    this.run<SequencerReply>({ type: 'position' }, POSITION_TIMEOUT_MS, (now) => {
-      if (now !== null) this.advanceFeedsBelow(now.position);
-    });
-  }
-
-  private advanceFeedsBelow(revision: number): void {
-    this.knownRevision = Math.max(this.knownRevision, revision);
-    for (const feed of this.feeds.values()) if (feed.through < revision) this.requestProgress(feed);
+    for (const feed of this.feeds.values()) if (feed.through < this.checkedRevision) this.requestProgress(feed);
+    this.checkedRevision = revision;
   }
 
   /**
