@@ -25,7 +25,7 @@ export const CLOSED_STORE_ADVICE =
 export class WatchCompactedError extends RefusedError {
   /** First revision that the watch has not delivered. */
   readonly nextRevision: number;
-  /** Oldest revision that can still be read. */
+  /** The watch cannot start before this revision. */
   readonly oldestRevision: number;
 
   /** @param lost  `previous` if revision `next` may still be there, but not the values that it has replaced */

@@ -22,7 +22,10 @@ test('a watch delivers nothing of a transaction that has lost a previous value',
   await store.put('b', '1');
   const { revision } = await store.commit({ success: [op.put('a', 'new'), op.put('b', '2')] });
   await store.compact(revision);
-  await assert.rejects(take(store.watch(ALL, { revision, previous: true }), 1), COMPACTED);
+  await assert.rejects(take(store.watch(ALL, { revision, previous: true }), 1), {
+    ...COMPACTED,
+    oldestRevision: revision + 1,
+  });
 });
 
 test('a watch resumes within a transaction if only its delivered changes have lost their previous values', async () => {

@@ -168,7 +168,7 @@ class ChangeStream {
     for (const event of events) {
       if (event.kv === null) throw new Error('the watch failed: the server sent a malformed event that has no key');
       const { key, modRevision: revision } = event.kv;
-      if (revision === incomplete) throw new WatchCompactedError(revision, revision, 'previous');
+      if (revision === incomplete) throw new WatchCompactedError(revision, revision + 1, 'previous');
       passed += 1;
       const isLast = passed === events.length ? !fragment : events[passed]?.kv?.modRevision !== revision;
       if (!position.passEvent(revision, key, isLast)) continue;

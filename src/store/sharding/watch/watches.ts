@@ -197,8 +197,8 @@ export class ShardedWatches {
 
   /**
    * Called periodically. Asks the shards whose feeds have not reached the revision of the previous call for their
-   * progress. So an idle shard is woken only while other shards are written. A compaction advances every shard too, but too
-   * late for a client that reconnects before its next progress notification.
+   * progress. So an idle shard is woken only while other shards are written. A compaction advances every shard too, but
+   * too late for a client that reconnects before its next progress notification.
    * @param revision  the highest revision that this node knows
    */
   advanceIdleFeeds(revision: number): void {
