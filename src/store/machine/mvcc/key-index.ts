@@ -1,6 +1,7 @@
 import type { Storage } from '../../../kernel/storage/storage.ts';
 import { justAfter, type Span } from '../../api/span.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../limits.ts';
+import { type Interval, NO_REVISIONS, overlap, SubtreeRevisions } from './create-revisions.ts';
 import { EmptySubtrees } from './empty-subtrees.ts';
 import {
   type Child,
@@ -33,6 +34,7 @@ import type { WriteMeter } from './write-meter.ts';
 export class KeyIndex {
   private readonly nodes: IndexNodes;
   private readonly empty: EmptySubtrees;
+  private readonly created: SubtreeRevisions;
   /**
    * Cached path from the root to the newest version of `pathKey`, as the index in each inner node. A write that follows
    * a lookup of the same key reuses it instead of searching again.
@@ -52,6 +54,7 @@ export class KeyIndex {
   ) {
     this.nodes = new IndexNodes(storage, saved, limits);
     this.empty = new EmptySubtrees(saved === null ? 0 : savedRevision, limits.indexCacheNodes);
+    this.created = new SubtreeRevisions(limits.indexCacheNodes);
   }
 
   get storage(): Storage {
@@ -149,9 +152,11 @@ export class KeyIndex {
    *
    * The number of calls that a span takes differs between replicas, because their trees differ in shape and in what can
    * be skipped. It must not affect replicated state: a step of a write counts the versions found, and never the calls.
+   * @param wanted  if given, versions with other create revisions may be left out
    */
-  findSome(span: Span, revision: number, backward: boolean, found: Version[]): Span | null {
-    if (!span.single) return backward ? this.findLast(span, revision, found) : this.findFirst(span, revision, found);
+  findSome(span: Span, revision: number, backward: boolean, found: Version[], wanted?: Interval): Span | null {
+    if (!span.single)
+      return backward ? this.findLast(span, revision, found) : this.findFirst(span, revision, found, wanted);
     const version = this.find(span.from, revision);
     if (version !== undefined) found.push(version);
     return null;
@@ -203,8 +208,8 @@ export class KeyIndex {
     nodes.writeBack();
   }
 
-  private findFirst(span: Span, revision: number, found: Version[]): Span | null {
-    const first = this.firstLeaf(span, revision, this.nodes.root, null);
+  private findFirst(span: Span, revision: number, found: Version[], wanted?: Interval): Span | null {
+    const first = this.firstLeaf(span, revision, this.nodes.root, null, wanted);
     if (first === null) return null;
     const { from, to } = span;
     const { leaf, end } = first;
@@ -240,15 +245,26 @@ export class KeyIndex {
   }
 
   /** Returns the first leaf of a subtree that may hold a visible version in the span. The subtree ends at `end`. */
-  private firstLeaf(span: Span, revision: number, child: Child, end: Position | null): LeafWithEnd | null {
+  private firstLeaf(span: Span, revision: number, child: Child, end: Position | null, wanted?: Interval): LeafWithEnd | null {
     if (this.empty.isEmptyAt(child, revision)) return null;
+    if (wanted && !overlap(wanted, this.created.get(child, revision))) return null;
     const node = this.nodes.get(child);
-    if (node.type === 'leaf') return { leaf: node, end };
+    if (node.type === 'leaf') {
+      if (wanted) this.created.setLeaf(child, revision, node.items);
+      return { leaf: node, end };
+    }
     for (let at = childFor(node, span.from, revision); ; at += 1) {
       const next = node.items[at + 1];
-      const first = this.firstLeaf(span, revision, node.items[at] as Child, next ?? end);
-      if (first !== null || next === undefined || next.key >= span.to) return first;
+      const first = this.firstLeaf(span, revision, node.items[at] as Child, next ?? end, wanted);
+      if (first !== null) return first;
+      if (next === undefined || next.key >= span.to) break;
     }
+    if (wanted) this.created.setInner(child, revision, this.createdBelow(node, revision));
+    return null;
+  }
+
+  private createdBelow({ items }: Inner, revision: number): Interval[] {
+    return items.map((child) => (this.empty.isEmptyAt(child, revision) ? NO_REVISIONS : this.created.get(child, revision)));
   }
 
   /** Returns the last leaf of a subtree that may hold a visible version in the span. The subtree starts at `begin`. */
@@ -287,6 +303,7 @@ export class KeyIndex {
 
   private setLive(child: Child, live: number): void {
     child.live = live;
+    this.created.onChange(child);
     this.empty.onChange(child);
   }
 

@@ -3,6 +3,7 @@ import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../../ap
 import { workerFilter } from '../../api/queue-keys.ts';
 import { isFiltered, workerCountOf } from '../../api/range-filters.ts';
 import { spanOf } from '../../api/span.ts';
+import { WantedRevisions } from './create-revisions.ts';
 import type { HistoryReader, Slices } from './history-reader.ts';
 import type { Version } from './index-nodes.ts';
 import { withoutValue } from './versions.ts';
@@ -36,7 +37,8 @@ function* readSpan(request: RangeRequest, reader: HistoryReader, revision: numbe
   const count = isCounted(request) ? (reader.countFromIndex(span) ?? (yield* reader.countByScan(span))) : null;
   if (countOnly) return { type: 'range', revision, kvs: [], more: false, count: count ?? 0 };
   const keysFetched = keysToFetch(request);
-  const found = yield* reader.find(span, isBackward(request), keysFetched, keyFilter(request));
+  const wanted = wantedRevisions(request);
+  const found = yield* reader.find(span, isBackward(request), keysFetched, keyFilter(request, wanted), wanted);
   const sorted = sortBy === 'key' ? found : yield* sort(found, sortBy, order, reader);
   const more = limit > 0 && sorted.length > limit;
   if (more) sorted.length = limit;
@@ -66,18 +68,27 @@ function isCutBeforeSorted(request: RangeRequest): boolean {
   return request.sortBy === 'key' || (request.order === 'none' && !isFiltered(request));
 }
 
-export function keyFilter(request: RangeRequest): (found: Version) => boolean {
-  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
-  const { workerIndex = 0, namespaceLength = 0 } = request;
+/** Returns undefined if the create revisions do not restrict the keys that a request must find. */
+export function wantedRevisions(request: RangeRequest): WantedRevisions | undefined {
+  const { sortBy, limit, minCreateRevision, maxCreateRevision } = request;
+  const countsFoundKeys = !isCounted(request) && !isFiltered(request);
+  if (sortBy === 'create' && limit > 0 && !isCutBeforeSorted(request) && !countsFoundKeys)
+    return new WantedRevisions(request, limit + 1);
+  if (minCreateRevision === 0 && maxCreateRevision === 0) return undefined;
+  return new WantedRevisions(request, Number.POSITIVE_INFINITY);
+}
+
+/** @param wanted  the request's `wantedRevisions`. The filter changes it, and so must see each key only once */
+export function keyFilter(request: RangeRequest, wanted: WantedRevisions | undefined): (found: Version) => boolean {
+  const { minModRevision, maxModRevision, workerIndex = 0, namespaceLength = 0 } = request;
   const workerCount = workerCountOf(request);
   const isForWorker =
     workerCount > 1 ? workerFilter(toByteString(request.key), workerIndex, workerCount, namespaceLength) : null;
-  return ({ key, modRevision, createRevision }) =>
-    (isForWorker === null || isForWorker(key)) &&
-    (maxModRevision === 0 || modRevision <= maxModRevision) &&
-    (minModRevision === 0 || modRevision >= minModRevision) &&
-    (maxCreateRevision === 0 || createRevision <= maxCreateRevision) &&
-    (minCreateRevision === 0 || createRevision >= minCreateRevision);
+  return (found) =>
+    (isForWorker === null || isForWorker(found.key)) &&
+    (maxModRevision === 0 || found.modRevision <= maxModRevision) &&
+    (minModRevision === 0 || found.modRevision >= minModRevision) &&
+    (wanted === undefined || wanted.offer(found));
 }
 
 /** Sorts ascending unless the order is `descend`. Ties stay in key order. */

@@ -7,6 +7,7 @@ import type { KeyValue, RangeRequest, RangeResponse, TxnRequest } from '../../ap
 import { rangesOf } from '../../api/read-write-set.ts';
 import { refuse } from '../../api/refusal.ts';
 import type { Span } from '../../api/span.ts';
+import type { Interval } from '../../machine/mvcc/create-revisions.ts';
 import { CompactedError, HistoryReader, type Slices } from '../../machine/mvcc/history-reader.ts';
 import type { Version } from '../../machine/mvcc/index-nodes.ts';
 import { readRange } from '../../machine/mvcc/range.ts';
@@ -87,12 +88,14 @@ class PageReader extends HistoryReader {
     backward: boolean,
     keysMax: number,
     passes: (found: Version) => boolean,
+    wanted?: Interval,
   ): Slices<Version[]> {
-    return super.find(span, backward, keysMax, (version) => {
+    const countAndFilter = (version: Version): boolean => {
       this.rowsLeft -= 1;
       this.checkBudget();
       return passes(version);
-    });
+    };
+    return super.find(span, backward, keysMax, countAndFilter, wanted);
   }
 
   /** Gives up before the first value, if the index knows that the rows are too large. */
