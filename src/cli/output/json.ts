@@ -1,3 +1,4 @@
+import { isObject } from '../../kernel/is-object.ts';
 import type { OperationResult, TxnResult } from '../../store/client/kv/results.ts';
 import type { Arguments } from '../arguments.ts';
 import { EXIT } from '../command.ts';
@@ -6,6 +7,33 @@ import type { Terminal } from '../terminal.ts';
 /** Formats a value as one line of JSON. Bigints become strings, sets become arrays, and maps become arrays of pairs. */
 export function toJsonLine(value: unknown): string {
   return `${JSON.stringify(value, (_, field) => toJsonValue(field))}\n`;
+}
+
+/** Yields the text of `toJsonLine` in pieces, each of which has at most one element of an array. */
+export function* toJsonPieces(value: unknown): Generator<string> {
+  yield* piecesOf(value);
+  yield '\n';
+}
+
+function* piecesOf(value: unknown): Generator<string> {
+  if (Array.isArray(value)) {
+    yield '[';
+    for (const [at, element] of value.entries()) {
+      if (at > 0) yield ',';
+      yield* piecesOf(element ?? null);
+    }
+    yield ']';
+  } else if (isObject(value) && value.constructor === Object && !('toJSON' in value)) {
+    yield '{';
+    const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+    for (const [at, [name, field]] of fields.entries()) {
+      yield `${at > 0 ? ',' : ''}${JSON.stringify(name)}:`;
+      yield* piecesOf(field);
+    }
+    yield '}';
+  } else {
+    yield toJsonLine(value).trimEnd();
+  }
 }
 
 /** Prints a command's result, as JSON with `--json` and as text otherwise, and returns the exit code for success. */

@@ -7,7 +7,7 @@ import type { Namespace } from '../../../store/facade/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { dataLine, toHex, valueLine } from '../../output/escaped-output.ts';
-import { toJsonLine } from '../../output/json.ts';
+import { writePieces } from '../../output/pieces.ts';
 import type { Terminal } from '../../terminal.ts';
 
 const HELD_BYTES_MAX = 64 * 1024 * 1024;
@@ -70,10 +70,11 @@ Example:
       ...(consistency === undefined ? {} : { consistency }),
     };
     await withNamespace(given, terminal, async (store) => {
-      if (given.has('json')) return terminal.write(toJsonLine(await jsonOf(store, keys, options)));
+      if (given.has('json')) return writePieces(terminal, jsonOf(store, keys, options));
       if (given.has('raw')) return printRaw(terminal, given.at(0), await readAtOnce(store, keys, options));
       const shown = keysOnly ? 'key' : 'key' in keys ? 'value' : 'both';
-      for await (const kv of readAll(store, keys, options)) await terminal.write(lineOf(terminal, kv, shown, hex));
+      for await (const { kvs } of readAll(store, keys, options))
+        for (const kv of kvs) await terminal.write(lineOf(terminal, kv, shown, hex));
     });
     return EXIT.ok;
   },
@@ -86,26 +87,32 @@ function printRaw(terminal: Terminal, typedKey: string, { kvs: [kv] }: Found): P
 }
 
 /**
- * Reads the keys at one revision. The first keys are held back, so that a read that a compaction overtakes can start
- * again as a single request.
+ * Reads the keys at one revision, and yields them in at least one batch. The first batch is large, so that a read that a
+ * compaction overtakes can start again as a single request, before anything is printed.
+ * @param revision  the revision to read, unless the user has named one. A read that starts again yields its own
  */
-async function* readAll(store: Namespace, keys: Selection, options: RangeOptions): AsyncGenerator<KeyValue> {
+async function* readAll(
+  store: Namespace,
+  keys: Selection,
+  options: RangeOptions,
+  revision?: number,
+): AsyncGenerator<Found | Pick<Found, 'kvs'>> {
   const held: KeyValue[] = [];
   let bytes = 0;
   try {
-    for await (const kv of store.range(keys, options)) {
+    for await (const kv of store.range(keys, { ...options, revision: options.revision ?? revision })) {
       held.push(kv);
       bytes += KEY_OVERHEAD_BYTES + kv.key.length + kv.value.length;
-      if (bytes > HELD_BYTES_MAX) yield* held.splice(0);
+      if (bytes > HELD_BYTES_MAX) yield { kvs: held.splice(0) };
     }
   } catch (error) {
     if (!isOvertaken(error, options)) throw error;
-    if (bytes <= HELD_BYTES_MAX) return yield* (await readAtOnce(store, keys, options)).kvs;
+    if (bytes <= HELD_BYTES_MAX) return yield await readAtOnce(store, keys, options);
     const message =
-      'the output is incomplete: the keys changed and were compacted while they were printed. Use --json, which prints after it has read all keys';
+      'the output is incomplete: its revision was compacted while the keys were printed. Run the command again, and redirect it to a file if its reader is slow';
     throw Object.assign(new CommandFailure(message, { cause: error }), { code: 'compacted' });
   }
-  yield* held;
+  yield { kvs: held };
 }
 
 function isOvertaken(error: unknown, { revision }: RangeOptions): boolean {
@@ -131,24 +138,23 @@ function lineOf(terminal: Terminal, kv: KeyValue, shown: 'key' | 'value' | 'both
 }
 
 /**
- * Returns the keys and their total count for `--json`. Both are read at the same revision: the one that the user
- * requested, or else the store's revision at the time of the count.
+ * Yields the line of `--json` in pieces. The keys and their total count are read at the same revision: the one that the
+ * user requested, or else the store's revision at the time of the count.
  */
-async function jsonOf(store: Namespace, keys: Selection, options: RangeOptions): Promise<Record<string, unknown>> {
-  const readInPages = async (): Promise<Found> => {
-    const counted = await readAtOnce(store, keys, { ...options, limit: 1, keysOnly: true });
-    const all: KeyValue[] = [];
-    for await (const kv of store.range(keys, { ...options, revision: options.revision ?? counted.revision }))
-      all.push(kv);
-    return { ...counted, kvs: all };
-  };
-  const { revision, count, kvs } = await readInPages().catch((error) =>
-    isOvertaken(error, options) ? readAtOnce(store, keys, options) : Promise.reject(error),
-  );
-  const toJson = (kv: KeyValue): object => {
-    const json = kv.toJSON();
-    const { value, valueBase64, ...withoutValue } = json;
-    return options.keysOnly ? withoutValue : json;
-  };
-  return { revision, count, more: kvs.length < count, kvs: kvs.map(toJson) };
+async function* jsonOf(store: Namespace, keys: Selection, options: RangeOptions): AsyncGenerator<string> {
+  const counted = await readAtOnce(store, keys, { ...options, limit: 1, keysOnly: true });
+  let hasBegun = false;
+  let separator = '';
+  for await (const batch of readAll(store, keys, options, counted.revision)) {
+    const { revision, count, kvs } = { ...counted, ...batch };
+    if (!hasBegun) yield `{"revision":${revision},"count":${count},"more":${count > (options.limit ?? count)},"kvs":[`;
+    hasBegun = true;
+    for (const kv of kvs) {
+      const json = kv.toJSON();
+      const { value, valueBase64, ...withoutValue } = json;
+      yield separator + JSON.stringify(options.keysOnly ? withoutValue : json);
+      separator = ',';
+    }
+  }
+  yield ']}\n';
 }

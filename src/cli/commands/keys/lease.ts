@@ -21,7 +21,8 @@ import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import type { DirectoryOptions } from '../../flags/directory-access.ts';
 import { parseNamespace } from '../../flags/namespace.ts';
 import { DATA_FLAGS, parseLeaseId, withNamespace, withTarget } from '../../flags/store-access.ts';
-import { printResult } from '../../output/json.ts';
+import { printResult, toJsonPieces } from '../../output/json.ts';
+import { writePieces } from '../../output/pieces.ts';
 import type { Terminal } from '../../terminal.ts';
 import { parseDuration, SECOND_MS, wholeUnits } from '../../values/duration.ts';
 
@@ -136,8 +137,11 @@ Example:
     const { ttlSeconds, grantedTtlSeconds, keys } = await send(given, terminal, request);
     if (ttlSeconds < 0) throw leaseNotFound(given.at(0));
     const names = keysInside(toBytes(parseNamespace(given) ?? '', 'a prefix'), keys).map(toText);
-    const text = [`${ttlSeconds} s of ${grantedTtlSeconds} s`, ...names.map(printable), ''].join('\n');
-    return printResult(given, terminal, { ttlSeconds, grantedTtlSeconds, keys: names }, text);
+    const pieces = given.has('json')
+      ? toJsonPieces({ ttlSeconds, grantedTtlSeconds, keys: names })
+      : [`${ttlSeconds} s of ${grantedTtlSeconds} s`, ...names].map((line) => `${printable(line)}\n`);
+    await writePieces(terminal, pieces);
+    return EXIT.ok;
   },
 };
 

@@ -10,7 +10,8 @@ import { exactText } from '../../input/text-input.ts';
 import { parseTxn, TXN_SCRIPT_HELP } from '../../input/txn-script.ts';
 import { dataLine } from '../../output/escaped-output.ts';
 import { warnOfBypassedIndexes } from '../../output/index-warnings.ts';
-import { toJsonLine, txnToJson } from '../../output/json.ts';
+import { toJsonPieces, txnToJson } from '../../output/json.ts';
+import { writePieces } from '../../output/pieces.ts';
 
 const EXAMPLE_INPUT = hasWindowsShell()
   ? 'cmd /c "echo if version lock = 0&echo then put lock me&echo else get lock"'
@@ -45,7 +46,7 @@ Example:
       return committed;
     });
     if (given.has('json')) {
-      await terminal.write(toJsonLine(txnToJson(result)));
+      await writePieces(terminal, toJsonPieces(txnToJson(result)));
     } else {
       await terminal.write(`${result.succeeded ? 'then' : 'else'}, at revision ${result.revision}\n`);
       for (const fields of result.results.flatMap(linesOf)) await terminal.write(dataLine(terminal, fields));
