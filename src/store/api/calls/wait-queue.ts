@@ -8,6 +8,9 @@
  * 2. `waitToAcquire` reads the waiters ahead. If there are too many, it watches for a change and reads again.
  * 3. Deleting the key, or revoking the lease, releases the lock.
  *
+ * A release wakes only the waiters just behind. A member answers their reads without a scan of the queue: see
+ * `machine/mvcc/create-revisions.ts`.
+ *
  * If a waiter or holder crashes, its lease expires and its key is deleted, so the next waiter proceeds.
  */
 
@@ -30,10 +33,10 @@ export interface WaitQueueStore {
   /** Commits a transaction whose branches have at most one operation each. */
   commit(txn: TxnRequest): Promise<WaitQueueResult>;
   /**
-   * Resolves at the first change to `keys` at or after `revision`. It may also resolve without a change, for example
+   * Resolves at the first change to any of the ranges at or after `revision`. It may also resolve without a change, for example
    * after a compaction.
    */
-  changed(keys: KeyRange, revision: number): Promise<void>;
+  changed(ranges: readonly KeyRange[], revision: number): Promise<void>;
 }
 
 /** The result of a transaction. If the branch that ran was a range read, `found` holds the keys that it returned. */
@@ -47,6 +50,8 @@ export interface WaitQueueResult {
 
 const AFTER_SLASH = Uint8Array.of(SLASH + 1);
 const NO_END = new Uint8Array();
+/** With more permits than this, a waiter watches the whole queue, because each key takes a watch of its own. */
+const WATCHED_KEYS_MAX = 8;
 
 /**
  * Returns the range of all keys with the prefix `NAME/`. It holds the waiters' keys, and any unrelated keys that users
@@ -99,6 +104,7 @@ export async function waitToAcquire(
     order: 'descend',
     maxCreateRevision: entry.createRevision,
     limit: permits + 1,
+    uncounted: true,
   });
   const isAhead = (kv: KeyValue): boolean => kv.createRevision < entry.createRevision && isWaiter(kv, queue.key.length);
   let keysOnly = true;
@@ -117,11 +123,11 @@ export async function waitToAcquire(
       ahead = (await scanWaiters(store, queue, keysOnly)).filter(isAhead).reverse();
       if (!(await store.commit(TxnRequest.of({ compares: [entryExists(entry)] }))).succeeded) return 'gone';
     }
-    const [next] = ahead;
-    if (next === undefined || ahead.length < permits) return revision;
+    if (ahead.length < permits) return revision;
     if (ifAvailable) return 'taken';
-    // With one permit, watch only the nearest waiter ahead, so that a release wakes one waiter instead of all.
-    await store.changed(permits === 1 ? { key: next.key, end: NO_END } : queue, revision + 1);
+    // No permit is free while the nearest `permits` waiters ahead remain, so watch only their keys.
+    const nearest = ahead.slice(0, permits).map(({ key }) => ({ key, end: NO_END }));
+    await store.changed(permits <= WATCHED_KEYS_MAX ? nearest : [queue], revision + 1);
   }
 }
 
@@ -160,7 +166,7 @@ export async function* observeFirstWaiter(
     const current = first?.modRevision ?? 0;
     if (current !== reported) yield { revision, first };
     reported = current;
-    await store.changed(first === null ? queue : { key: first.key, end: NO_END }, revision + 1);
+    await store.changed([first === null ? queue : { key: first.key, end: NO_END }], revision + 1);
   }
 }
 

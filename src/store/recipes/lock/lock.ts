@@ -9,6 +9,7 @@ import {
   waitToAcquire,
 } from '../../api/calls/wait-queue.ts';
 import type { Compare } from '../../api/kv_pb.ts';
+import type { KeyRange } from '../../api/span.ts';
 import { type Bytes, toBytes, toKey } from '../../client/kv/bytes.ts';
 import { rejectForCaller } from '../../client/kv/caller-stack.ts';
 import { LeaseLostError, RefusedError } from '../../client/kv/errors.ts';
@@ -24,6 +25,7 @@ import { inBackground } from '../../client/kv/traces.ts';
 import { asRecipe } from '../../client/kv/transact/bodies.ts';
 import { retryTransient } from '../retry.ts';
 import { candidateKey, encodeHolder } from './holder.ts';
+import { behindLocalWaiters } from './local-waiters.ts';
 
 /**
  * A lock, semaphore permit, leadership term or job that this client holds. It is lost if its lease expires, because the
@@ -112,12 +114,15 @@ async function enqueueAndWait(store: KeyValueStore, request: AcquireRequest): Pr
   const valueBytes = value === undefined ? holder : toBytes(value, 'a value');
   const lease = await store.lease(ttlSeconds, { signal });
   try {
-    const queue = waitQueueStore(store, signal === undefined ? lease.signal : AbortSignal.any([lease.signal, signal]));
+    const ended = signal === undefined ? lease.signal : AbortSignal.any([lease.signal, signal]);
+    const queue = waitQueueStore(store, ended);
     const [entry] = await Promise.all([
       enqueue(queue, bytes, lease.id, valueBytes),
       value !== undefined && recordCandidate(store, lease, holder),
     ]);
-    const outcome = await waitToAcquire(queue, bytes, entry, { permits, ifAvailable });
+    const wait = () => waitToAcquire(queue, bytes, entry, { permits, ifAvailable });
+    const waiter = { name: bytes, permits, createRevision: entry.createRevision };
+    const outcome = await (permits === 1 || ifAvailable ? wait() : behindLocalWaiters(store, waiter, ended, wait));
     if (outcome === 'gone')
       throw new LeaseLostError(
         lease.id,
@@ -157,12 +162,17 @@ export async function* observeLeaders(
 function waitQueueStore(store: KeyValueStore, signal: AbortSignal | undefined): WaitQueueStore {
   const commit: WaitQueueStore['commit'] = (txn) =>
     retryTransient(store.clock, signal, async () => toWaitQueueResult(await store.commit(txn, { signal })));
-  const changed: WaitQueueStore['changed'] = async ({ key, end }, revision) => {
+  const rangeChanged = async ({ key, end }: KeyRange, revision: number, signal: AbortSignal): Promise<void> => {
     try {
       for await (const _ of store.watch(end.length === 0 ? key : { from: key, to: end }, { revision, signal })) return;
     } catch (error) {
       if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
     }
+  };
+  const changed: WaitQueueStore['changed'] = async (ranges, revision) => {
+    const settled = new AbortController();
+    const ended = signal === undefined ? settled.signal : AbortSignal.any([signal, settled.signal]);
+    await Promise.race(ranges.map((range) => rangeChanged(range, revision, ended))).finally(() => settled.abort());
   };
   return { commit, changed };
 }
