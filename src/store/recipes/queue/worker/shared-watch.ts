@@ -38,8 +38,11 @@ export interface Subscriber<Entry> {
   onCopy(copy: Copy<Entry>): void;
   /** @param copy  includes the changes */
   onChanges(changes: readonly EntryChange<Entry>[], copy: Copy<Entry>): void;
-  /** Changes are being missed until the next `onCopy`. */
-  onError(): void;
+  /**
+   * Changes are being missed until the next `onCopy`.
+   * @param error  what has ended the watch, if anything has
+   */
+  onError(error?: unknown): void;
   /** Ends the subscription, because the copy has too many keys, or needs those beyond the limit of a read. */
   onOverflow?(): void;
 }
@@ -103,9 +106,9 @@ class SharedWatch<Entry> {
 
   async #run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await this.#follow(signal).catch(() => {}); // the watch starts again below
+      const error = await this.#follow(signal).catch((error: unknown) => error); // the watch starts again below
       if (signal.aborted) return;
-      this.#dropCopy();
+      this.#dropCopy(error);
       await this.#store.clock.wait(RETRY_DELAY_MS, signal).catch(() => {});
     }
   }
@@ -148,9 +151,9 @@ class SharedWatch<Entry> {
     return changes;
   }
 
-  #dropCopy(): void {
+  #dropCopy(error?: unknown): void {
     this.#copy = null;
-    for (const subscriber of this.#subscribers) subscriber.onError();
+    for (const subscriber of this.#subscribers) subscriber.onError(error);
   }
 
   #overflow(): void {

@@ -82,7 +82,7 @@ export class WorkerSession<T> {
         stepMs: () => turns.stepMs,
         wake: () => this.wake(),
       }),
-      watches: new WorkerWatches(store, keys, peers, turns, (reason) => this.#onWatch(reason)),
+      watches: new WorkerWatches(store, keys, peers, turns, (reason) => this.#onWatch(reason), onError),
       ownJobs: () => [...running.values()].filter((job) => job.worker === worker),
       start: (claimed, sentAtMs) => this.#start(claimed, sentAtMs),
     };

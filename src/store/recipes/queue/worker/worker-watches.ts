@@ -2,6 +2,7 @@
  * The three watches of a worker: on the workers, on the cancellations, and on the queue. It shares each with the other
  * workers of its store object (`shared-watch.ts`).
  */
+import { TooManyWatchesError } from '../../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
 import { op } from '../../../client/kv/operations.ts';
 import { firstKeys } from '../batches.ts';
@@ -30,18 +31,27 @@ export class WorkerWatches {
   readonly #peers: Peers;
   readonly #turns: WorkerTurns;
   readonly #wake: Wake;
+  readonly #report: (error: unknown) => void;
   /** End the subscriptions that last as long as the worker's lease. */
   readonly #stops: (() => void)[] = [];
   #stopQueueWatch: (() => void) | null = null;
   #isPaused = false;
   #revision: number | null = null;
 
-  constructor(store: KeyValueStore, keys: JobKeys, peers: Peers, turns: WorkerTurns, wake: Wake) {
+  constructor(
+    store: KeyValueStore,
+    keys: JobKeys,
+    peers: Peers,
+    turns: WorkerTurns,
+    wake: Wake,
+    report: (error: unknown) => void,
+  ) {
     this.#store = store;
     this.#keys = keys;
     this.#peers = peers;
     this.#turns = turns;
     this.#wake = wake;
+    this.#report = report;
   }
 
   get isWatching(): boolean {
@@ -77,7 +87,8 @@ export class WorkerWatches {
         this.#updateTurns(changes, revision);
         this.#wake('turnsChanged');
       },
-      onError: () => {
+      onError: (error) => {
+        this.#onError(error);
         this.#clearTurns();
         this.#wake('queueUnknown');
       },
@@ -108,6 +119,11 @@ export class WorkerWatches {
     textWatches.restart(store, keys.workersRange);
     textWatches.restart(store, keys.cancellationsRange);
     queueWatches.restart(store, keys.watchedRange);
+  }
+
+  /** The loop's own requests meet any other error that lasts. */
+  #onError(error: unknown): void {
+    if (error instanceof TooManyWatchesError) this.#report(error);
   }
 
   #clearTurns(): void {
@@ -148,7 +164,10 @@ export class WorkerWatches {
           if (value === null && key !== keys.groupsChecked) wake('workerDied');
         }
       },
-      onError: () => wake('workerDied'), // the loop's own requests meet an error that lasts
+      onError: (error) => {
+        this.#onError(error);
+        wake('workerDied');
+      },
     });
   }
 
@@ -164,7 +183,7 @@ export class WorkerWatches {
     return textWatches.subscribe(this.#store, wholeRange(this.#keys.cancellationsRange), {
       onCopy: ({ entries }) => takeNotices(entries),
       onChanges: takeNotices,
-      onError: () => {},
+      onError: (error) => this.#onError(error),
     });
   }
 }
