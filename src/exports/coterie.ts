@@ -62,6 +62,7 @@ export {
   NonRetryableError,
   OutOfBoundsError,
   RefusedError,
+  TooManyWatchesError,
   UnavailableError,
   UnknownOutcomeError,
 } from '../store/client/kv/errors.ts';

@@ -27,10 +27,11 @@ const WINDOW_BYTES = 2 * 1024 * 1024;
 /** Only for a connection that a newer one has replaced, but that still has calls. */
 const PING_TIMEOUT_MS = 120_000;
 /**
- * Without the native protocol, a channel takes no further call while it has this many watches. A proxy may be in
- * between, and HTTP/2 lets it limit a connection's streams, to no fewer than 100 (RFC 9113, 6.5.2). nginx allows 128.
+ * A channel takes no further call while it has this many watches, because a call that finds all streams in use would wait
+ * for ever. A member allows 10,000 streams on a connection. Without the native protocol, a proxy may be in between, and
+ * HTTP/2 lets it allow as few as 100 (RFC 9113, 6.5.2). nginx allows 128.
  */
-const WATCHES_PER_CHANNEL = 100;
+const WATCHES_PER_CHANNEL = { native: 1_000, other: 100 };
 /** How often a `Resendable` call is sent again. In a burst, several connections in a row refuse it. */
 const RESENDS_MAX = 8;
 const LOCAL_PREFIX = 'unix:';
@@ -102,8 +103,12 @@ export class GrpcEndpoint implements Endpoint {
 
   /** The channel for the next call, or undefined if it has yet to be created. */
   get #usable(): GrpcChannel | undefined {
-    const isLimited = this.#client?.native === null && !this.#isClosed;
-    return this.#channels.find(({ watches }) => !isLimited || watches < WATCHES_PER_CHANNEL);
+    const watchesMax = this.#watchesPerChannel;
+    return this.#channels.find(({ watches }) => this.#isClosed || watches < watchesMax);
+  }
+
+  get #watchesPerChannel(): number {
+    return WATCHES_PER_CHANNEL[this.#client?.native === null ? 'other' : 'native'];
   }
 
   get #channel(): GrpcChannel {
@@ -174,7 +179,7 @@ export class GrpcEndpoint implements Endpoint {
   #onCallEnded(channel: GrpcChannel): void {
     this.#closeIfDrained(channel);
     const [first] = this.#channels;
-    if (first === undefined || first.watches > WATCHES_PER_CHANNEL / 2) return;
+    if (first === undefined || first.watches > this.#watchesPerChannel / 2) return;
     for (const spare of this.#channels) if (spare !== first && spare.isIdle) this.#retire(spare);
   }
 

@@ -18,6 +18,7 @@ import type {
   NonRetryableError,
   OutOfBoundsError,
   RefusedError,
+  TooManyWatchesError,
   UnavailableError,
   UnknownOutcomeError,
 } from './errors.ts';
@@ -42,6 +43,7 @@ export type CoterieError<Code extends ErrorCode = ErrorCode> = Code extends unkn
         | NonRetryableError
         | OutOfBoundsError
         | RefusedError
+        | TooManyWatchesError
         | UnavailableError
         | UnknownOutcomeError extends infer Class
         ? Class extends { readonly code: infer Codes }

@@ -6,6 +6,7 @@
  * The response to a lease's revocation does not say whether it has deleted a key, so a revocation waits for the request.
  */
 import { onAbort } from '../../api/calls/abort.ts';
+import { untilAborted } from '../../api/calls/until-aborted.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
@@ -13,6 +14,9 @@ import type { Backend, ClientRequest } from '../backends/backend.ts';
 import { RefusedError, UnavailableError } from './errors.ts';
 
 type Response = ResponseTo<ClientRequest> | StoreRefusal;
+
+/** Beyond this many requests in flight, the watches that are called together share one. */
+const REQUESTS_MAX = 100;
 
 /** Resolves with the first revision of a watch. After a rejection, the next call asks the store again. */
 export type WatchStart = (signal: AbortSignal) => Promise<number>;
@@ -48,6 +52,8 @@ export class WatchStarts {
   #watchCount = 0;
   /** The requests for the revision that are in flight. */
   readonly #requests = new Set<Promise<number>>();
+  /** A request that is about to be sent, and that further watches can share. */
+  #unsent: Promise<number> | null = null;
 
   /** Whether `onWrite` must be called for a write that is sent now. */
   get needsWrites(): boolean {
@@ -88,7 +94,8 @@ export class WatchStarts {
     /** The last write before the watch. Null once the start is known. */
     let before: SentWrite | null = this.#lastWrite;
     const ask = async (signal: AbortSignal): Promise<number> => {
-      const request = currentRevision(backend, key, signal);
+      const request =
+        this.#requests.size < REQUESTS_MAX ? currentRevision(backend, key, signal) : this.#share(backend, key, signal);
       this.#requests.add(request);
       const next = (await request.finally(() => this.#requests.delete(request))) + 1;
       const first = Math.min(next, await this.#firstRevisionAfter(before));
@@ -103,6 +110,17 @@ export class WatchStarts {
       start = Promise.resolve(first);
       return first;
     };
+  }
+
+  #share(backend: Backend, key: Uint8Array, signal: AbortSignal): Promise<number> {
+    this.#unsent ??= Promise.resolve().then(() => {
+      this.#unsent = null;
+      return currentRevision(backend, key, undefined);
+    });
+    // A refusal may be about the key of another watch.
+    const askAlone = (error: unknown): Promise<number> =>
+      error instanceof RefusedError ? currentRevision(backend, key, signal) : Promise.reject(error);
+    return untilAborted(this.#unsent.catch(askAlone), signal);
   }
 
   /** Waits only for the writes that have been sent so far. */
@@ -132,7 +150,11 @@ function hasChangedKey(response: Response): boolean {
  * read in the failure branch never runs. It has the permission checked, and makes the transaction linearizable in etcd,
  * which treats an empty one as serializable.
  */
-export async function currentRevision(backend: Backend, key: Uint8Array, signal: AbortSignal): Promise<number> {
+export async function currentRevision(
+  backend: Backend,
+  key: Uint8Array,
+  signal: AbortSignal | undefined,
+): Promise<number> {
   const response = await backend.call(TxnRequest.of({ failure: [RangeRequest.of({ key, keysOnly: true })] }), signal);
   if (response.type === 'refused') throw new RefusedError(response.code, response.message);
   return response.revision;

@@ -16,6 +16,7 @@ import { type Selection, toSelection } from './selection.ts';
 import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
 import { type WithCursor, withCursor } from './watch-cursor.ts';
+import type { WatchPacer } from './watch-pacer.ts';
 import { type Checkpoint, CLOSED_STORE_ADVICE, WatchCompactedError, WatchPosition } from './watch-position.ts';
 import { revisionWithoutPrevious } from './watch-previous.ts';
 import { ProgressSchedule } from './watch-progress.ts';
@@ -39,6 +40,7 @@ export interface WatchPreparer {
 /**
  * Streams changes across reconnects, each once and in order.
  * @param start  null if the watch has a revision or a cursor
+ * @param pacer  null for an embedded store
  */
 export function watchChanges(
   store: KeyValueStore,
@@ -46,8 +48,9 @@ export function watchChanges(
   watched: WatchSpec,
   start: WatchStart | null,
   signal: AbortSignal,
+  pacer: WatchPacer | null,
 ): AsyncGenerator<WatchItem, void> {
-  return backgroundIterator(new ChangeStream(store, backend, watched, start, signal).changes());
+  return backgroundIterator(new ChangeStream(store, backend, watched, start, signal).changes(pacer));
 }
 
 class ChangeStream {
@@ -79,18 +82,24 @@ class ChangeStream {
     this.#progress = progress;
   }
 
-  async *changes(): AsyncGenerator<WatchItem, void> {
+  async *changes(pacer: WatchPacer | null): AsyncGenerator<WatchItem, void> {
     const position = this.#position;
     while (!this.#signal.aborted) {
       try {
+        const turn = pacer?.enter(this, this.#signal);
+        if (turn) await turn;
         await this.#locate();
         if (position.checkpoint.phase === 'initial') yield* this.#readKeys();
         if (position.checkpoint.phase === 'reread') yield* this.#rereadKeys();
-        for await (const response of this.#openStream()) for (const change of this.#changesIn(response)) yield change;
+        for await (const response of this.#openStream()) {
+          pacer?.leave(this);
+          for (const change of this.#changesIn(response)) yield change;
+        }
       } catch (error) {
         if (this.#signal.aborted) return;
         this.#recoverFrom(error);
       } finally {
+        pacer?.leave(this);
         this.#progress?.onStreamEnded();
       }
       await this.#store.clock.wait(this.#backoffMs, this.#signal).catch(() => {});

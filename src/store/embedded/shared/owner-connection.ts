@@ -15,6 +15,8 @@ export class OwnerConnection implements NativeChannel {
   #grpc: GrpcEndpoint | null = null;
   /** A connection that has run out of stream ids stays open beside its successor until its calls end. */
   readonly #grpcSockets = new Set<Socket>();
+  /** Removes the path of `#grpc`, if it is a temporary one. The endpoint dials it again for further watches. */
+  #releasePath: (() => void) | null = null;
   #isClosed = false;
 
   constructor(listener: ChannelListener) {
@@ -56,16 +58,13 @@ export class OwnerConnection implements NativeChannel {
   /** Returns a connected endpoint, or null if this attempt to connect has failed. Callers make one attempt at a time. */
   async connectGrpc(): Promise<GrpcEndpoint | null> {
     if (await this.#grpc?.connected(GRPC_CONNECT_MS)) return this.#grpc;
-    this.#closeGrpc(); // its path may have been a temporary one
-    if (this.#native === null) return null;
-    return withSocketPath(this.#native.at, async (path) => {
-      if (this.#isClosed) return null;
-      const endpoint = new GrpcEndpoint(`unix:${path}`, null, {
-        onLocalSocket: (socket) => this.#onGrpcSocket(socket),
-      });
-      this.#grpc = endpoint;
-      return (await endpoint.connected(GRPC_CONNECT_MS)) ? endpoint : null;
-    });
+    this.#closeGrpc();
+    if (this.#native === null || this.#isClosed) return null;
+    const path = await this.#holdPath(this.#native.at);
+    if (this.#isClosed) return null;
+    const endpoint = new GrpcEndpoint(`unix:${path}`, null, { onLocalSocket: (socket) => this.#onGrpcSocket(socket) });
+    this.#grpc = endpoint;
+    return (await endpoint.connected(GRPC_CONNECT_MS)) ? endpoint : null;
   }
 
   close(): void {
@@ -74,6 +73,17 @@ export class OwnerConnection implements NativeChannel {
     this.#native?.channel.close(null);
     this.#closeGrpc();
     this.#listener.onClosed(false);
+  }
+
+  #holdPath(at: PrivateSocket): Promise<string> {
+    const released = Promise.withResolvers<void>();
+    this.#releasePath = released.resolve;
+    return new Promise((resolve, reject) => {
+      withSocketPath(at, (path) => {
+        resolve(path);
+        return released.promise;
+      }).catch(reject);
+    });
   }
 
   /** grpc-js keeps the process alive for as long as a watch is open. An embedded store does so only while one is read. */
@@ -87,5 +97,6 @@ export class OwnerConnection implements NativeChannel {
     this.#grpc?.close();
     for (const socket of this.#grpcSockets) socket.destroy(); // ends the calls in flight
     this.#grpc = null;
+    this.#releasePath?.();
   }
 }

@@ -1,0 +1,62 @@
+import { untilAborted } from '../../api/calls/until-aborted.ts';
+import type { Clock } from './clock.ts';
+
+/** Opening this many streams blocks the event loop for less than a tenth of a second. */
+const OPENING_MAX = 250;
+/** Watches that get no response must not hold up the others for longer than this. */
+const STALL_MS = 1_000;
+
+/**
+ * Limits how many watches start or reconnect at once. After a member's restart, all of a client's watches would
+ * otherwise do so in one turn of the event loop, and its calls would time out and its leases expire meanwhile.
+ */
+export class WatchPacer {
+  readonly #clock: Pick<Clock, 'after'>;
+  /** The watches that have had their turn, and no response yet. */
+  readonly #opening = new Set<object>();
+  /** Resumes each waiting watch, in arrival order. */
+  readonly #waiting = new Map<object, () => void>();
+  /** Null while no watch waits. */
+  #stopTimer: (() => void) | null = null;
+
+  constructor(clock: Pick<Clock, 'after'>) {
+    this.#clock = clock;
+  }
+
+  /** Returns null if the watch may open at once. Otherwise resolves at its turn, or rejects when the signal aborts. */
+  enter(watch: object, signal: AbortSignal): Promise<void> | null {
+    if (this.#opening.size < OPENING_MAX) {
+      this.#opening.add(watch);
+      return null;
+    }
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#waiting.set(watch, resolve);
+    this.#admit();
+    return untilAborted(promise, signal);
+  }
+
+  /** Must be called at a watch's first response, and when it ends. */
+  leave(watch: object): void {
+    if (this.#opening.delete(watch) || this.#waiting.delete(watch)) this.#admit();
+  }
+
+  #admit(): void {
+    for (const [watch, resume] of this.#opening.size < OPENING_MAX ? this.#waiting : []) {
+      this.#waiting.delete(watch);
+      resume();
+      if (this.#opening.add(watch).size === OPENING_MAX) break;
+    }
+    if (this.#waiting.size > 0) {
+      this.#stopTimer ??= this.#clock.after(STALL_MS, () => this.#onTimer());
+    } else {
+      this.#stopTimer?.();
+      this.#stopTimer = null;
+    }
+  }
+
+  #onTimer(): void {
+    this.#stopTimer = null;
+    this.#opening.clear();
+    this.#admit();
+  }
+}
