@@ -123,17 +123,17 @@ test('a write is not sent again after a dropped connection, or any reset', async
   }
 });
 
-test('only without the native protocol, a connection carries at most 100 watches', async (t) => {
-  for (const [native, connections] of [
-    [null, 3],
-    [{ isLeaderlessAt: () => false }, 1],
+test('a connection carries at most 1,000 watches, and 100 without the native protocol', async (t) => {
+  for (const [native, watches] of [
+    [null, 200],
+    [{ isLeaderlessAt: () => false }, 2_000],
   ]) {
     const { address, sessions } = await serve(t);
     const endpoint = await connectEndpoint(t, address, native);
-    const stops = Array.from({ length: 200 }, () => new AbortController());
+    const stops = Array.from({ length: watches }, () => new AbortController());
     await Promise.all(stops.map(({ signal }) => endpoint.watch(WATCH, signal, '').next()));
     assert.equal((await endpoint.send(WRITE, PATIENCE_MS, undefined)).type, 'reply');
-    assert.equal(sessions.size, connections);
+    assert.equal(sessions.size, 3);
     for (const stop of stops.reverse()) stop.abort();
     await eventually(() => sessions.size === 1, 'the spare connections to close');
   }
