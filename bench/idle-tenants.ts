@@ -13,7 +13,12 @@ const SETTLE_MS = 3_000;
 const BATCH = 50;
 const KB_PER_MIB = 2 ** 20 / 1_000;
 const KINDS: Record<string, (tenant: Namespace) => unknown> = {
-  Watch: (tenant) => void Array.fromAsync(tenant.watch('key')).catch(() => {}), // it ends with the store
+  Watch: (tenant) =>
+    void tenant
+      .watch('key')
+      [Symbol.asyncIterator]()
+      .next()
+      .catch(() => {}), // it ends with the store
   Worker: (tenant) => tenant.queue('jobs').work(() => {}),
   Cron: (tenant) => tenant.cron('report', '0 0 1 1 *', () => {}),
 };

@@ -54,7 +54,9 @@ test('beyond the limit, a watch, a lock and a worker report tooManyWatches until
   await using store = new BackedStore(backend);
   await using _held = await store.lock('busy');
   // These watches get no response, and so need no streams.
-  const silent = t.mock.method(backend, 'watch', () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }) }));
+  const silent = t.mock.method(backend, 'watch', () => ({
+    [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }),
+  }));
   const tenant = store.namespace('tenant/');
   const watches = Array.from({ length: WATCHES_MAX }, () => tenant.watch('k', { revision: 1 })[Symbol.asyncIterator]());
   for (const watch of watches) void watch.next().catch(() => {}); // it ends with the store

@@ -14,7 +14,9 @@ test('ranges by create revision equal a filter and a sort of all keys, at any re
   const read = (options) => machine.read(RangeRequest.of({ key: bytes('k'), end: bytes('l'), ...options }));
   for (let round = 0; round < 1_500; round += 1) {
     const keys = new Set(Array.from({ length: 1 + random.integer(3) }, () => `k${random.integer(150)}`));
-    const writes = [...keys].map(bytes).map((key) => (random.integer(2) === 0 ? put(key, key) : DeleteRequest.of({ key })));
+    const writes = [...keys]
+      .map(bytes)
+      .map((key) => (random.integer(2) === 0 ? put(key, key) : DeleteRequest.of({ key })));
     const command = StoreRequest.encode(txn([], writes));
     while (machine.apply(command, { slot: 1, timeMs: 0, principal: '' }) === null);
 

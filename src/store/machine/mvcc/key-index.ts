@@ -245,7 +245,13 @@ export class KeyIndex {
   }
 
   /** Returns the first leaf of a subtree that may hold a visible version in the span. The subtree ends at `end`. */
-  private firstLeaf(span: Span, revision: number, child: Child, end: Position | null, wanted?: Interval): LeafWithEnd | null {
+  private firstLeaf(
+    span: Span,
+    revision: number,
+    child: Child,
+    end: Position | null,
+    wanted?: Interval,
+  ): LeafWithEnd | null {
     if (this.empty.isEmptyAt(child, revision)) return null;
     if (wanted && !overlap(wanted, this.created.get(child, revision))) return null;
     const node = this.nodes.get(child);
@@ -264,7 +270,9 @@ export class KeyIndex {
   }
 
   private createdBelow({ items }: Inner, revision: number): Interval[] {
-    return items.map((child) => (this.empty.isEmptyAt(child, revision) ? NO_REVISIONS : this.created.get(child, revision)));
+    return items.map((child) =>
+      this.empty.isEmptyAt(child, revision) ? NO_REVISIONS : this.created.get(child, revision),
+    );
   }
 
   /** Returns the last leaf of a subtree that may hold a visible version in the span. The subtree starts at `begin`. */
