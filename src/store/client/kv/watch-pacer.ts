@@ -1,7 +1,6 @@
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import type { Clock } from './clock.ts';
 
-/** Opening this many streams blocks the event loop for less than a tenth of a second. */
 const OPENING_MAX = 250;
 /** Watches that get no response must not hold up the others for longer than this. */
 const STALL_MS = 1_000;
