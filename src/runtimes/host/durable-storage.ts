@@ -12,6 +12,11 @@ export interface StorageEngine {
   readonly file?: string;
   /** Free space inside the files, which new data uses before the files grow. */
   readonly reusableBytes?: number;
+  /**
+   * The part of `reusableBytes` that a steady series of flushes cannot use, as estimated when the files last grew.
+   * @internal
+   */
+  readonly unusableBytes?: number;
   /** Returns the storage with this name, creating it if needed. Repeated calls return the same object. */
   storage(name: string): DurableStorage;
   /** Lists non-empty storages. Must include at least the numbered storages of child processes. */

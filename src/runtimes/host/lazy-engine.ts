@@ -20,6 +20,10 @@ export class LazyEngine {
     return this.#engine?.reusableBytes ?? 0;
   }
 
+  get unusableBytes(): number {
+    return this.#engine?.unusableBytes ?? 0;
+  }
+
   storage(name: string): DurableStorage {
     let storage = this.#storages.get(name);
     if (storage === undefined) {

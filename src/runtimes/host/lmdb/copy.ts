@@ -28,29 +28,36 @@ import { checkTrees, DataFileFault, type Snapshot } from './tree-check.ts';
 
 const BUFFER_BYTES = 1024 * 1024;
 
-/** Writes a durable copy of the open environment at `from` into the new directory `to`. */
+type BeforeWrite = (copiedBytes: number) => void;
+
+/**
+ * Writes a durable copy of the open environment at `from` into the new directory `to`.
+ * @param beforeWrite  called before each part of the copy is written. It may throw to end the copy
+ */
 export async function copyEnvironment(
   root: RootDatabase<Buffer, string>,
   { from, to }: { readonly from: string; readonly to: string },
   guard: DirectoryGuard,
+  beforeWrite: BeforeWrite = () => undefined,
 ): Promise<void> {
   guard.check();
   rmSync(to, { recursive: true, force: true });
+  beforeWrite(0);
   mkdirSync(to, { mode: 0o700 });
-  if (HAS_KNOWN_LAYOUT) copyFile(root, dataFileOf(from), dataFileOf(to));
+  if (HAS_KNOWN_LAYOUT) copyFile(root, dataFileOf(from), dataFileOf(to), beforeWrite);
   else await root.backup(to, true);
   withFile(dataFileOf(to), 'r+', fsyncSync);
   syncDirectoryNow(to);
 }
 
-function copyFile(root: RootDatabase<Buffer, string>, from: string, to: string): void {
+function copyFile(root: RootDatabase<Buffer, string>, from: string, to: string, beforeWrite: BeforeWrite): void {
   // The engine's thread writes when it creates a database. A reader keeps LMDB from reusing pages meanwhile.
   root.resetReadTxn();
   const reader = root.useReadTransaction();
   try {
     withFile(from, 'r', (original) =>
       withFile(to, 'wx+', (copy) => {
-        new PageCopy(original, copy).run();
+        new PageCopy(original, copy, beforeWrite).run();
         checkTrees(copy, readSnapshot(copy), false);
       }),
     );
@@ -71,6 +78,7 @@ function withFile(path: string, flags: string, use: (file: number) => void): voi
 class PageCopy {
   readonly #original: number;
   readonly #copy: number;
+  readonly #beforeWrite: BeforeWrite;
   readonly #snapshot: Snapshot;
   /** The pages of the copy from `#firstBuffered` up to `#nextPage`. */
   readonly #buffer = Buffer.alloc(BUFFER_BYTES);
@@ -79,9 +87,10 @@ class PageCopy {
   #firstBuffered = META_PAGES;
   #nextPage = META_PAGES;
 
-  constructor(original: number, copy: number) {
+  constructor(original: number, copy: number, beforeWrite: BeforeWrite) {
     this.#original = original;
     this.#copy = copy;
+    this.#beforeWrite = beforeWrite;
     this.#snapshot = readSnapshot(original);
   }
 
@@ -157,6 +166,7 @@ class PageCopy {
   }
 
   #writeBuffer(): void {
+    this.#beforeWrite(this.#firstBuffered * this.#snapshot.pageBytes);
     const bytes = (this.#nextPage - this.#firstBuffered) * this.#snapshot.pageBytes;
     this.#write(this.#buffer.subarray(0, bytes), this.#firstBuffered);
     this.#firstBuffered = this.#nextPage;

@@ -39,6 +39,8 @@ export function checkDataFileExists(directory: string): void {
 }
 
 const PIN_POLL_MS = 5;
+/** For about so many flushes, LMDB keeps the pages that a flush has replaced, for its readers and its older meta page. */
+const REUSE_DELAY_FLUSHES = 3;
 
 /** What an engine needs of the node that it belongs to. */
 interface EngineOwner {
@@ -78,6 +80,7 @@ export class LmdbEngine implements StorageEngine {
   #reclaims = 0;
   /** Null if not measured since a database was opened, whose pages an earlier measurement took for free. */
   #reusableBytes: number | null = null;
+  #unusableBytes = 0;
   #isClosing = false;
 
   /**
@@ -136,6 +139,11 @@ export class LmdbEngine implements StorageEngine {
     if (this.#isClosing) return this.#reusableBytes ?? 0;
     this.#reusableBytes ??= measureFreePages(this.#root, [...this.#databases.values()]).bytes;
     return this.#reusableBytes;
+  }
+
+  /** @internal */
+  get unusableBytes(): number {
+    return Math.min(this.#unusableBytes, this.reusableBytes);
   }
 
   storage(name: string): LmdbStorage {
@@ -205,6 +213,7 @@ export class LmdbEngine implements StorageEngine {
   }
 
   async #flush(name: string, writes: Iterable<Write>): Promise<void> {
+    const before = { fileBytes: fileBytesOf(this.#root), reusableBytes: this.reusableBytes };
     const flush = this.#compaction.then(() => this.#write(name, writes));
     this.#flushes.add(flush);
     try {
@@ -214,6 +223,8 @@ export class LmdbEngine implements StorageEngine {
     }
     const { bytes, isMostlyFree } = measureFreePages(this.#root, [...this.#databases.values()]);
     this.#reusableBytes = bytes;
+    const grownBytes = fileBytesOf(this.#root) - before.fileBytes;
+    if (grownBytes > 0) this.#unusableBytes = Math.min(before.reusableBytes, REUSE_DELAY_FLUSHES * grownBytes);
     this.#renewReadahead();
     if (!isMostlyFree || this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
     this.#compaction = this.#compact().catch(() => undefined); // on failure the old environment stays in use, and a later flush retries
@@ -222,7 +233,10 @@ export class LmdbEngine implements StorageEngine {
   async #write(name: string, writes: Iterable<Write>): Promise<void> {
     this.#integrity.requireTrust();
     try {
-      await this.#writer.write(this.#environment, name, writes, this.#readahead.mapping);
+      await this.#writer.write(this.#environment, name, writes, () => ({
+        oversized: this.#readahead.mapping,
+        reusableBytes: this.#isPinned ? 0 : this.reusableBytes, // a snapshot may still read the free pages
+      }));
     } catch (error) {
       this.#integrity.distrust(error);
       throw error;
@@ -254,7 +268,7 @@ export class LmdbEngine implements StorageEngine {
     const original = { environment: this.#environment, root: this.#root };
     const { copy, unfinished } = nextEnvironment(this.#directory, original.environment);
     try {
-      await this.#writer.copy(original.environment, unfinished);
+      await this.#writer.copy(original.environment, unfinished, fileBytesOf(original.root) - this.reusableBytes);
       // There must be no await between this check and the switch. A process could otherwise pin a snapshot of the old
       // environment, and lose it.
       if (this.#isPinned) return;
@@ -299,6 +313,7 @@ export class LmdbEngine implements StorageEngine {
     this.#root = root;
     this.#environment = environment;
     this.#reusableBytes = 0;
+    this.#unusableBytes = 0;
     this.#renewReadahead();
     for (const [name, storage] of this.#storages) storage.moveTo(this.#database(name), this.file);
   }

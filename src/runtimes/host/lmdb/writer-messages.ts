@@ -17,12 +17,22 @@ export interface CommitRequest {
   readonly storage: string;
   /** The file's mapping if readahead is off in it. See readahead.ts. */
   readonly oversized: Mapping | null;
+  /** Size of the file's free pages that the commit can use before the file grows. */
+  readonly reusableBytes: number;
+}
+
+export interface CopyRequest {
+  readonly type: 'copy';
+  readonly environment: string;
+  readonly into: string;
+  /** Expected size of the copy. */
+  readonly bytes: number;
 }
 
 /** Each request gets one reply, in order. */
 export type WriterRequest =
   | CommitRequest
-  | { readonly type: 'copy'; readonly environment: string; readonly into: string }
+  | CopyRequest
   /** Syncs the storage directory after a rename, which has made or left this environment the current one. */
   | { readonly type: 'confirm'; readonly environment: string }
   | { readonly type: 'remove'; readonly environment: string }

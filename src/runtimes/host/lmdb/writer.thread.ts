@@ -8,8 +8,10 @@ import { statfsSync, statSync } from 'node:fs';
 import { workerData } from 'node:worker_threads';
 import type { RootDatabase } from 'lmdb';
 import { errorMessage, isError } from '../../../kernel/realms.ts';
+import { formatBytes } from '../../../kernel/size.ts';
 import { DirectoryGuard } from '../directory/guard.ts';
-import { FLUSH_SPACE_PER_BYTE, spaceOf, syncDirectoryNow } from '../disk.ts';
+import { FLUSH_BASE_BYTES, FLUSH_SPACE_PER_BYTE, spaceOf, syncDirectoryNow } from '../disk.ts';
+import { bytesKeptBesideCopy, reserveOf } from '../disk-reserve.ts';
 import { loadLmdb } from '../installation.ts';
 import { runBeforeExit, stopIfExiting, type ThreadData } from '../thread.ts';
 import { isDamage } from './check.ts';
@@ -30,7 +32,14 @@ import { type RowWriter, withSafeSplits } from './large-pages.ts';
 import { breakPages } from './pages.ts';
 import { Readahead, ReadPattern } from './readahead.ts';
 import { writeStamp } from './stamp.ts';
-import type { WriterData, WriterInput, WriterOutput, WriterRequest } from './writer-messages.ts';
+import type {
+  CommitRequest,
+  CopyRequest,
+  WriterData,
+  WriterInput,
+  WriterOutput,
+  WriterRequest,
+} from './writer-messages.ts';
 import { unpackWrites } from './writes.ts';
 
 const ERASED_AT_ONCE = 4096;
@@ -39,8 +48,6 @@ const ERASED_AT_ONCE = 4096;
  * that a write failed.
  */
 const FULL_BELOW_BYTES = 64 * 1024 * 1024;
-/** Free space that a flush needs beyond its own data, for LMDB's copy-on-write pages. */
-const PAGES_BYTES = 1024 * 1024;
 
 interface OpenEnvironment {
   readonly root: RootDatabase<Buffer, string>;
@@ -83,15 +90,13 @@ async function handle(request: WriterRequest): Promise<void> {
         const environment = environmentAt(request.environment);
         readahead.mapping = request.oversized;
         try {
-          commitIfRoom(environment, request.storage);
+          commitIfRoom(environment, request);
         } finally {
           stamp(request.environment); // an aborted transaction may have written to free pages
         }
       });
-    case 'copy': {
-      const { root } = runBeforeExit(() => environmentAt(request.environment));
-      return copyEnvironment(root, { from: request.environment, to: request.into }, guard);
-    }
+    case 'copy':
+      return copyIfRoom(request);
     case 'confirm':
       guard.check();
       syncDirectoryNow(directory);
@@ -138,9 +143,12 @@ function slicesOf(storage: string): Uint8Array[] {
 }
 
 /** Checks the free space first, because a commit that runs out of it takes the space that the write-ahead log needs. */
-function commitIfRoom(environment: OpenEnvironment, storage: string): void {
-  const neededBytes = slicesOf(storage).reduce((sum, { length }) => sum + FLUSH_SPACE_PER_BYTE * length, PAGES_BYTES);
-  if (freeBytes() >= neededBytes) {
+function commitIfRoom(environment: OpenEnvironment, { storage, reusableBytes }: CommitRequest): void {
+  const neededBytes = slicesOf(storage).reduce(
+    (sum, { length }) => sum + FLUSH_SPACE_PER_BYTE * length,
+    FLUSH_BASE_BYTES,
+  );
+  if (freeBytes() + reusableBytes >= neededBytes) {
     try {
       commit(environment, storage);
       return;
@@ -149,8 +157,30 @@ function commitIfRoom(environment: OpenEnvironment, storage: string): void {
       if (freeBytes() >= FULL_BELOW_BYTES) throw error;
     }
   }
-  const message = `the disk of "${directory}" is full: a flush needs ${neededBytes} bytes of free space`;
-  throw Object.assign(new Error(message), { code: 'ENOSPC' });
+  throw noSpaceError(`the disk of "${directory}" is full: a flush needs ${neededBytes} bytes of free space`);
+}
+
+/** Checks the free space throughout the copy, because other programs, or other members' copies, may take it meanwhile. */
+function copyIfRoom({ environment, into, bytes }: CopyRequest): Promise<void> {
+  const { root } = runBeforeExit(() => environmentAt(environment));
+  const keptBytes = bytesKeptBesideCopy(spaceOf(statfsSync(directory)));
+  return copyEnvironment(root, { from: environment, to: into }, guard, (copiedBytes) => {
+    const availableBytes = freeBytes() + copiedBytes;
+    if (Math.max(bytes, copiedBytes) + keptBytes <= availableBytes) return;
+    throw noSpaceError(describeCopyShortage(bytes, availableBytes));
+  });
+}
+
+function describeCopyShortage(copyBytes: number, availableBytes: number): string {
+  const reserve = reserveOf(spaceOf(statfsSync(directory)).totalBytes);
+  return (
+    `a copy of the data file needs ${formatBytes(copyBytes)} beside a reserve of ${formatBytes(reserve.bytes)}, but the ` +
+    `disk has ${formatBytes(availableBytes)} free: free some disk space, or delete keys and compact`
+  );
+}
+
+function noSpaceError(message: string): Error {
+  return Object.assign(new Error(message), { code: 'ENOSPC' });
 }
 
 function freeBytes(): number {

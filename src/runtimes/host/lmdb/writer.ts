@@ -1,14 +1,13 @@
 import { isArrayBuffer } from 'node:util/types';
 import { assert } from '../../../kernel/assert.ts';
 import type { DirectoryGuard } from '../directory/guard.ts';
-import type { Mapping } from '../glibc.ts';
 import { startThread, type Thread } from '../thread.ts';
 import { nextTurn } from '../time.ts';
 import { explainDamage } from './check.ts';
 import { dataFileOf } from './environment.ts';
 import { type ShortageRetries, withDescriptorsForThread } from './shortage.ts';
 import { DataFileFault } from './tree-check.ts';
-import type { WriterData, WriterInput, WriterOutput, WriterRequest } from './writer-messages.ts';
+import type { CommitRequest, WriterData, WriterInput, WriterOutput, WriterRequest } from './writer-messages.ts';
 import { packWrites, type Write } from './writes.ts';
 
 /**
@@ -41,8 +40,16 @@ export class LmdbWriter {
     this.#options = options;
   }
 
-  /** Commits the writes as one durable transaction. Waits out a shortage of disk space or descriptors. */
-  async write(environment: string, storage: string, writes: Iterable<Write>, oversized: Mapping | null): Promise<void> {
+  /**
+   * Commits the writes as one durable transaction. Waits out a shortage of disk space or descriptors.
+   * @param describeFile  called for each attempt
+   */
+  async write(
+    environment: string,
+    storage: string,
+    writes: Iterable<Write>,
+    describeFile: () => Pick<CommitRequest, 'oversized' | 'reusableBytes'>,
+  ): Promise<void> {
     const { retries } = this.#options;
     const connection = await retries.run(() => this.#connect());
     let turnEndMs = performance.now() + TURN_MS;
@@ -52,12 +59,15 @@ export class LmdbWriter {
       await nextTurn();
       turnEndMs = performance.now() + TURN_MS;
     }
-    await retries.run(() => this.#request({ type: 'commit', environment, storage, oversized }));
+    await retries.run(() => this.#request({ type: 'commit', environment, storage, ...describeFile() }));
   }
 
-  /** Writes a compacted copy. It does not wait out a shortage, because flushes that could go on would wait too. */
-  copy(environment: string, into: string): Promise<void> {
-    return this.#request({ type: 'copy', environment, into });
+  /**
+   * Writes a compacted copy of about `bytes`, or rejects with ENOSPC if that does not fit beside the disk's reserve. It
+   * does not wait out a shortage, because flushes that could go on would wait too.
+   */
+  copy(environment: string, into: string, bytes: number): Promise<void> {
+    return this.#request({ type: 'copy', environment, into, bytes });
   }
 
   /** Makes the renames of a compaction durable, after which `environment` is the current one. */
