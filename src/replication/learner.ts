@@ -412,6 +412,19 @@ export class Learner extends Role {
     return this.flushing && this.bytesSinceFlush >= leaderUnflushedBytesMax(limits);
   }
 
+  /** Returns whether the writes that wait for the running flush are all that the disk's free space allows in one. @internal */
+  get isNextFlushFull(): boolean {
+    return this.flushing && this.bytesSinceFlush >= this.flushBytesMax;
+  }
+
+  /**
+   * Returns whether clients' commands wait for the running flush. On a disk that is low on space, a flush may never end,
+   * so the deletes that are still admitted wait only for lack of memory. @internal
+   */
+  holdsBackCommands({ limits, isLowOnSpace }: Replica): boolean {
+    return this.isFlushBehind(limits) || (this.isNextFlushFull && !isLowOnSpace);
+  }
+
   /**
    * Like `isFlushBehind`, for a follower, which then drops proposals. That can stall the whole log, so with equally slow
    * disks the leader must reach its limit first, even if its flush began later. @internal
@@ -520,7 +533,7 @@ export class Learner extends Role {
       this.adopting || chosen >= this.lowWater,
       () => `the last flushed slot must not decrease (went from ${this.lowWater} to ${chosen})`,
     );
-    if (replica.isLeader && this.isFlushBehind(replica.limits)) this.setTimer('propose', 0);
+    if (replica.isLeader && (this.isFlushBehind(replica.limits) || this.isNextFlushFull)) this.setTimer('propose', 0);
     this.flushing = false;
     this.adopting = false;
     if (chosen === this.lowWater) return;

@@ -515,6 +515,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   }
 
   private onRoom({ isShort: isLowOnSpace, flushBytesMax }: Room): void {
+    if (this.isLeader && this.learner.isNextFlushFull) this.setTimer('propose', 0); // commands may no longer have to wait
     this.learner.flushBytesMax = flushBytesMax;
     if (isLowOnSpace === this.isLowOnSpace) return;
     this.isLowOnSpace = isLowOnSpace;

@@ -174,3 +174,38 @@ test('when all flushes stall, the leader holds commands back before its follower
   }
   assertOwnCommandIsExecuted(t, group);
 });
+
+test('on an almost full disk, commands wait while the next flush is as large as it may be, unless space is low', () => {
+  const group = new HandGroup('abc');
+  group.begin('a');
+  const room = { type: 'room', isShort: false, flushBytesMax: 1_500 } as const;
+  group.give('a', room);
+  for (let sequence = 1; sequence <= 6; sequence += 1) {
+    group.give('a', run(sequence, 'x'.repeat(1_000)));
+    group.settle('abc');
+  }
+  assert.equal(group.journal('a').length, 4, 'two commands start the flush, and two fill the next one');
+  group.give('a', { ...room, isShort: true });
+  group.settle('abc');
+  assert.equal(group.journal('a').length, 6);
+});
+
+test('background work slows down while the next flush is as large as it may be, and resumes with the flush', (t) => {
+  const group = new HandGroup('abc');
+  group.begin('a');
+  const room = { type: 'room', isShort: true, flushBytesMax: 500 } as const;
+  group.give('a', room);
+  for (const sequence of [1, 2]) {
+    group.give('a', run(sequence, 'x'.repeat(1_000)));
+    group.settle('abc');
+  }
+  const { machine, timeMs } = group.replica('a').learner;
+  const wake = t.mock.method(machine, 'wake');
+  t.mock.method(machine, 'wakeAtMs', () => (wake.mock.callCount() === 0 ? timeMs : Number.POSITIVE_INFINITY));
+  group.give('a', room); // makes the leader look for work
+  group.settle('abc');
+  assert.equal(wake.mock.callCount(), 0);
+  for (const done of group.writeFlush('a')) group.give('a', done);
+  group.settle('abc');
+  assert.equal(wake.mock.callCount(), 1);
+});

@@ -9,7 +9,7 @@ const HEALTHY = { logMs: 0, flushMs: 0 };
 function replicaOf(voters: string) {
   const learner = {
     ...{ membership: membershipOf([...voters]), lowWater: 0, bytesSinceBase: 0, chosen: 0, commandsExecuted: null },
-    ...{ flushing: false, isBehind: false, isFlushBehind: () => learner.isBehind },
+    ...{ flushing: false, isBehind: false, holdsBackCommands: () => learner.isBehind },
   };
   return { learner };
 }

@@ -39,7 +39,7 @@ export class StallMeter {
     const logMs = this.#measureLog(log);
     const flushing = isReclaiming ? [] : replicas.filter(({ learner }) => learner.flushing);
     const flushes = this.#flushes.onTick(flushing, ({ learner }) => `${learner.lowWater} ${learner.bytesSinceBase}`);
-    const awaited = flushes.filter(([{ learner, limits }]) => learner.isFlushBehind(limits));
+    const awaited = flushes.filter(([replica]) => replica.learner.holdsBackCommands(replica));
     const executing = replicas.filter(({ learner }) => learner.commandsExecuted !== null);
     const commands = this.#commands.onTick(executing, ({ learner }) => `${learner.chosen} ${learner.commandsExecuted}`);
     return { logMs, flushMs: oldest(flushes), diskMs: Math.max(logMs, oldest(awaited)), commandMs: oldest(commands) };
