@@ -2,12 +2,13 @@ import { readdirSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Room } from '../../../replication/messages.ts';
 import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
-import { FLUSH_SPACE_PER_BYTE, spaceOf } from '../../../runtimes/host/disk.ts';
+import { type DiskSpace, spaceOf } from '../../../runtimes/host/disk.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { DiskStatus } from '../../api/member-status.ts';
 import { RetentionFile } from './retention-file.ts';
+import { budgetSpace } from './space-budget.ts';
 
 const POLL_MS_MAX = 100;
 const POLL_MS_MIN = 5;
@@ -19,32 +20,21 @@ const STALE_AFTER_MS = 2 * POLL_MS_MAX;
  */
 const WRITE_BYTES_PER_MS = 1_000_000;
 /**
- * More disk space than any flush of the log to storage needs. With this much free, the size of the unflushed log need
- * not be measured.
+ * More disk space than any flush of the log to storage needs. With this much free, the size of the unflushed log
+ * need not be measured, and a compaction needs no smaller flushes.
  */
 const AMPLE_BYTES = 2 ** 30;
-/** Reserved for operations that free space: logging deletions, and flushing them. */
-const RESERVE_BYTES = 64 * 1024 * 1024;
-/** Limits the reserve on a small disk, as a fraction of its size. */
-const RESERVE_SHARE_MAX = 1 / 4;
-/**
- * Once the disk is low on space, it counts as low until the free space reaches this multiple of `RESERVE_BYTES`. The
- * margin prevents flapping.
- */
-const HYSTERESIS = 1.25;
-/** Fraction of the free space that one flush may use. */
-const FLUSH_SHARE_MAX = 1 / 4;
 
 const LOW_SPACE = { level: 'error', event: 'diskShort' } as const;
 const ENOUGH_SPACE = { level: 'info', event: 'diskHasRoom' } as const;
 
 export interface DiskSpaceOptions {
-  /** Size of the log that is not flushed yet. The space that its flush will need does not count as free. */
   readonly unflushedBytes: () => number;
-  /** Free space inside the storage file, such as a deleted replica leaves. It can take new replicas. */
-  readonly reusableBytes: () => number;
+  readonly isSweeping: () => boolean;
   /** Called after every poll of the disk, with the message that tells the member's replicas about the free space. */
   readonly onSpace: (space: Room) => void;
+  /** Called after every poll while `isFreeing`. Only a flush frees the log, and the pages of compacted history. */
+  readonly startFlushes: () => void;
   readonly onLog: Log | undefined;
 }
 
@@ -56,8 +46,7 @@ export interface DataDisk {
   readonly retentionFile: RetentionFile;
 }
 
-type Space = ReturnType<typeof spaceOf>;
-type DiskHost = Pick<Host, 'activity' | 'freeDiskBytes'>;
+type DiskHost = Pick<Host, 'activity' | 'freeDiskBytes' | 'reusableBytes' | 'unusableBytes'>;
 
 export function dataDisk(guard: DirectoryGuard, host: DiskHost): DataDisk {
   const directory: GivenPath = guard.shared;
@@ -98,6 +87,7 @@ export class DiskSpaceMonitor {
   #isPolling = false;
   #isClosed = false;
   #isLow = false;
+  #isFreeing = false;
 
   constructor(directory: GivenPath, host: DiskHost, options: DiskSpaceOptions) {
     this.#directory = directory;
@@ -107,14 +97,19 @@ export class DiskSpaceMonitor {
     this.#stopPolling = host.activity.repeat({
       intervalMs: () => this.#pollIntervalMs(),
       onInterval: () => void this.#poll(),
-      onResume: () => this.#checkNow(),
+      onResume: () => this.checkNow(),
     });
   }
 
-  /** Bytes by which the data can grow before writes are refused. */
+  /** Bytes by which the storage file can grow before writes are refused. */
   get spareBytes(): number {
     this.#checkIfStale();
     return this.#spareBytes;
+  }
+
+  /** Whether the disk is low on space, but has enough for the flushes with which the member frees some. */
+  get isFreeing(): boolean {
+    return this.#isFreeing;
   }
 
   get status(): DiskStatus {
@@ -139,7 +134,7 @@ export class DiskSpaceMonitor {
     return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, fullInMs));
   }
 
-  /** This method and `#checkNow` ignore errors: if the disk is failing, the next write reports it. */
+  /** This method and `checkNow` ignore errors: if the disk is failing, the next write reports it. */
   async #poll(): Promise<void> {
     if (this.#isPolling) return;
     this.#isPolling = true;
@@ -152,11 +147,12 @@ export class DiskSpaceMonitor {
   }
 
   #checkIfStale(): void {
-    if (!this.#isClosed && performance.now() - this.#reportedAtMs > STALE_AFTER_MS) this.#checkNow();
+    if (performance.now() - this.#reportedAtMs > STALE_AFTER_MS) this.checkNow();
   }
 
-  #checkNow(): void {
-    let space: Space;
+  checkNow(): void {
+    if (this.#isClosed) return;
+    let space: DiskSpace;
     try {
       space = spaceOf(statfsSync(this.#directory.path));
     } catch {
@@ -165,26 +161,33 @@ export class DiskSpaceMonitor {
     this.#report(space);
   }
 
-  #report({ freeBytes, totalBytes }: Space): void {
-    const { unflushedBytes, reusableBytes, onSpace, onLog } = this.#options;
-    this.#freeBytes = freeBytes;
-    this.#totalBytes = totalBytes;
-    const leftBytes =
-      freeBytes > AMPLE_BYTES ? freeBytes : Math.max(0, freeBytes - FLUSH_SPACE_PER_BYTE * unflushedBytes());
-    const reserveBytes = Math.min(RESERVE_BYTES, totalBytes * RESERVE_SHARE_MAX);
-    const isLow = leftBytes < reserveBytes * (this.#isLow ? HYSTERESIS : 1);
+  #report({ freeBytes, totalBytes }: DiskSpace): void {
+    const { unflushedBytes, isSweeping, onSpace, startFlushes, onLog } = this.#options;
+    const isAmple = freeBytes > AMPLE_BYTES;
+    const usage = {
+      freeBytes,
+      totalBytes,
+      // If all free pages counted, a busy file would grow into the log's part of the reserve, and never give it back.
+      pageBytes: this.#host.reusableBytes - this.#host.unusableBytes,
+      unflushedBytes: isAmple ? 0 : unflushedBytes(),
+      isSweeping: !isAmple && isSweeping(),
+    };
+    const { isLow, leftBytes, dataBytes, fileBytes, flushBytesMax, canFlush } = budgetSpace(usage, this.#isLow);
     if (isLow !== this.#isLow) {
       onLog?.(describeSpace(this.#directory.name, leftBytes, isLow), {
         ...(isLow ? LOW_SPACE : ENOUGH_SPACE),
         leftBytes,
       });
     }
+    this.#freeBytes = freeBytes;
+    this.#totalBytes = totalBytes;
     this.#isLow = isLow;
-    this.#spareBytes = Math.max(0, leftBytes - reserveBytes);
+    this.#isFreeing = isLow && canFlush;
+    this.#spareBytes = fileBytes;
     this.#reportedAtMs = performance.now();
-    const usage = { freeBytes: this.#spareBytes + reusableBytes(), totalBytes };
-    const room = { type: 'room', isShort: isLow, flushBytesMax: leftBytes * FLUSH_SHARE_MAX, disk: usage } as const;
+    const room = { type: 'room', isShort: isLow, flushBytesMax, disk: { freeBytes: dataBytes, totalBytes } } as const;
     this.#host.activity.ignore(() => onSpace(room));
+    if (this.#isFreeing) this.#host.activity.ignore(startFlushes);
   }
 }
 

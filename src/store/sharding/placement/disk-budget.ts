@@ -6,8 +6,8 @@
  *   If all disks are about equally tight, as when the nodes share one, it may move with less.
  * - A new group or a repair prefers a node that keeps its margin, and otherwise takes any node on which it fits.
  *
- * The data file shrinks only when it is mostly free, so a node that stays low loses most replicas before it regains
- * some.
+ * Free pages in the data file count as free space. But a node whose log lacks space outside the file stays low until
+ * the file shrinks, which it does only when it is mostly free. Such a node loses most replicas before it regains some.
  *
  * A node that has reported no figures counts as having room until it closes.
  */

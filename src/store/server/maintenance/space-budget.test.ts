@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { budgetSpace } from './space-budget.ts';
+
+const MiB = 2 ** 20;
+
+/** All sizes are in MiB. */
+function budget({ free, pages = 0, unflushed = 0, total = 640, isSweeping = false, wasLow = false }) {
+  const sizes = { freeBytes: free * MiB, totalBytes: total * MiB, pageBytes: pages * MiB };
+  return budgetSpace({ ...sizes, unflushedBytes: unflushed * MiB, isSweeping }, wasLow);
+}
+
+test('the reserve is 64 MiB, or a quarter of a smaller disk', () => {
+  assert.equal(budget({ free: 64 }).isLow, false);
+  assert.equal(budget({ free: 63 }).isLow, true);
+  assert.equal(budget({ free: 12, total: 48 }).isLow, false);
+  assert.equal(budget({ free: 11, total: 48 }).isLow, true);
+});
+
+test('free pages count as space for data, but not for the file to grow', () => {
+  assert.partialDeepStrictEqual(budget({ free: 40, pages: 300 }), { isLow: false, dataBytes: 276 * MiB, fileBytes: 0 });
+  assert.equal(budget({ free: 40, pages: 23 }).isLow, true);
+});
+
+test('half of the reserve must be outside the file, even if the next flush makes it grow', () => {
+  assert.partialDeepStrictEqual(budget({ free: 31, pages: 300 }), { isLow: true, leftBytes: 31 * MiB, dataBytes: 0 });
+  assert.equal(budget({ free: 40, pages: 300, unflushed: 9 }).isLow, true);
+  assert.equal(budget({ free: 32, pages: 300, wasLow: true }).isLow, false);
+});
+
+test('a low disk stays low until it has a margin, which is larger during a compaction', () => {
+  assert.equal(budget({ free: 60, pages: 19, wasLow: true }).isLow, true);
+  assert.equal(budget({ free: 60, pages: 20, wasLow: true }).isLow, false);
+  assert.equal(budget({ free: 60, pages: 67, wasLow: true, isSweeping: true }).isLow, true);
+  assert.equal(budget({ free: 60, pages: 68, wasLow: true, isSweeping: true }).isLow, false);
+});
+
+test("a compaction's flushes leave the log's space alone, even if each row copies a page", () => {
+  const rows = budget({ free: 48, isSweeping: true }).flushBytesMax / 64;
+  assert.ok(rows > 0 && 3 * rows * 4096 < 16 * MiB, `${rows} rows`);
+});
+
+test('a flush fits if the disk or the free pages can take it', () => {
+  assert.equal(budget({ free: 0, pages: 4, unflushed: 1 }).canFlush, true);
+  assert.equal(budget({ free: 2, unflushed: 1 }).canFlush, false);
+});
