@@ -100,6 +100,20 @@ export class Maintenance {
     if (core.machine.alarms.length > 0) await keyspace.waitForSweepReport();
   }
 
+  /** Waits until the last compaction has finished or has freed enough, and until the pages that it freed can be used. */
+  async waitForFreedPages(isEnough: () => boolean, timeoutMs: number = SWEEP_TIMEOUT_MS): Promise<void> {
+    const { keyspace, replicas, environment, lifecycle } = this.#parts;
+    const hasStopped = (): boolean => lifecycle.isClosing || lifecycle.failure !== null;
+    const releaseProcess = environment.keepProcess();
+    try {
+      await keyspace.waitForSweepStart();
+      await this.#waitFor(() => hasStopped() || isEnough() || !replicas.isSweeping, timeoutMs);
+      if (!hasStopped()) await replicas.flush(0);
+    } finally {
+      releaseProcess();
+    }
+  }
+
   /** Returns a snapshot with everything that this member has applied. */
   async snapshot(): Promise<PinnedState> {
     await this.#flushCore();

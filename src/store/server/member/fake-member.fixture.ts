@@ -38,6 +38,7 @@ export class FakeMember implements Member {
   readonly isSharded = false;
   readonly clusterFormat = 11;
   diskSpace: Member['diskSpace'] = null;
+  isFreeingDiskSpace = false;
   reusableBytes = 0;
   waits: Member['waits'] = { diskMs: 0, commandMs: 0 };
   readonly heldUpMs = 0;
@@ -150,6 +151,8 @@ export class FakeMember implements Member {
   onBackupServed(): void {}
 
   async reclaim(): Promise<void> {}
+
+  async waitForDiskSpace(): Promise<void> {}
 
   async close(): Promise<void> {}
 }

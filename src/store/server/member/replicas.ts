@@ -131,6 +131,12 @@ export class Replicas {
     }, FLUSH_TIMEOUT_MS);
   }
 
+  /** Starts a flush of each replica that has executed anything since its last one, without waiting for it. */
+  startFlushes(): void {
+    const unflushed = this.#all.filter(([, { learner }]) => learner.lowWater < learner.chosen && !learner.flushing);
+    for (const [name] of unflushed) this.#context.node.deliver(name, { type: 'settle' });
+  }
+
   /** Makes each replica flush, and drop its caches and most of its log. A call during another joins that one. */
   trim(): Promise<void> {
     this.#trimmed ??= this.#trim().finally(() => {

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { encode } from '../../../kernel/data/encode.ts';
+import { isError } from '../../../kernel/realms.ts';
 import {
   CORRUPTION_ADVICE,
   describeStall,
@@ -8,6 +9,7 @@ import {
   stallOf,
 } from '../../api/calls/member-warnings.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
+import { until } from '../../api/calls/retry.ts';
 import { RangeRequest, RangeResponse } from '../../api/kv_pb.ts';
 import {
   type Alarm,
@@ -42,8 +44,11 @@ export const ETCD_STORAGE_VERSION = '3.6.0';
 
 const DISKS_ARE_FULL = new Failure(
   grpcStatus.FAILED_PRECONDITION,
-  'coterie: cannot disarm NOSPACE while the disks are full: free some disk space, and the alarm clears automatically',
+  'coterie: cannot disarm NOSPACE while the disks are full: the alarm clears automatically once a compaction has ' +
+    'freed enough pages, or you have freed some disk space',
 );
+/** How long a request to disarm NOSPACE waits for a compaction to free disk space. etcdctl gives up after 5 s. */
+const DISK_SPACE_TIMEOUT_MS = 4_000;
 const CORRUPT_IS_AUTOMATIC = new Failure(
   grpcStatus.UNIMPLEMENTED,
   'coterie: a client cannot raise the CORRUPT alarm: members raise it when their data differs',
@@ -122,7 +127,12 @@ export function serveMaintenance(
     return { ...memberHeader(member.status()), revision: state.revision, hash };
   });
   registry.unary(maintenanceService.defragment, async () => {
-    await member.reclaim();
+    try {
+      await member.reclaim();
+    } catch (error) {
+      if (!(isError(error) && 'code' in error && error.code === 'ENOSPC')) throw error;
+      return new Failure(grpcStatus.FAILED_PRECONDITION, `coterie: cannot defragment: ${error.message}`);
+    }
     return { ...memberHeader(member.status()), revision: member.status().revision };
   });
   registry.unary(maintenanceService.moveLeader, async ({ target }) => {
@@ -177,10 +187,19 @@ async function handleAlarm(
   const raised = action === 'activate';
   if (alarm === 'corrupt') return raised ? CORRUPT_IS_AUTOMATIC : disarmCorrupt(member, status, id);
   if (alarm !== 'noSpace') return [];
-  const { alarms = [], isFull } = status;
-  if (!raised && !alarms.includes(id)) return isFull && alarms.length === 0 ? DISKS_ARE_FULL : [];
+  if (!raised && !status.alarms?.includes(id)) return waitForDisks(member, signal);
   const response = await member.call({ type: 'setAlarm', member: id, raised }, { principal, signal });
   return isRefused(response) ? refusalFailure(response) : [{ member: id, alarm }];
+}
+
+/** The alarm of full disks clears by itself. The request to disarm it usually comes right after a compaction. */
+async function waitForDisks(member: Member, signal: Caller['signal']): Promise<Alarm[] | Failure> {
+  const hasSpace = (): boolean => {
+    const { alarms = [], isFull } = member.status();
+    return !isFull || alarms.length > 0;
+  };
+  const options = { timeoutMs: DISK_SPACE_TIMEOUT_MS, isCancelled: () => signal.aborted };
+  return (await until(member.environment, hasSpace, options)) ? [] : DISKS_ARE_FULL;
 }
 
 async function disarmCorrupt(member: Member, status: MemberStatus, id: bigint): Promise<Alarm[] | Failure> {
