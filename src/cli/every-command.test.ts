@@ -260,6 +260,7 @@ test('flags that contradict each other, or that the command would ignore, are re
   const tls = `--ca ${TLS.ca} --cert ${TLS.cert} --key ${TLS.key}`;
   for (const [line, message] of [
     ['del k --all', /--all cannot be combined with KEY/],
+    ['compact 1 --all', /--all cannot be combined with REVISION/],
     ['del --all --prefix', /--all cannot be combined with --prefix/],
     ['watch k --initial --rev 1', /--initial cannot be combined with --rev/],
     ['elect e --listen --value me', /--listen cannot be combined with --value/],

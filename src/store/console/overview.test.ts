@@ -82,7 +82,7 @@ test('the overview names the other problems of a store without speaking of membe
     [{ leader: null }, /✕ The store is not serving/],
     [{ stalledDisks: [{ member: 'a', stalledMs: 5_000, isCutOff: false }] }, /✕ The disk has held up writes for 5 s/],
     [{ disk: LOW_DISK }, /Note: The disk is low on space/],
-    [{ isFull: true }, /✕ Writes are rejected.* coterie compact REVISION --data DIR Disk/],
+    [{ isFull: true }, /✕ Writes are rejected.* coterie compact --all --data DIR Disk/],
     [{ isRestoring: true }, /✕ A restore has not finished/],
     [{ damagedReplicas: [{ group: 0, isServing: true }] }, /✕ A row on the disk is damaged/],
     [{ isMostlyHistory: true, historyBytes: 2e7 }, /Note: History is most of the store.* keepHistory/],

@@ -17,7 +17,7 @@ export function* checkSpace({ members, statuses, suggest }: ClusterView): Genera
       'Otherwise add a node, free up disk space, or delete keys and compact.';
     yield { ...problem('noSpace', `writes are rejected in ${fullGroups}`, remedy), subject: 'groups' };
   }
-  const compact = `Compact at the revision that status shows after the deletes: ${suggest.client('compact REVISION')}`;
+  const compact = `After the deletes, discard the history: ${suggest.client('compact --all')}`;
   const used = Math.max(
     ...statuses.map(({ storageBytesInUse, quotaBytes }) => (quotaBytes ? storageBytesInUse / quotaBytes : 0)),
   );

@@ -1,3 +1,6 @@
+import { RefusedError } from '../../../store/client/kv/errors.ts';
+import { op } from '../../../store/client/kv/operations.ts';
+import type { Store } from '../../../store/facade/store.ts';
 import { wholeNumber } from '../../arguments.ts';
 import type { Command } from '../../command.ts';
 import { STORE_FLAGS, withStore } from '../../flags/store-access.ts';
@@ -7,17 +10,37 @@ export const compact: Command = {
   name: 'compact',
   summary: 'Discard history older than REVISION',
   arguments: ['REVISION'],
-  flags: STORE_FLAGS,
+  flags: {
+    all: {
+      help: 'Discard all history: use the latest revision, in place of REVISION',
+      replacesArgument: 'to discard all history',
+    },
+    ...STORE_FLAGS,
+  },
   notes: `
 Afterwards, reads and watches at older revisions fail. Current values are not affected.
 
 Example:
 
-  $0 put greeting hello && $0 put greeting again && $0 compact 3
+  $0 put greeting hello && $0 put greeting again && $0 compact --all
 `,
   async run(given, terminal) {
-    const revision = wholeNumber(given.at(0), 'REVISION', { min: 1, max: Number.MAX_SAFE_INTEGER });
-    await withStore(given, terminal, (store) => store.compact(revision));
+    const wanted = given.has('all')
+      ? null
+      : wholeNumber(given.at(0), 'REVISION', { min: 1, max: Number.MAX_SAFE_INTEGER });
+    const revision = await withStore(given, terminal, (store) =>
+      wanted === null ? compactAll(store) : store.compact(wanted).then(() => wanted),
+    );
     return printResult(given, terminal, { compacted: revision }, `compacted before ${revision}\n`);
   },
 };
+
+/** Returns the revision. It is no error if the history is already gone, so that the command can be repeated. */
+async function compactAll(store: Store): Promise<number> {
+  // The status of a member that lags has an older revision. A read is linearizable, and one that never runs needs no shard.
+  const { revision } = await store.commit({ failure: [op.count('any')] });
+  await store.compact(revision).catch((error: unknown) => {
+    if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+  });
+  return revision;
+}

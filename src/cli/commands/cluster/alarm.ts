@@ -17,7 +17,7 @@ function commandOf(action: 'list' | 'disarm', summary: string): Command {
     flags: ENDPOINT_FLAGS,
     notes: `
 A member raises the NOSPACE alarm when its data exceeds --quota, and the store then rejects writes. To
-recover, delete keys, run 'compact', and then run 'alarm disarm'.
+recover, delete keys, run 'compact --all', and then run 'alarm disarm'.
 
 The CORRUPT alarm names members whose data differs from that of other members. Run 'status' for the remedy.
 The alarm of a member that a majority disagrees with cannot be disarmed, and clears when that member is removed.

@@ -45,7 +45,7 @@ test('status says what is wrong, with whom, and what to do', () => {
     /from b, c; a, d see no quorum.*The others may have one. Check b, c .*lost-quorum.md\n$/s,
   );
   assert.match(described({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
-  assert.match(described({ isFull: true }), /writes are rejected.*after the deletes.*compact REVISION/s);
+  assert.match(described({ isFull: true }), /writes are rejected.*After the deletes.*compact --all/s);
   assert.match(described({ quotaBytes: 100, storageBytesInUse: 111 }), /^problem: writes are rejected/);
   assert.match(described({}, {}, { version: '0.5.0', leader: null, lag: 500 }), /^problem: unsupported release/);
   assert.match(

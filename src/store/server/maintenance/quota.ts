@@ -60,7 +60,7 @@ export class Quota {
     const { bytes } = keyspace;
     this.#onLog?.(
       `raises NOSPACE: the store holds ${bytes} bytes, and the quota is ${this.#limitBytes}. ` +
-        "Writes are refused: delete keys and compact, or raise the quota; then run 'coterie alarm disarm'",
+        "Writes are refused: delete keys and run 'coterie compact --all', or raise the quota; then run 'coterie alarm disarm'",
       { level: 'error', event: 'overQuota', bytes },
     );
   }
