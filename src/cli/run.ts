@@ -198,8 +198,8 @@ function adviceFor(code: string, given: Arguments): string | null {
     [
       'noSpace',
       isDirectory
-        ? `free some disk space, or delete keys and run ${suggest('compact REVISION')}`
-        : `the quota or the disk is full: delete keys, run ${suggest('compact REVISION')}, and then ${suggest('alarm disarm')}`,
+        ? `after the deletes, run ${suggest('compact --all')}`
+        : `after the deletes, run ${suggest('compact --all')}, and then ${suggest('alarm disarm')}`,
     ],
     ['damagedRow', 'write the key again, or restore the data directory from a backup'],
   ]);

@@ -47,6 +47,22 @@ export const MESSAGES: { readonly [Code in StoreErrorCode]: string } = {
     "coterie: not executed: users and roles cannot change until the restore into this store has finished; wait for it, or run 'coterie restore' again if it was interrupted",
 };
 
+/** The limit and the remedy, which clients add to those of etcd's texts that state neither. */
+const EXPLANATIONS: ReadonlyMap<string, string> = new Map([
+  [
+    MESSAGES.noSpace,
+    'the store has reached its quota, or its disk has only a reserve of at most 64 MiB left. ' +
+      'Add space, or delete keys and compact the history (after a quota, also disarm the NOSPACE alarm)',
+  ],
+  [MESSAGES.leaseTtlTooLarge, "a lease's TTL must be at most 9,000,000,000 seconds: use a shorter one"],
+]);
+
+/** Returns the text that a client shows for the message of a refusal. */
+export function explainRefusal(message: string): string {
+  const explanation = EXPLANATIONS.get(message);
+  return explanation === undefined ? message : `${message}: ${explanation}`;
+}
+
 /**
  * The refusal of a TLS client without a certificate while authentication is disabled. Its code tells clients that a new
  * login would not help.

@@ -297,6 +297,11 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal(await store.get('k'), null);
     });
 
+    it('states the limit of a lease whose TTL is too large', async () => {
+      const refusal = { code: 'leaseTtlTooLarge', message: /too large lease TTL: .* at most 9,000,000,000 seconds/ };
+      await assert.rejects(store.lease(9_000_000_001), refusal);
+    });
+
     it('forgets what was compacted', async () => {
       const { revision } = await store.put('k', 'one');
       const { revision: later } = await store.put('k', 'two');
