@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { appendFile, mkdtemp, readdir, rm, statfs, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { appendFile, readdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
@@ -12,20 +11,9 @@ import { TestCluster, TestNode } from '../../support/servers/cluster.ts';
 import { skipUnless } from '../../support/tools.ts';
 import { eventually, until } from '../../support/until.ts';
 import { trackTimers } from '../embedded/timers.ts';
+import { smallDisk } from './small-disk.ts';
 
 const VALUE = new Uint8Array(100_000).fill(7);
-
-/** Mounts a disk in memory; null where this user may not. */
-async function smallDisk(megabytes: number): Promise<string | null> {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-small-disk-'));
-  try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m`, 'tmpfs', directory], { stdio: 'ignore' });
-  } catch {
-    await rm(directory, { recursive: true });
-    return null;
-  }
-  return directory;
-}
 
 async function isRefused(store: Store, key: string): Promise<boolean> {
   try {

@@ -1,0 +1,16 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** Mounts a disk in memory; null where this user may not. */
+export async function smallDisk(megabytes: number): Promise<string | null> {
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-small-disk-'));
+  try {
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m`, 'tmpfs', directory], { stdio: 'ignore' });
+  } catch {
+    await rm(directory, { recursive: true });
+    return null;
+  }
+  return directory;
+}
