@@ -32,7 +32,7 @@ export type {
 } from '../store/api/member-status.ts';
 export type { SecurityOptions } from '../store/api/security/options.ts';
 export type { ContinuousBackupOptions } from '../store/backup/target.ts';
-export type { BackupOptions, SavedBackup, StoreStatus } from '../store/client/backends/backend.ts';
+export type { BackupOptions, PurgeResult, SavedBackup, StoreStatus } from '../store/client/backends/backend.ts';
 export type { ConnectOptions } from '../store/client/connection.ts';
 export type { Bytes } from '../store/client/kv/bytes.ts';
 export type { Change, WatchOptions, WatchProgress, WatchProgressOptions } from '../store/client/kv/change.ts';
@@ -61,6 +61,7 @@ export {
   MigrationError,
   NonRetryableError,
   OutOfBoundsError,
+  PurgeError,
   RefusedError,
   TooManyWatchesError,
   UnavailableError,

@@ -75,6 +75,8 @@ export class Learner extends Role {
   recordedChosen: Slot = NO_SLOT;
   /** Low-water mark: the effects of all slots up to this one are durable in the storage. */
   lowWater: Slot = NO_SLOT;
+  /** The slot of the last `truncate` request that was carried out. @internal */
+  truncatedThrough: Slot = NO_SLOT;
   flushing = false;
   /** Whether a flush is due, and no slot may start before its next step. @internal */
   isFlushWaiting = false;
@@ -489,6 +491,14 @@ export class Learner extends Role {
     acceptor.log.shrink(this.lowWater, TRIMMED_LOG_BYTES);
     this.machine.trim();
     this.output({ type: 'trimmed' }, EARLY);
+  }
+
+  /** A peer that lacks one of the dropped slots needs a snapshot afterwards. @internal */
+  onTruncate(through: Slot, replica: Replica): void {
+    if (through > this.lowWater || this.adopting || replica.catchUp.receiving !== null) return;
+    replica.acceptor.log.dropThrough(through);
+    replica.acceptor.writeBase(replica, { isForced: true });
+    this.truncatedThrough = through;
   }
 
   /** Flushes the executed state to the storage, so that the log up to `chosen` can be dropped. */

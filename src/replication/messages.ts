@@ -330,6 +330,15 @@ export type Settle = { readonly type: 'settle' };
  */
 export type Trim = { readonly type: 'trim' };
 
+/** Asks the replica for one step of `StateMachine.scrub`. */
+type Scrub = { readonly type: 'scrub'; readonly revision: number };
+
+/**
+ * Asks the replica to drop the slots up to `through` from its log, both in memory and in the write-ahead log. It is ignored
+ * unless they are flushed.
+ */
+type Truncate = { readonly type: 'truncate'; readonly through: Slot };
+
 /** Reports the free disk space of the replica's node. */
 export type Room = {
   readonly type: 'room';
@@ -392,6 +401,8 @@ export type PaxosMessage =
   | Abdicate
   | Settle
   | Trim
+  | Scrub
+  | Truncate
   | Room
   | Damaged
   | Disconnected

@@ -242,6 +242,10 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         return this.learner.onFlushTimer(this);
       case 'trim':
         return this.learner.onTrim(this);
+      case 'scrub':
+        return this.catchUp.receiving === null ? this.learner.machine.scrub?.(message.revision) : undefined;
+      case 'truncate':
+        return this.learner.onTruncate(message.through, this);
       case 'takeOver':
         return this.onTakeOver(message);
       case 'reply':

@@ -43,6 +43,8 @@ type LocalMessage = Extract<
       | 'disconnected'
       | 'settle'
       | 'trim'
+      | 'scrub'
+      | 'truncate'
       | 'flushed'
       | 'promiseKept'
       | 'room'

@@ -188,6 +188,12 @@ export interface StateMachine {
   /** Drops the caches of data that can be read from the storage again. */
   trim(): void;
 
+  /**
+   * Runs one step of removing what is left of discarded history from the derived data. Calls with the same `revision`
+   * continue one pass. @internal
+   */
+  scrub?(revision: number): void;
+
   /** Rebuilds all derived data, because some of it is damaged. */
   derive(): void;
 

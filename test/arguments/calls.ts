@@ -155,6 +155,7 @@ export const CALLS = {
   'Store.outsideTransaction': [ofStore('outsideTransaction'), [work, options()], {}],
   'Store.lease': [ofStore('lease'), [5, options()], {}],
   'Store.compact': [ofStore('compact'), [2, options()], {}],
+  'Store.purge': [ofStore('purge'), [2, options()], {}],
   'Store.status': [ofStore('status'), [options()], {}],
   'Store.backup': [(store, ...given) => store.backup(new WritableStream(), ...given), [options()], {}],
   'Store.close': [ofStore('close'), [undefined], { 0: [undefined, ...LISTENER_ARGUMENTS[0]] }],

@@ -36,6 +36,8 @@ const QUIET: ReadonlySet<PaxosMessage['type']> = new Set([
   'flushed',
   'settle',
   'trim',
+  'scrub',
+  'truncate',
   'room',
   'silent',
   'disconnected',

@@ -2,6 +2,8 @@ import type { Storage } from '../../kernel/storage/storage.ts';
 
 /** A `Storage` as the host sees it, with the method that implements `Part.flush`. */
 export interface DurableStorage extends Storage {
+  /** Whether a snapshot is pinned that makes `StorageEngine.reclaim` wait. @internal */
+  readonly isPinned?: boolean;
   /** Atomically makes all writes so far durable. Writes made after the call are not included. */
   flush(): Promise<void>;
 }

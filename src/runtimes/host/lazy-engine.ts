@@ -24,6 +24,10 @@ export class LazyEngine {
     return this.#engine?.unusableBytes ?? 0;
   }
 
+  get isPinned(): boolean {
+    return this.#storages.values().some(({ isPinned }) => isPinned);
+  }
+
   storage(name: string): DurableStorage {
     let storage = this.#storages.get(name);
     if (storage === undefined) {

@@ -40,6 +40,7 @@ export function uploadingBeforeExit(backend: Backend, settings: BackupSettings):
     },
     watch: (request, signal, onOpen) => backend.watch(request, signal, onOpen),
     status: (signal) => backend.status(signal),
+    ...(backend.purge && { purge: backend.purge.bind(backend) }),
     ...(backend.backup && { backup: backend.backup.bind(backend) }),
     ...(backend.backupParts && { backupParts: backend.backupParts.bind(backend) }),
   };

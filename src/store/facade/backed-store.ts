@@ -295,6 +295,10 @@ class BackedNamespace extends BackedStore {
     throw this.#notOffered('compact');
   }
 
+  override async purge(): Promise<never> {
+    throw this.#notOffered('purge');
+  }
+
   override async backup(): Promise<never> {
     throw this.#notOffered('backup');
   }

@@ -1,5 +1,5 @@
 import type { QueueStatus } from '../api/calls/queue-stats.ts';
-import type { BackupOptions, SavedBackup, StoreStatus } from '../client/backends/backend.ts';
+import type { BackupOptions, PurgeResult, SavedBackup, StoreStatus } from '../client/backends/backend.ts';
 import type { Bytes } from '../client/kv/bytes.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
 import type { KeyValueStore } from '../client/kv/key-value-store.ts';
@@ -293,6 +293,24 @@ export interface Store extends KeyValueStore, AsyncDisposable {
   compact(revision: number, options?: CallOptions): Promise<void>;
 
   /**
+   * Discards the history through `revision`, or all of it, and erases it from the members' files. Afterwards, no file of
+   * a member has a key or value that was deleted or overwritten by then, except the shard boundaries in the result.
+   * Backups are not changed. The store serves meanwhile, and the call can be repeated, also for a compacted revision.
+   *
+   * It takes as long as copying each member's data, and has no timeout. `signal` ends only the wait.
+   * @throws PurgeError `purgeFailed` if a member could not be cleaned, for example because it is down
+   * @throws RefusedError `futureRevision` if the store has not reached `revision`
+   *
+   * @example
+   * ```ts
+   * await store.put('users/ada', 'ada@example.com');
+   * const { revision } = await store.delete('users/ada');
+   * await store.purge(revision);
+   * ```
+   */
+  purge(revision: number | 'all', options?: CallOptions): Promise<PurgeResult>;
+
+  /**
    * Saves a backup of a store from `open`, for `coterie restore`. It has every write that was acknowledged before the
    * call, and the store keeps serving. If `path` is a directory or ends with `/`, or if `keep` is set, the backup gets a
    * timestamped name in that directory. Otherwise it replaces the file `path` once it is complete.
@@ -342,8 +360,8 @@ export interface Store extends KeyValueStore, AsyncDisposable {
 }
 
 /**
- * A view of the keys under one prefix, from `Store.namespace`. It has all the calls of a `Store` but `compact` and
- * `backup`, which act on the whole store. Every `Store` is also a `Namespace`, so a function with a parameter of this type
- * accepts both.
+ * A view of the keys under one prefix, from `Store.namespace`. It has all the calls of a `Store` but `compact`,
+ * `purge` and `backup`, which act on the whole store. Every `Store` is also a `Namespace`, so a function with a parameter
+ * of this type accepts both.
  */
-export interface Namespace extends Omit<Store, 'compact' | 'backup'> {}
+export interface Namespace extends Omit<Store, 'compact' | 'purge' | 'backup'> {}

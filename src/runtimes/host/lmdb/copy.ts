@@ -75,6 +75,10 @@ function withFile(path: string, flags: string, use: (file: number) => void): voi
   }
 }
 
+function clearFrom(pages: Buffer, offset: number): Buffer {
+  return offset < pages.length ? pages.fill(0, Math.max(0, offset)) : pages;
+}
+
 class PageCopy {
   readonly #original: number;
   readonly #copy: number;
@@ -131,12 +135,15 @@ class PageCopy {
     if (flags === NODE_FLAGS.tree) this.#copyTree(leaf.subarray(valueAt, valueAt + TREE.bytes));
     if (flags !== NODE_FLAGS.overflow) return;
     const [first, count] = [wordAt(leaf, valueAt), wordAt(leaf, valueAt + OVERFLOW_REFERENCE.countAt)];
-    setWord(leaf, valueAt, this.#appendFirstPage(this.#readFirstPage(first)));
+    // LMDB does not clear a page that it reuses within a transaction, so deleted rows may follow the value.
+    const end = PAGE.headerBytes + leaf.readUInt32LE(node);
+    const { pageBytes } = this.#snapshot;
+    setWord(leaf, valueAt, this.#appendFirstPage(clearFrom(this.#readFirstPage(first), end)));
     // The other pages of a value have no header.
     for (let copied = 1; copied < count;) {
       const space = this.#allocate(count - copied);
-      this.#read(first + copied, space);
-      copied += space.length / this.#snapshot.pageBytes;
+      clearFrom(this.#read(first + copied, space), end - copied * pageBytes);
+      copied += space.length / pageBytes;
     }
   }
 

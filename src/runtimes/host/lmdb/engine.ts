@@ -280,6 +280,7 @@ export class LmdbEngine implements StorageEngine {
       else await original.root.close();
     }
     await this.#writer.remove(original.environment);
+    currentEnvironment(this.#directory); // deletes what an earlier compaction has failed to delete
   }
 
   /** Starts using a copy that has just become the current environment. If it cannot be opened, takes that back. */

@@ -140,6 +140,12 @@ export class FlightRecorder {
     this.#onLog(`the recording in "${directory}" has resumed`, { level: 'info', event: 'recordingResumed' });
   }
 
+  /** Deletes the recording, which stops until the next `begin`. */
+  discard(): void {
+    this.#stop();
+    this.#ring.clear();
+  }
+
   onSpawned(at: number, { name, address, process }: Resident, birth: Birth): void {
     if (!this.#isRecording || !this.#includes(name)) return;
     const begun = this.#storages.get(birth.storage)?.begin();

@@ -166,6 +166,14 @@ export class RecordingRing {
     if (isEmpty) this.#remove(this.#files.pop() as RingFile);
   }
 
+  /** Deletes all files. None may be open. */
+  clear(): void {
+    for (let oldest = this.#files[0]; oldest !== undefined; oldest = this.#files[0]) {
+      this.#remove(oldest);
+      this.#files.shift();
+    }
+  }
+
   #remove({ path }: RingFile): void {
     this.#guard?.check();
     rmSync(path, { force: true });

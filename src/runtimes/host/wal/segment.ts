@@ -28,6 +28,12 @@ export async function findSegments(disk: Pick<Disk, 'list' | 'remove'>, director
   return numbers.sort((a, b) => a - b);
 }
 
+/** Deletes the retired and unfinished files of the segments before `number`. */
+export async function removeRetiredBefore(disk: Disk, directory: string, number: number): Promise<void> {
+  for (const name of await disk.list(directory))
+    if (name.endsWith(UNFINISHED) && Number.parseInt(name, 10) < number) await disk.remove(join(directory, name));
+}
+
 /**
  * How a new segment is allocated: filled with zeros, so that later writes change no metadata; as a sparse file, which
  * costs nothing up front; or by reusing a retired file.

@@ -11,6 +11,9 @@
  * contain no live record. So that an idle process does not retain an old segment, small sets of live records are copied
  * forward as a checkpoint whenever a new segment starts.
  *
+ * A recycled file keeps its old bytes until they are overwritten. To erase the superseded records, call `beginErasure`,
+ * then `leaveOldFiles` and `removeOldFiles` until each succeeds.
+ *
  * While the disk is full or no file descriptor is free, writes wait and retry. Any other write error is final, because
  * the file's state is then unknown: the log calls `onFailed`, and nothing more becomes durable.
  *
@@ -37,7 +40,14 @@ import {
   TRAILER_BYTES,
 } from './format.ts';
 import { type Recovered, recover } from './recovery.ts';
-import { createSegment, type RetiredPath, retireSegment, type Segment, segmentName } from './segment.ts';
+import {
+  createSegment,
+  type RetiredPath,
+  removeRetiredBefore,
+  retireSegment,
+  type Segment,
+  segmentName,
+} from './segment.ts';
 
 export interface WalOptions {
   readonly directory: string;
@@ -132,6 +142,10 @@ export class Wal {
   #buffer: Buffer = Buffer.alloc(0);
   #running: Promise<void> | null = null;
   readonly #recyclable: RetiredPath[] = []; // retired segment files, which can be reused without zero-filling
+  /** Segments from this number on are in files that were created after the last `beginErasure`. Only those are recycled. */
+  #firstNewFile = 0;
+  /** The next batch seals the current segment if its number is lower than this. */
+  #segmentMin = 0;
   #marked = 0; // sequence number of the last synced mark, the empty header that shows the batch before it was complete
   #removing: Promise<void> = Promise.resolve();
   #idleTimer: NodeJS.Timeout | undefined;
@@ -205,6 +219,38 @@ export class Wal {
     return this.#pushCheckpoint(process, records);
   }
 
+  /** Declares all existing files as old, also the next segment, which may be a recycled file. @internal */
+  beginErasure(): void {
+    this.#firstNewFile = this.#segment.header.number + 2;
+    for (const path of this.#recyclable.splice(0))
+      this.#removing = this.#removing.then(() => this.#disk.remove(path)).catch(() => undefined);
+  }
+
+  /**
+   * Returns whether the log is written to a new file. If not, makes a later batch move to the next segment, once that is
+   * allocated, so that no write waits for it. The caller must append a record before it calls again.
+   * @throws WalWriteError if the segment cannot be created. The log goes on @internal
+   */
+  async leaveOldFiles(): Promise<boolean> {
+    if (this.#segment.header.number >= this.#firstNewFile) return true;
+    const next = this.#next;
+    try {
+      if (next !== null) this.#segmentMin = (await next).header.number;
+    } catch (error) {
+      if (this.#next === next) this.#next = null;
+      throw error;
+    }
+    return false;
+  }
+
+  /** Deletes the old files. Returns false if a process has live records in one, and must write a checkpoint. @internal */
+  async removeOldFiles(): Promise<boolean> {
+    await this.#removing;
+    if (this.#firstSegment < this.#firstNewFile) return false;
+    await removeRetiredBefore(this.#disk, this.#options.directory, this.#firstNewFile); // a removal may have failed
+    return true;
+  }
+
   /** Waits until all records are durable, or a write has failed. @internal */
   async drain(): Promise<void> {
     while (this.#running !== null) await this.#running;
@@ -271,14 +317,16 @@ export class Wal {
   async #writePending(): Promise<void> {
     while (this.#pending.length > 0) {
       const { batch, bytes } = this.#takeBatch();
-      if (!this.#fits(bytes)) await this.#rotate(bytes);
+      if (!this.#fits(bytes) || this.#segment.header.number < this.#segmentMin) await this.#rotate(bytes);
       await this.#writeBatch('records', batch, bytes);
       this.#at += BATCH_HEAD_BYTES + bytes;
       this.#sequence += 1;
       await this.#writeUnsyncedMark();
       this.#durable += batch.length;
       this.#options.onDurable(this.#durable);
-      if (this.#next === null && this.#at > this.#segment.header.bytes / 2) this.#prepareNext();
+      const { header } = this.#segment;
+      const endsSoon = this.#at > header.bytes / 2 || header.number < this.#firstNewFile;
+      if (this.#next === null && endsSoon) this.#prepareNext();
       if (batch.some(({ kind }) => kind === 'checkpoint')) this.#removeSuperseded();
     }
   }
@@ -446,7 +494,8 @@ export class Wal {
     const bytes = this.#segmentBytes(Number.POSITIVE_INFINITY);
     while (this.#firstSegment < lowWater) {
       const { directory } = this.#options;
-      const path = await retireSegment(this.#disk, directory, this.#firstSegment);
+      const number = this.#firstSegment;
+      const path = await retireSegment(this.#disk, directory, number);
       this.#firstSegment += 1;
       // When space is low, new segments are shorter and cannot reuse these files, so keeping them would only waste
       // space.
@@ -454,7 +503,7 @@ export class Wal {
       if (isScarce) for (const kept of this.#recyclable.splice(0)) await this.#disk.remove(kept);
       const isReusable =
         !isScarce && this.#recyclable.length < RECYCLABLE_MAX && (await this.#disk.lengthOf(path)) === bytes;
-      if (isReusable) this.#recyclable.push(path);
+      if (isReusable && number >= this.#firstNewFile) this.#recyclable.push(path);
       else await this.#disk.remove(path);
     }
   }

@@ -50,6 +50,8 @@ export class HostedUploader {
   /** What an exit takes for uploaded until the destination has been read. In a first run, it waits only for new changes. */
   readonly #assumedRevision: number;
   #uploader: Uploader | null = null;
+  /** A purge waits for the changes up to this revision. */
+  #awaitedRevision = 0;
   #cancelStop: (() => void) | null = null;
   #closing: Promise<void> | null = null;
   /** The revision up to which `close` has uploaded, or null unless it has succeeded. */
@@ -67,6 +69,10 @@ export class HostedUploader {
     this.#record = found?.destinationId === destinationId ? found : null;
     this.#assumedRevision = found === null ? member.status().revision : 0;
     member.backupStatus = () => this.#uploader?.status();
+    member.hurryBackup = (revision) => {
+      this.#awaitedRevision = Math.max(this.#awaitedRevision, revision);
+      return this.#uploader === null ? revision : this.#uploadedRevision;
+    };
   }
 
   /** For the only member of a store. */
@@ -75,7 +81,7 @@ export class HostedUploader {
       ...this.#options,
       earlier: this.#record,
       onReport: (report) => this.#onReport(report),
-      isAwaited: () => this.#progress.isAwaited,
+      isAwaited: () => this.#progress.isAwaited || this.#uploadedRevision < this.#awaitedRevision,
     });
   }
 
@@ -100,6 +106,10 @@ export class HostedUploader {
     if (this.#closedAtRevision === null || this.#member.status().revision <= this.#closedAtRevision) return;
     // The next owner, if there is one, uploads whatever this misses, so a failure deserves no warning.
     await new Uploader({ ...this.#options, onWarning: () => {} }).close(LAST_UPLOAD_MS_MAX);
+  }
+
+  get #uploadedRevision(): number {
+    return this.#record?.revision ?? 0;
   }
 
   async #close(): Promise<void> {

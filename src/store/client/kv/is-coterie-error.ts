@@ -17,6 +17,7 @@ import type {
   MigrationError,
   NonRetryableError,
   OutOfBoundsError,
+  PurgeError,
   RefusedError,
   TooManyWatchesError,
   UnavailableError,
@@ -42,6 +43,7 @@ export type CoterieError<Code extends ErrorCode = ErrorCode> = Code extends unkn
         | MemberError
         | NonRetryableError
         | OutOfBoundsError
+        | PurgeError
         | RefusedError
         | TooManyWatchesError
         | UnavailableError

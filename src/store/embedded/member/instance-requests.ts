@@ -54,6 +54,8 @@ async function handle(
       monitor.calls.track(request, response, { address: '', principal: TRUSTED });
       return copy(StoreResponse.encode(await response));
     }
+    case 'purge':
+      return member.purge(command.target);
     case 'backup': {
       const cancelled = new AbortController();
       calls.set(command.id, cancelled);

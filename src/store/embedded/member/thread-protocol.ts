@@ -2,6 +2,7 @@
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
+import type { PurgeTarget } from '../../api/purge.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import type { BackupSettings } from '../../backup/uploader/hosted-uploader.ts';
 import type { ConnectOptions } from '../../client/connection.ts';
@@ -61,6 +62,7 @@ export type FromThread =
 export type ThreadCommand =
   | { readonly type: 'status' }
   | { readonly type: 'call'; readonly request: Uint8Array; readonly isCancellable: boolean }
+  | { readonly type: 'purge'; readonly target: PurgeTarget }
   | { readonly type: 'backup'; readonly path: GivenPath; readonly keep: number | undefined }
   /** `readBackup` pulls one part of a streamed backup. The first pull starts the backup. */
   | { readonly type: 'readBackup' | 'endBackup'; readonly backup: number }

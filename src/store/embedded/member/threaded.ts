@@ -5,6 +5,7 @@ import { requireInstallation } from '../../../runtimes/host/installation.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
+import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
 import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
@@ -127,6 +128,10 @@ export class ThreadedBackend implements Backend {
 
   status(): Promise<StoreStatus> {
     return this.#request({ type: 'status' }) as Promise<StoreStatus>;
+  }
+
+  purge(target: PurgeTarget): Promise<PurgeOutcome> {
+    return this.#request({ type: 'purge', target }, true) as Promise<PurgeOutcome>;
   }
 
   backup(path: GivenPath, { keep, signal }: BackupOptions): Promise<BackupReport> {

@@ -20,8 +20,8 @@ interface Connected {
 }
 
 /**
- * The gRPC endpoint of a shared directory's owner, for watches, the status, large responses and backups. None of these
- * writes, so a call that loses its connection is sent again to the next owner.
+ * The gRPC endpoint of a shared directory's owner, for watches, the status, large responses, backups and purges. All of
+ * these are idempotent, so a call that loses its connection is sent again to the next owner.
  */
 export class OwnerEndpoint implements Endpoint {
   readonly address: string;

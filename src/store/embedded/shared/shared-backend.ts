@@ -3,6 +3,7 @@ import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import { describeHoldUp } from '../../api/calls/member-warnings.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
+import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { BackupPart } from '../../backup/target.ts';
@@ -107,6 +108,10 @@ export class SharedBackend implements Backend {
 
   status(signal: AbortSignal | undefined): Promise<StoreStatus> {
     return this.#native.status(signal).catch(this.#explain);
+  }
+
+  purge(target: PurgeTarget, signal: AbortSignal | undefined): Promise<PurgeOutcome> {
+    return this.#native.purge(target, signal).catch(this.#explain);
   }
 
   backup(path: GivenPath, options: BackupOptions): Promise<BackupReport> {

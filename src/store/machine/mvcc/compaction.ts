@@ -58,7 +58,7 @@ export class Compaction {
   /** Whether the sweep is suspended, because a split is copying the rows to another group. */
   isPaused = false;
   /** The sweep still has to visit the rows with `cursor <= key < end`. */
-  private cursor: string = rowKey(0, 0);
+  cursor: string = rowKey(0, 0);
   private end: string = rowKey(0, 0);
   /**
    * Bytes by which the last sweep step exceeded its byte budget because of a large row. They are deducted from the
@@ -95,6 +95,11 @@ export class Compaction {
 
   get isSweeping(): boolean {
     return this.cursor < this.end && !this.isPaused;
+  }
+
+  /** Returns whether no row is left that was overwritten or deleted below `revision`, nor the tombstone of such a row. */
+  hasSweptBelow(revision: number): boolean {
+    return this.revision >= revision && this.cursor >= rowKey(revision, 0);
   }
 
   /** Whether a step has paused, and `sweep` must be called again before anything else is executed. */

@@ -18,6 +18,7 @@ import {
 } from './index-nodes.ts';
 import { NodeKeys } from './node-keys.ts';
 import { findInLeafRow, innerOf, leafOf } from './node-rows.ts';
+import { renewSeparators } from './separators.ts';
 import type { WriteMeter } from './write-meter.ts';
 
 /**
@@ -206,6 +207,12 @@ export class KeyIndex {
       nodes.root = node.items[0] as Child;
     }
     nodes.writeBack();
+  }
+
+  /** See `separators.ts`. */
+  renewSeparators(position: Position, onChange: () => void): Position | null {
+    this.pathKey = null;
+    return renewSeparators(this.nodes, position, onChange);
   }
 
   private findFirst(span: Span, revision: number, found: Version[], wanted?: Interval): Span | null {

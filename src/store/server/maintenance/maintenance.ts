@@ -85,17 +85,22 @@ export class Maintenance {
     this.#compaction?.close();
   }
 
+  /** Replaces the data file with a copy that has no free space. The copy is discarded if a snapshot is pinned meanwhile. */
+  async copyDataFile(): Promise<void> {
+    this.#reclaims += 1;
+    await this.#parts.node.reclaim().finally(() => {
+      this.#reclaims -= 1;
+    });
+  }
+
   /** Waits for the last compaction to finish, and then returns the free space in the storage files to the file system. */
   async reclaim(): Promise<void> {
-    const { node, core, keyspace, replicas } = this.#parts;
+    const { core, keyspace, replicas } = this.#parts;
     await keyspace.waitForSweepStart();
     await this.#waitFor(() => !replicas.isSweeping, SWEEP_TIMEOUT_MS);
     await this.#flushCore();
     await replicas.flush(0);
-    this.#reclaims += 1;
-    await node.reclaim().finally(() => {
-      this.#reclaims -= 1;
-    });
+    await this.copyDataFile();
     // The caller's next step is to check the size, and to disarm the alarm only if that has fallen.
     if (core.machine.alarms.length > 0) await keyspace.waitForSweepReport();
   }

@@ -154,5 +154,9 @@ export class FakeMember implements Member {
 
   async waitForDiskSpace(): Promise<void> {}
 
+  async purge(): Promise<never> {
+    throw new Error('a fake member cannot purge');
+  }
+
   async close(): Promise<void> {}
 }

@@ -75,6 +75,8 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly hasDefaultMemory?: boolean | undefined;
   /** Records this member's inputs for replay, keeping the newest `bytesMax` bytes. Default: no recording. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
+  /** A purge that this member coordinates fails after this time without progress. Default: one minute. */
+  readonly purgeStallMs?: number;
   readonly sideChannel?: SideChannel;
   /** Receives the client connections that arrive at the peer port. */
   readonly onClient?: (socket: Socket) => void;

@@ -22,6 +22,7 @@ import { serveLock } from './lock.ts';
 import { type MaintenanceOptions, serveMaintenance } from './maintenance.ts';
 import { serveLargeResponses } from './native/large-responses.ts';
 import { NativeService } from './native/service.ts';
+import { servePurge } from './purge.ts';
 import { ServiceRegistry } from './registry.ts';
 import { endCallsWithoutLeader, requireLeaderInterceptor } from './require-leader.ts';
 import { serveShards } from './shards.ts';
@@ -78,6 +79,7 @@ export function createServices(
   serveMaintenance(registry, member, maintenanceOptions);
   serveShards(registry, member);
   serveAdminSteps(registry, member);
+  servePurge(registry, member);
   serveCluster(registry, member, { client: scheme, peer: peerScheme });
   serveAuth(registry, member, authenticator);
   serveLargeResponses(registry, member);

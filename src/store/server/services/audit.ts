@@ -7,9 +7,9 @@ export type AuditLevel = 'off' | 'admin' | 'writes';
 
 const WRITES = /\/(Put|DeleteRange|Txn|[Ii]ncrement|LeaseGrant|LeaseRevoke|Lock|Unlock|Campaign|Proclaim|Resign)$/;
 
-/** Administrative methods are logins, alarms, and those that need the root role, except for the polled shard map. */
+/** Administrative methods are logins, alarms, and those that need the root role, except for those that are polled. */
 export function isAudited(path: string, level: AuditLevel): boolean {
-  if (level === 'off' || path === '/coterie.Shards/Show') return false;
+  if (level === 'off' || path === '/coterie.Shards/Show' || path === '/coterie.Purge/Poll') return false;
   if (WRITES.test(path)) return level === 'writes';
   return /\/(Authenticate|Alarm)$/.test(path) || ['root', 'confirmedRoot'].includes(accessRule(path));
 }

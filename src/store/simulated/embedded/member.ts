@@ -4,6 +4,7 @@ import { isError } from '../../../kernel/realms.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Program } from '../../../runtimes/programs/program.ts';
 import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
+import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
 import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend, StoreStatus } from '../../client/backends/backend.ts';
@@ -135,6 +136,10 @@ export class EmbeddedMember implements Backend {
   async status(): Promise<StoreStatus> {
     await Promise.all([this.member.refresh(), this.member.estimateHistory()]);
     return { ...this.member.status() };
+  }
+
+  purge(target: PurgeTarget): Promise<PurgeOutcome> {
+    return this.member.purge(target);
   }
 
   backupParts(): never {
