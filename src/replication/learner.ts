@@ -497,6 +497,8 @@ export class Learner extends Role {
   onTruncate(through: Slot, replica: Replica): void {
     if (through > this.lowWater || this.adopting || replica.catchUp.receiving !== null) return;
     replica.acceptor.log.dropThrough(through);
+    const recovered = replica.leader.term?.recovered;
+    for (const slot of recovered?.keys() ?? []) if (slot <= through) recovered?.delete(slot);
     replica.acceptor.writeBase(replica, { isForced: true });
     this.truncatedThrough = through;
   }

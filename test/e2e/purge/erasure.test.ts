@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../../src/exports/coterie.ts';
+import { connectBackend } from '../../../src/store/client/connection.ts';
+import { BackedStore } from '../../../src/store/facade/backed-store.ts';
 import { MODES } from '../../../src/store/embedded/directory.fixture.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -60,7 +62,8 @@ test('coterie purge --data erases a directory, and a recording that a server has
 test('a purge through a follower erases the files and recordings of three members', async (t) => {
   const cluster = await TestCluster.start(3, ['--record']);
   t.after(() => cluster.close());
-  await using store = connect(cluster.endpoints, PATIENT);
+  // Unlike native writes, those over gRPC pass through a process that is recorded.
+  await using store = new BackedStore(connectBackend(cluster.endpoints, PATIENT));
   await writeSecrets(store);
   const revision = await deleteSecrets(store);
   const { leader } = await store.status();
@@ -88,7 +91,9 @@ test('a purge erases the files of shards after a split, and names their boundari
   const boundary = `k/${secret(3)}`;
   await coterie('shards', 'split', boundary);
   await eventually(async () => (await store.status()).groups === 4);
-  const revision = await deleteSecrets(store);
+  const watch = store.watch({ prefix: 'k/' })[Symbol.asyncIterator]();
+  const [revision] = await Promise.all([deleteSecrets(store), watch.next()]);
+  await watch.return();
 
   const printed = await coterie('purge', `${revision}`);
   assert.equal(printed, `purged through ${revision}\nThese keys stay as shard boundaries:\n  ${boundary}\n  l\n`);

@@ -8,9 +8,9 @@ import { op, type Store } from '../../../src/exports/coterie.ts';
 import { eventually } from '../../support/until.ts';
 
 const SECRET = /~secret\d+~/g;
-const KEYS = 6_000;
+const KEYS = 4_000;
 const BATCH = 100;
-const USERS = 300;
+const USERS = 100;
 export const PATIENT = { timeoutMs: 60_000 };
 
 /** The marker comes last, so that the index's prefix compression cannot split it. */

@@ -26,4 +26,8 @@ export class UsedLeases {
     if (key.length <= CACHED_KEY_BYTES_MAX) this.keys.set(lease, key);
     return true;
   }
+
+  clear(): void {
+    this.keys.clear();
+  }
 }

@@ -1,0 +1,146 @@
+/** A purge that cannot clean a member fails and names it, and a rerun succeeds once the cause is gone. */
+import assert from 'node:assert/strict';
+import { mkdirSync, rmdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
+import { connect } from '../../../src/exports/coterie.ts';
+import { put } from '../../../src/store/machine/requests.ts';
+import type { ServerOptions } from '../../../src/store/server/start.ts';
+import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../../../src/store/server/served.fixture.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { eventually } from '../../support/until.ts';
+import { findSecrets, PATIENT, secret } from './secrets.ts';
+
+/** Starts members in this process, and deletes a secret. The client reaches only the first member. */
+async function start(t: TestContext, names: readonly string[], options: Partial<ServerOptions> = {}) {
+  const served = [];
+  t.after(() => Promise.all(served.map((one) => one[Symbol.asyncDispose]())));
+  const parent = temporaryDirectory(t);
+  served.push(...(await serveMembers(names, options, parent)));
+  const store = connect(served[0].address, { ...PATIENT, discover: false });
+  t.after(() => store.close());
+  const { revision } = await store.put(secret(1), secret(2));
+  await store.delete(secret(1));
+  return { served, parent, store, revision };
+}
+
+function failureOf(member: string, reason: RegExp) {
+  return (error) => {
+    assert.equal(error.code, 'purgeFailed');
+    assert.deepEqual(
+      error.failures.map((failure) => failure.member),
+      [member],
+    );
+    assert.match(error.message, new RegExp(`member ${member} \\(.*${reason.source}`));
+    return true;
+  };
+}
+
+/** Runs `action` when a member begins its next copy of the data file. */
+function duringCopy(t: TestContext, { node }, action: () => Promise<unknown>): void {
+  const reclaim = node.reclaim.bind(node);
+  t.mock.method(node, 'reclaim', () => Promise.all([reclaim(), action()]), { times: 1 });
+}
+
+test('a purge changes nothing while a member is down', async (t) => {
+  const { served, parent, store, revision } = await start(t, ['a', 'b', 'c']);
+  await eventually(() => served[2].member.core.learner.membership.addresses.size === 3);
+  await served.pop()[Symbol.asyncDispose]();
+  const { code, stderr } = await runRecorded(['purge', '--all', `--endpoints=${served[0].address}`]);
+  assert.equal(code, 1);
+  assert.match(stderr, /could not clean member c \(it is down or unreachable\)/);
+  assert.equal((await store.get(secret(1), { revision }))?.valueText, secret(2));
+
+  served.push(await serveMember({ name: 'c', directory: join(parent, 'c') }));
+  await store.purge('all');
+  assert.deepEqual(findSecrets(parent), {});
+});
+
+test('a purge names a member that has the files of release 0.1', async (t) => {
+  const { parent, store } = await start(t, ['a', 'b']);
+  mkdirSync(join(parent, 'b', 'format-2'));
+  await assert.rejects(store.purge('all'), failureOf('b', /delete the folder format-2\//));
+  rmdirSync(join(parent, 'b', 'format-2'));
+  await store.purge('all');
+});
+
+test('a purge names a member that cannot copy its data file, and cleans the others', async (t) => {
+  const { served, parent, store } = await start(t, ['a', 'b', 'c']);
+  t.mock.method(served[1].member.node, 'reclaim', () => Promise.reject(new Error('ENOSPC')), { times: 1 });
+  await assert.rejects(store.purge('all'), failureOf('b', /cannot copy its data file: ENOSPC/));
+  for (const name of ['a', 'c']) assert.deepEqual(findSecrets(join(parent, name)), {});
+  await store.purge('all');
+  assert.deepEqual(findSecrets(parent), {});
+});
+
+test('a purge fails if a backup holds the data file for too long', async (t) => {
+  const { served, parent, store } = await start(t, ['a'], { purgeStallMs: 5_000 });
+  {
+    using _backup = await served[0].member.pin();
+    await assert.rejects(store.purge('all'), failureOf('a', /no progress for 5 s while a backup/));
+  }
+  await store.purge('all');
+  assert.deepEqual(findSecrets(parent), {});
+});
+
+test('a purge repeats a copy during which a backup has begun', async (t) => {
+  const { served, parent, store } = await start(t, ['a']);
+  const { member } = served[0];
+  (await member.pin())[Symbol.dispose](); // flushes the secret
+  const pins = member.node.pinsOf('replica');
+  const reclaim = member.node.reclaim.bind(member.node);
+  const pinnedCopy = (): Promise<void> => {
+    const copy = reclaim();
+    pins.pin('backup');
+    return copy.finally(() => pins.unpin('backup'));
+  };
+  t.mock.method(member.node, 'reclaim', pinnedCopy, { times: 1 });
+  await store.purge('all');
+  assert.deepEqual(findSecrets(parent), {});
+});
+
+test('a purge waits for a backup of shards', async (t) => {
+  const { served, parent, store } = await start(t, ['a']);
+  await enableSharding(served, ['m']);
+  await store.put(secret(3), '');
+  const backup = await served[0].member.pin();
+  await store.delete(secret(3));
+  const purged = store.purge('all');
+  assert.equal(await Promise.race([purged, setTimeout(4_000, 'waiting')]), 'waiting');
+  backup[Symbol.dispose]();
+  await purged;
+  assert.deepEqual(findSecrets(parent), {});
+});
+
+test('a purge names a member that has joined meanwhile', async (t) => {
+  const { served, store } = await start(t, ['a', 'b']);
+  const { member } = served[0];
+  const addresses = { peer: null, client: '' };
+  duringCopy(t, member, async () => {
+    assert.equal(await member.changeMembers({ type: 'addLearner', node: 'new', addresses }, LONG_TIMEOUT), null);
+  });
+  await assert.rejects(store.purge('all'), failureOf('new', /joined meanwhile/));
+});
+
+test('a purge erases a vote that only a deposed leader has', async (t) => {
+  const { served, parent, store } = await start(t, ['a', 'b', 'c']);
+  const { member } = await eventually(() => served.find(({ member }) => member.core.isLeader));
+  const write = (key: string, timeoutMs: number) => member.call(put(Buffer.from(key), Buffer.of()), { timeoutMs });
+  await write('opens the session', PATIENT.timeoutMs);
+  const cutOff = t.mock.property(member.node, 'isCutOff', true);
+  t.mock.method(member.diskStall, 'onTick', () => {}); // it would end the cut
+  const lost = [];
+  for (let count = 0; count < 20; count += 1) {
+    lost.push(assert.rejects(write(secret(count), 200), { code: /unknownOutcome|unavailable/ }));
+    await setTimeout(2);
+  }
+  await Promise.all(lost);
+  await eventually(() => served.some((other) => other.member !== member && other.member.core.isLeader));
+  cutOff.mock.restore();
+  await eventually(() => member.catchUp());
+  await store.delete({ prefix: '' });
+  await store.purge('all');
+  assert.deepEqual(findSecrets(parent), {});
+});
