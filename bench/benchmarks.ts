@@ -31,6 +31,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
     tenants: { question: "Does one tenant's sign-up, index build, export, import or removal slow down the others?" },
     'idle-tenants': { question: "What does a tenant's watch, worker or cron cost?", nodeFlags: ['--expose-gc'] },
     'large-commit': { question: 'How long does a transaction of thousands of writes hold up other writes?' },
+    purge: { question: 'How long does a purge take, and hold up a put?' },
     watches: { question: 'What does it cost to resume ten times the watches, after ten times the writes?' },
     restore: { question: "How long does a restore from a bucket take, with a day's changes?" },
     startup: { question: 'What do a command, an import and an idle store cost?', peer: 'etcd' },

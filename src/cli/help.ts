@@ -61,8 +61,9 @@ ${listing.join('\n')}
 Connecting:
   Commands find the store at --endpoints or $COTERIE_ENDPOINTS. The default is where 'serve' and 'up' listen:
   127.0.0.1, ports 2379, 12379 and 22379. For an embedded store, give --data DIR to the commands for keys, leases,
-  collections, locks, elections, queues and crons, or to 'compact' or 'backup'. They use the store of a service that
-  runs with { shared: true }, or else open it. Commands that may never end, such as 'watch', need that service.
+  collections, locks, elections, queues and crons, or to 'compact', 'purge' or 'backup'. They use the store of a
+  service that runs with { shared: true }, or else open it. Commands that may never end, such as 'watch', need that
+  service.
 
 Namespaces:
   With --namespace or $COTERIE_NAMESPACE, the commands for keys, leases, collections, locks, elections, queues and

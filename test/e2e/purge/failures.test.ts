@@ -140,7 +140,7 @@ test('a purge erases a vote that only a deposed leader has', async (t) => {
   await eventually(() => served.some((other) => other.member !== member && other.member.core.isLeader));
   cutOff.mock.restore();
   await eventually(() => member.catchUp());
-  await store.delete({ prefix: '' });
+  await store.delete({ all: true });
   await store.purge('all');
   assert.deepEqual(findSecrets(parent), {});
 });

@@ -25,6 +25,8 @@ const COPIES_MAX = 5;
 /** A cleaning stops once its coordinator has not asked for this long. */
 const ABANDONED_MS = 10_000;
 
+const REPLACING_LOG = pending('it was replacing its write-ahead log');
+
 export interface CleaningParts extends ReplicaParts {
   readonly replicas: Pick<Replicas, 'all' | 'trim'>;
   readonly maintenance: Pick<Maintenance, 'copyDataFile'>;
@@ -138,19 +140,17 @@ export class Cleaning {
 
   async #replaceLog({ log }: Eraser, targets: readonly Target[]): Promise<void> {
     const { node } = this.#parts;
-    const writing = pending('it was replacing its write-ahead log');
     // A record that is still queued could otherwise be written to the new file.
-    const { written } = node.logPositions;
-    await this.#until(() => (node.logPositions.durable < written ? writing : null));
+    await this.#untilLogIsDurable();
     log.beginErasure();
     await this.#until(async () => {
       node.probeLog();
-      return (await log.leaveOldFiles()) ? null : writing;
+      return (await log.leaveOldFiles()) ? null : REPLACING_LOG;
     });
     await this.#until(async () => {
       if (await log.removeOldFiles()) return null;
       await this.#checkpoint(targets);
-      return writing;
+      return REPLACING_LOG;
     });
   }
 
@@ -163,8 +163,13 @@ export class Cleaning {
       node.deliver(replicaName(groupOf(replica)), { type: 'truncate', through });
     }
     await environment.sleep(POLL_MS);
+    await this.#untilLogIsDurable();
+  }
+
+  #untilLogIsDurable(): Promise<void> {
+    const { node } = this.#parts;
     const { written } = node.logPositions;
-    await this.#until(() => (node.logPositions.durable < written ? pending('it was writing checkpoints') : null));
+    return this.#until(() => (node.logPositions.durable < written ? REPLACING_LOG : null));
   }
 
   /** A replica that has left this member needs no cleaning, because its records and rows are deleted. */
