@@ -33,6 +33,11 @@ export class Eraser {
     return this.#data.storage.isPinned;
   }
 
+  /** Whether the directory has the files that a migration keeps, which only their owner may delete. */
+  get hasMigratedFiles(): boolean {
+    return existsSync(this.#data.directory.file('format-2'));
+  }
+
   /** Whether the data file still has the rows of a retired process. */
   hasRetiredStorage(): boolean {
     const used = new Set(this.#node.residents.values().map(({ storage }) => storage));

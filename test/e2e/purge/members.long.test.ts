@@ -55,14 +55,14 @@ test('a purge names a member of 0.10, and erases what 0.10 has written once all 
 });
 
 test('a member that joins after a purge gets no erased data', async (t) => {
-  const cluster = await TestCluster.start(3);
-  t.after(() => cluster.close());
-  await using store = connect(cluster.endpoints, PATIENT);
+  const served = await serveMembers(['a', 'b']);
+  t.after(() => Promise.all(served.map((one) => one[Symbol.asyncDispose]())));
+  await using store = connect(served[0].address, PATIENT);
   await store.put(secret(1), secret(2));
   await store.delete(secret(1));
   await store.purge('all');
   const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const flags = ['--join', cluster.endpoints[0], '--peer', peer];
+  const flags = ['--join', served[0].address, '--peer', peer];
   const joiner = new TestNode({ name: 'd', client, calls: 0 }, join(temporaryDirectory(t), 'd'), flags);
   try {
     await joiner.start();

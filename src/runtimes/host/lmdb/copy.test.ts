@@ -129,3 +129,21 @@ test('a copy holds no bytes of deleted rows', async (t) => {
   await engine.close();
   assert.equal(readFileSync(engine.file).includes('secret'), false);
 });
+
+test('a copy has no bytes of deleted rows behind a large value', async (t) => {
+  const directory = temporaryDirectory(t);
+  const [from, to] = [join(directory, 'from'), join(directory, 'to')];
+  mkdirSync(from);
+  const root = openEnvironment(from);
+  const database = openRawDatabase(root, 'one');
+  const keys = Array.from({ length: 200 }, (_, number) => Buffer.from(`key ${1_000 + number}`));
+  root.transactionSync(() => {
+    for (const key of keys) database.putSync(key, Buffer.alloc(200, 'secret'));
+    for (const key of keys) database.removeSync(key);
+    for (const key of keys.slice(0, 20)) database.putSync(key, Buffer.alloc(2_500, 'x'));
+  });
+  await copyEnvironment(root, { from, to }, DirectoryGuard.create(directory));
+  await root.close();
+  assert.ok(readFileSync(dataFileOf(from)).includes('secret'));
+  assert.ok(!readFileSync(dataFileOf(to)).includes('secret'));
+});

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import type { Method } from '../../api/codec.ts';
 import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
 import { purgeService } from '../../api/purge_pb.ts';
@@ -24,7 +23,7 @@ export async function purgeRemotely(
   target: PurgeTarget,
   signal: AbortSignal | undefined,
 ): Promise<PurgeOutcome> {
-  const request = { id: randomUUID(), revision: target === 'all' ? 0 : target };
+  const request = { id: `${remote.clock.random()} ${remote.clock.now()}`, revision: target === 'all' ? 0 : target };
   try {
     await remote.request(purgeService.start, request, false, signal);
   } catch (error) {

@@ -1,6 +1,3 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { ORIGINAL } from '../../migrations/format-2/files.ts';
 import { quarantinedGroups } from '../../sharding/core/corrupt-alarms.ts';
 import { Cleaning, type CleaningParts } from './cleaning.ts';
 import { LocalReplicas } from './local-replicas.ts';
@@ -51,9 +48,8 @@ export class PurgeParticipant {
     if (quarantinedGroups(core.machine.corruptAlarms, core.learner.membership.cluster, node.node).length > 0)
       return "it keeps a replica whose data differs from the others: see 'coterie doctor'";
     if (lifecycle.isStopped) return 'it has stopped';
-    const directory = node.guard?.shared.path;
-    if (directory !== undefined && existsSync(join(directory, ORIGINAL)))
-      return `its data directory still has the files of release 0.1: delete the folder ${ORIGINAL}/`;
+    if (node.eraser?.hasMigratedFiles)
+      return 'its data directory still has the files of release 0.1: delete the folder format-2/';
     return null;
   }
 

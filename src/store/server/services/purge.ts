@@ -27,6 +27,7 @@ export function servePurge(registry: ServiceRegistry, member: Member): void {
   registry.unary(purgeService.poll, async ({ id }) => {
     const purge = purges.get(id);
     if (!purge?.hasEnded) return PurgeStatus.of({ state: purge === undefined ? 'unknown' : 'running' });
+    purges.delete(id);
     const outcome = await purge.outcome;
     return isRefused(outcome) ? refusalFailure(outcome) : { ...outcome, state: 'ended' as const };
   });
