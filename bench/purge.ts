@@ -26,9 +26,15 @@ const keys = positiveInteger('--keys', flags.keys);
 async function measure(name: string, store: Store): Promise<string[]> {
   const batchFrom = (first: number) => Array.from({ length: BATCH }, (_, at) => hash('md5', String(first + at)));
   for (let first = 0; first < keys; first += BATCH)
-    await store.txn().then(...batchFrom(first).map((key) => op.put(key, VALUE))).commit();
+    await store
+      .txn()
+      .then(...batchFrom(first).map((key) => op.put(key, VALUE)))
+      .commit();
   for (let first = 0; first < keys / 10; first += BATCH)
-    await store.txn().then(...batchFrom(first).map((key) => op.delete(key))).commit();
+    await store
+      .txn()
+      .then(...batchFrom(first).map((key) => op.delete(key)))
+      .commit();
   const { storageBytes } = await store.status();
   const startedAtMs = performance.now();
   let purgeMs: number | null = null;

@@ -5,12 +5,20 @@ import { test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../../src/exports/coterie.ts';
 import { connectBackend } from '../../../src/store/client/connection.ts';
-import { BackedStore } from '../../../src/store/facade/backed-store.ts';
 import { MODES } from '../../../src/store/embedded/directory.fixture.ts';
+import { BackedStore } from '../../../src/store/facade/backed-store.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/until.ts';
-import { assertRestIsKept, deleteSecrets, findSecrets, PATIENT, secret, whileWriting, writeSecrets } from './secrets.ts';
+import {
+  assertRestIsKept,
+  deleteSecrets,
+  findSecrets,
+  PATIENT,
+  secret,
+  whileWriting,
+  writeSecrets,
+} from './secrets.ts';
 
 for (const [mode, optionsOf] of Object.entries(MODES)) {
   test(`a purge erases the files of an embedded store: ${mode}`, async (t) => {

@@ -107,7 +107,11 @@ test('a purge cleans passive learners, and names one that gets a replica meanwhi
     return served.find((one) => passiveLearners.isPassive(one.member.name, learner.membership));
   });
   const groups = () => member.core.machine.state.map.groups;
-  await eventually(() => groups().values().every(({ move }) => move === null));
+  await eventually(() =>
+    groups()
+      .values()
+      .every(({ move }) => move === null),
+  );
   await store.delete(secret(1));
   await using atLearner = connect(passive.address, { ...PATIENT, discover: false });
   await atLearner.purge('all');
