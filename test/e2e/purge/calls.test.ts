@@ -2,13 +2,18 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../../src/exports/coterie.ts';
 import { calm } from '../../../src/store/client/calm.fixture.ts';
+import { MODES } from '../../../src/store/embedded/directory.fixture.ts';
 import { enableSharding, serveMember } from '../../../src/store/server/served.fixture.ts';
+import { CALM, simulateTwice, temporaryProject, texts } from '../../../src/store/simulated/programs.fixture.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/until.ts';
 import { findSecrets, PATIENT, secret } from './secrets.ts';
+
+const { file } = temporaryProject();
 
 test('a purge keeps later history, and can be repeated', async () => {
   await using store = await open(':memory:');
@@ -110,6 +115,24 @@ test('a purge waits for the continuous backup, which keeps its history', async (
   assert.equal((await store.get('key'))?.valueText, '2');
 });
 
+for (const [mode, optionsOf] of Object.entries(MODES)) {
+  test(`a store can be closed during a purge: ${mode}`, async (t) => {
+    const [directory, options] = [temporaryDirectory(t), { ...(await optionsOf()), ...PATIENT }];
+    for (const delayMs of [0, 40, 120]) {
+      const store = await open(directory, options);
+      await store.put(secret(1), '');
+      await store.delete(secret(1));
+      const purge = store.purge('all').catch(({ code }) => assert.equal(code, 'unknownOutcome'));
+      await setTimeout(delayMs);
+      await store.close();
+      await purge;
+    }
+    await using store = await open(directory, options);
+    await store.purge('all');
+    assert.deepEqual(findSecrets(directory), {});
+  });
+}
+
 test('a purge works under fake timers', async (t) => {
   await using store = await open(temporaryDirectory(t), { shared: true });
   await using inMemory = await open(':memory:');
@@ -125,3 +148,14 @@ test('a simulated store discards its history', () =>
     assert.deepEqual(await store.purge('all'), { revision, boundaries: [] });
     await assert.rejects(store.get('key', { revision }), { code: 'compacted' });
   }));
+
+test('a simulated program can purge its embedded store', async () => {
+  const path = file(`import { open } from 'coterie';
+    await using store = await open('data');
+    await store.put('key', '1');
+    console.log((await store.purge('all')).revision);`);
+  await simulateTwice(CALM, async (cluster) => {
+    await (await cluster.start('app', path)).exited;
+    assert.deepEqual(texts(cluster, 'app'), ['2']);
+  });
+});

@@ -32,6 +32,7 @@ function failureOf(member: string, reason: RegExp) {
     assert.deepEqual(
       error.failures.map((failure) => failure.member),
       [member],
+      error.message,
     );
     assert.match(error.message, new RegExp(`member ${member} \\(.*${reason.source}`));
     return true;
@@ -117,10 +118,8 @@ test('a purge waits for a backup of shards', async (t) => {
 test('a purge names a member that has joined meanwhile', async (t) => {
   const { served, store } = await start(t, ['a', 'b']);
   const { member } = served[0];
-  const addresses = { peer: null, client: '' };
-  duringCopy(t, member, async () => {
-    assert.equal(await member.changeMembers({ type: 'addLearner', node: 'new', addresses }, LONG_TIMEOUT), null);
-  });
+  const addLearner = () => member.changeMembers({ type: 'addLearner', node: 'new' }, LONG_TIMEOUT);
+  duringCopy(t, member, () => eventually(async () => (await addLearner()) === null));
   await assert.rejects(store.purge('all'), failureOf('new', /joined meanwhile/));
 });
 

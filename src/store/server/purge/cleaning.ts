@@ -23,7 +23,7 @@ const PROBE_MS = 500;
 /** A copy is discarded if a backup begins meanwhile. */
 const COPIES_MAX = 5;
 /** A cleaning stops once its coordinator has not asked for this long. */
-const ABANDONED_MS = 10_000;
+const ABANDONED_MS = 60_000;
 
 const REPLACING_LOG = pending('it was replacing its write-ahead log');
 

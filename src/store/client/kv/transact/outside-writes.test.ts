@@ -25,6 +25,7 @@ test('each kind of write without tx is refused with the right call, and writes n
     [() => store.transact((tx) => tx.put('k', '')), /nested/],
     [() => store.transact((tx) => void collection.in(tx).put('k', 1)), /nested/],
     [() => store.namespace('n/').clear(), /clear/],
+    [() => store.purge('all'), /purge/],
     [() => store.triggerCron('c'), /triggerCron/],
     [() => store.removeCron('c'), /removeCron/],
     [() => store.topic('t').publish(1), /in\(tx\)\.publish\(/],
