@@ -7,8 +7,8 @@ import { parseDuration, SECOND_MS } from '../values/duration.ts';
 
 export const MAINTENANCE_FLAGS: Readonly<Record<string, Flag>> = {
   'keep-history': {
-    value: 'TIME|N',
-    help: 'Automatically compact history older than TIME, or than N revisions (default: keep all)',
+    value: 'TIME|N|all',
+    help: "Compact history older than TIME, or than N revisions (default: the store's setting; 1d for a new store)",
   },
   quota: {
     value: 'SIZE',
@@ -30,6 +30,7 @@ export function parseMaintenance(given: Arguments): MaintenanceOptions {
 }
 
 function parseHistory(typed: string): RetentionPolicy {
+  if (typed.trim() === 'all') return 'all';
   if (!/^\d+$/.test(typed.trim())) return { seconds: parseDuration(typed, '--keep-history', ANY_DURATION) / SECOND_MS };
   return { revisions: wholeNumber(typed, '--keep-history', { min: 1, max: Number.MAX_SAFE_INTEGER }) };
 }

@@ -1,8 +1,10 @@
+import { FORMAT_0_11 } from '../../kernel/version.ts';
+
 /** A shard forgets an idle client's requests after this time. Its horizon then refuses them; see `sharding/txn/horizon.ts`. */
 export const DEDUPLICATION_TTL_MS = 600_000;
 
 /** The cluster format from which writes to shards have stamps. Replicas of 0.10 would ignore a stamp, and diverge. */
-export const STAMP_FORMAT = 12;
+export const STAMP_FORMAT: number = FORMAT_0_11;
 
 /** A sender refreshes an older stamp before it gives it to a request. With the time for retries, it stays within the TTL. */
 export const STAMP_AGE_MS_MAX = 60_000;

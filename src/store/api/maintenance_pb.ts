@@ -75,9 +75,14 @@ export interface StatusResponse extends ResponseHeader {
   /** Estimated size of the old revisions, and whether they are most of a store that nothing compacts. */
   readonly historyBytes: number;
   readonly isMostlyHistory: boolean;
-  /** The member's retention setting. At most one of the two is not 0. */
+  /** The retention setting. At most one of the two is not 0. */
   readonly keepHistoryMs: number;
   readonly keepHistoryRevisions: number;
+  /**
+   * The revisions that stay however old they are, beside `keep_history_ms`. This field and the next are new in 0.11.
+   */
+  readonly keepHistoryRevisionsMin: number;
+  readonly keepsAllHistory: boolean;
   /**
    * When the member's certificates expire, in milliseconds since the Unix epoch, or 0 if it has no such certificate.
    */
@@ -133,8 +138,10 @@ export const StatusResponse: Codec<StatusResponse> = message(() => ({
   damagedReplicas: read.list(124, DamagedReplica), embedded: read.one(125, EmbeddedStatus),
   disk: read.one(130, DiskStatus), otherDisks: read.list(131, MemberDisk), lastBackupServedAtMs: read.whole(132),
   backup: read.one(133, ContinuousBackup), leases: read.whole(134), stalledDisks: read.list(135, StalledDisk),
-  absentLeaderDomain: read.text(136), awaitedMembers: read.list(137, TEXT)
+  absentLeaderDomain: read.text(136), awaitedMembers: read.list(137, TEXT), keepHistoryRevisionsMin: read.whole(150),
+  keepsAllHistory: read.bool(151)
 }), (m) => {
+  write.bool(151, m.keepsAllHistory); write.whole(150, m.keepHistoryRevisionsMin);
   write.list(137, TEXT, m.awaitedMembers); write.text(136, m.absentLeaderDomain);
   write.list(135, StalledDisk, m.stalledDisks); write.whole(134, m.leases); write.one(133, ContinuousBackup, m.backup);
   write.whole(132, m.lastBackupServedAtMs); write.list(131, MemberDisk, m.otherDisks);

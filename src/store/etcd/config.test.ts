@@ -255,7 +255,7 @@ describe("etcd's settings", () => {
 
   it("use etcd's units", async () => {
     for (const [line, option, expected] of [
-      ['--auto-compaction-retention=0', 'keepHistory', undefined],
+      ['--auto-compaction-retention=0', 'keepHistory', 'all'],
       ['--auto-compaction-retention=8', 'keepHistory', { seconds: 28_800 }],
       ['--auto-compaction-retention=30m', 'keepHistory', { seconds: 1_800 }],
       ['--auto-compaction-mode=revision --auto-compaction-retention=1000', 'keepHistory', { revisions: 1000 }],

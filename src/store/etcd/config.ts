@@ -159,18 +159,18 @@ function parseQuota(values: FlagValues): number | undefined {
   return bytes < 0 ? undefined : Math.min(bytes, Number.MAX_SAFE_INTEGER);
 }
 
-/** A plain number counts hours in periodic mode, and revisions in revision mode. 0 turns compaction off. */
-function parseRetention(values: FlagValues): RetentionPolicy | undefined {
+/** A plain number counts hours in periodic mode, and revisions in revision mode. As in etcd, the default of 0 turns compaction off. */
+function parseRetention(values: FlagValues): RetentionPolicy {
   const mode = values.oneOf('auto-compaction-mode', ['periodic', 'revision']) ?? 'periodic';
   const text = values.text('auto-compaction-retention') ?? '0';
   const isNumber = /^\+?\d+$/.test(text);
-  if (isNumber && mode === 'revision') return Number(text) === 0 ? undefined : { revisions: Number(text) };
+  if (isNumber && mode === 'revision') return Number(text) === 0 ? 'all' : { revisions: Number(text) };
   const durationMs = parseGoDuration(isNumber ? `${text}h` : text);
   if (durationMs === null || durationMs < 0) {
     const expected = mode === 'revision' ? 'a number of revisions' : 'a number of hours, or a duration such as 30m';
     throw values.error('auto-compaction-retention', `must be ${expected}: got '${text}'`);
   }
-  if (durationMs === 0) return undefined;
+  if (durationMs === 0) return 'all';
   if (mode === 'periodic') return { seconds: durationMs / 1_000 };
   const revisions = Math.max(1, Math.round(durationMs * 1e6));
   values.warnings.push(

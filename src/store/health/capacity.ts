@@ -67,7 +67,7 @@ export function* checkDisks(view: ClusterView): Generator<Finding> {
   };
 }
 
-/** Only the leader's retention setting applies. */
+/** Only a store without a retention setting can have this problem, and only its leader's option applies. */
 export function* checkHistory(view: ClusterView): Generator<Finding> {
   const { members, statuses, observer, suggest } = view;
   const leader = members.find(({ name, status }) =>
@@ -84,7 +84,7 @@ export function* checkHistory(view: ClusterView): Generator<Finding> {
   const what = `history is most of the store: old revisions take about ${Math.round(bytes / 1e6)} MB (${percent}%)`;
   const remedy =
     `Unless programs read old revisions, set a retention period${isAlone(view) ? '' : ' on every member'}: ` +
-    "keepHistory: '1h' for open(), or --keep-history 1h for a server.\n" +
+    "keepHistory: '1d' for open(), or --keep-history 1d for a server.\n" +
     `To discard all history once, run: ${suggest.client(`compact ${revision}`)}`;
   // The event is also a process warning, which one instance gives. A single member need not wait to be elected.
   const isInCharge = leader?.name === observer || isAlone(view);

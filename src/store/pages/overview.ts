@@ -62,7 +62,7 @@ function diskSection(status: MemberStatus): Html {
 function historySection({ historyBytes, keepHistory, compactRevision, revision }: MemberStatus): Html {
   return html`<h2>History</h2>${figures({
     size: historyBytes !== undefined && formatBytes(historyBytes),
-    retention: keepHistory === undefined ? 'unlimited' : describeRetention(keepHistory),
+    retention: describeRetention(keepHistory ?? 'all'),
     'oldest revision': compactRevision !== undefined && Math.max(1, compactRevision),
     revision,
   })}`;

@@ -82,9 +82,10 @@ export function stallOf({ name, stalledDisks }: MemberStatus, member: string = n
 }
 
 export function describeRetention(policy: RetentionPolicy): string {
-  return 'revisions' in policy
-    ? `${policy.revisions} revisions`
-    : formatDuration(Math.round(policy.seconds * SECOND_MS));
+  if (policy === 'all') return policy;
+  if ('revisions' in policy) return `${policy.revisions} revisions`;
+  const period = formatDuration(Math.round(policy.seconds * SECOND_MS));
+  return policy.revisionsMin === undefined ? period : `${period}, at least ${policy.revisionsMin} revisions`;
 }
 
 /** Whether a certificate has expired, or will within 30 days. */

@@ -1,3 +1,4 @@
+import type { RetentionPolicy } from '../../api/member-status.ts';
 import type { Page } from '../../machine/portable-state.ts';
 
 /** A consistent snapshot of the whole store. Dispose of it to release its storage. */
@@ -5,6 +6,8 @@ export interface PinnedState extends Disposable {
   readonly revision: number;
   /** Upper bound on the value of the cluster's replicated clock at the time of the snapshot. */
   readonly timeMs: number;
+  /** The retention setting among the pages, or null if there is none. */
+  readonly retention: RetentionPolicy | null;
   /** The contents of a backup. They can be read once. */
   readonly pages: AsyncIterable<Page>;
   /** Reads the same data with all of its history, and with the rows in revision order. Each call yields the same rows. */

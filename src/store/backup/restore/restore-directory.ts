@@ -10,7 +10,7 @@ import {
   RESTORE_INCOMPLETE_FILE,
   writeInitialIdentity,
 } from '../../../runtimes/host/directory/directory.ts';
-import { BASE_FORMAT } from '../../../runtimes/host/directory/format.ts';
+import { BASE_FORMAT, FORMAT_0_11 } from '../../../runtimes/host/directory/format.ts';
 import { DirectoryHeldError, DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { isLockFile } from '../../../runtimes/host/directory/lock-claim.ts';
 import { checkNewStorePath } from '../../../runtimes/host/directory/new-store-path.ts';
@@ -21,6 +21,7 @@ import { clusterLabel } from '../../../runtimes/host/net/handshake.ts';
 import { withNewStorages } from '../../../runtimes/host/new-storage.ts';
 import { restartAtRevision } from '../../machine/portable-state.ts';
 import { REPLICA } from '../../machine/process-names.ts';
+import { retentionIn } from '../../machine/retention-row.ts';
 import { BackupError, explainFileError, type OnProgress } from '../file/backup-file.ts';
 import type { InitialState } from '../file/initial-state.ts';
 
@@ -98,7 +99,8 @@ async function restoreLocked(state: InitialState, options: RestoreOptions): Prom
     .replace(/^0+/, '')
     .slice(0, ID_DIGITS);
   const addresses = new Map(voters.map((node) => [node, { peer: members.get(node) ?? null, client: '' }]));
-  const membership = { ...membershipOf(voters, null, addresses), cluster, format: BASE_FORMAT };
+  const membership = { ...membershipOf(voters, null, addresses), cluster };
+  let format = BASE_FORMAT;
   const inEachDirectory = async (step: (directory: string, node: NodeId) => Promise<void>): Promise<void> => {
     for (const [node, directory] of directories) {
       await step(directory, node).catch((error) => {
@@ -111,11 +113,13 @@ async function restoreLocked(state: InitialState, options: RestoreOptions): Prom
     await writeFile(join(directory, RESTORE_INCOMPLETE_FILE), '');
     await rm(path, { recursive: true, force: true });
     const full = new BackupError('backupUnusable', `the disk of "${path}" is full: free some space, and restore again`);
-    await withNewStorages(path, full, (storageOf) => fillStorage(storageOf(REPLICA), state, membership, options));
+    await withNewStorages(path, full, async (storageOf) => {
+      format = await fillStorage(storageOf(REPLICA), state, membership, options);
+    });
   });
   // The identity files are written last, so that no member can start from the directory of an interrupted restore.
   await inEachDirectory(async (directory, node) => {
-    writeInitialIdentity(directory, { node, cluster: clusterLabel(voters), clusterId: cluster });
+    writeInitialIdentity(directory, { node, cluster: clusterLabel(voters), clusterId: cluster, format });
     await rm(join(directory, RESTORE_INCOMPLETE_FILE));
   });
   return cluster;
@@ -138,12 +142,13 @@ async function requireUnused(directory: string, { allowsOtherFiles = false }: Di
   throw new BackupError('directoryUsed', `"${directory}" is not empty (${found.slice(0, 3).join(', ')}): ${remedy}`);
 }
 
+/** Returns the format that the data needs. */
 async function fillStorage(
   storage: DurableStorage,
   state: InitialState,
   membership: Membership,
   { revision, onProgress = () => {} }: RestoreOptions,
-): Promise<void> {
+): Promise<number> {
   let [rows, bytes] = [0, 0];
   for await (const page of state.pages(onProgress)) {
     for (const [key, value] of page) {
@@ -160,6 +165,8 @@ async function fillStorage(
     steps += 1;
     if (steps % INDEX_STEPS_PER_FLUSH === 0) await storage.flush();
   }
-  foundOn(storage, membership, state.timeMs);
+  const format = retentionIn(storage) === null ? BASE_FORMAT : FORMAT_0_11;
+  foundOn(storage, { ...membership, format }, state.timeMs);
   await storage.flush();
+  return format;
 }

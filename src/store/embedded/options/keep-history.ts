@@ -5,11 +5,11 @@ import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive } from '../../client/kv/operations.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
 
-const FORMS = "a duration with a unit, such as '1h', or { revisions: N } or { seconds: N }";
+const FORMS = "'all', a duration with a unit, such as '7d', or { revisions: N } or { seconds: N }";
 
 /** Validates the `keepHistory` option of `open()`. */
 export function toRetentionPolicy(given: string | RetentionPolicy | undefined): RetentionPolicy | undefined {
-  if (given === undefined) return undefined;
+  if (given === undefined || given === 'all') return given;
   // A bare number could count revisions, as on the command line, or milliseconds, as other options do.
   if (typeof given === 'string' && !/^\s*\d+\s*$/.test(given)) {
     return { seconds: readDuration(given, 'keepHistory', ANY_DURATION, InvalidArgumentError) / SECOND_MS };

@@ -65,9 +65,10 @@ export interface OpenOptions
    */
   readonly leaderDomain?: string | undefined;
   /**
-   * Compacts history automatically, keeping a duration such as `'1h'` or `'7d'`, or this many revisions or seconds.
+   * How much history automatic compaction keeps: `'all'`, a duration such as `'7d'`, or this many revisions or seconds.
    * A duration includes the time for which the store is closed, so give `revisions` for a store that stops for long.
-   * Default: all history is kept until `compact()` is called.
+   * The store remembers the value, unless it was created before 0.11. Default: the remembered value, at first a day and at
+   * least 10,000 revisions. An older store keeps all.
    */
   readonly keepHistory?: string | { readonly revisions: number } | { readonly seconds: number } | undefined;
   /**

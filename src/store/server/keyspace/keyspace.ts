@@ -180,15 +180,14 @@ export type RevisionRange = Pick<StoreStats, 'revision' | 'compactRevision'>;
  * is due.
  */
 export interface CompactionPolicy {
-  /** True if the policy keeps a number of revisions, false if it keeps a period of time. */
-  readonly isByCount: boolean;
   check(nowMs: number, range: RevisionRange): number | null;
+  /** Whether a sharded store must use `checkByCount` now. */
+  needsCount(range: RevisionRange): boolean;
   /**
-   * Used instead of `check` when the policy keeps a number of revisions and the store is sharded. Revision numbers then
-   * have gaps, so subtracting them does not count revisions. It keeps a few more seconds of history than `check`, and
-   * its count starts anew when the member restarts.
-   * @param written  how many revisions have been written so far; the count must include every revision up to
+   * Keeps a number of revisions in a sharded store. Its revision numbers have gaps, so subtracting them does not count
+   * revisions. It keeps a few more seconds of history than `check`.
+   * @param written  how many revisions have been written since `range.shardedAt`; the count must include every revision up to
    *   `range.revision`
    */
-  checkByCount(written: number, range: RevisionRange): number | null;
+  checkByCount(nowMs: number, written: number, range: RevisionRange & { readonly shardedAt: number }): number | null;
 }

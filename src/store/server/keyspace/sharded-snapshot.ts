@@ -69,12 +69,11 @@ export async function holdGroups(
   return { shards, renewIfDue, release, releaseAndThrow };
 }
 
-/** @param authPages  the users and roles, read from the core */
+/** @param fromCore  what the core holds: its pages have the users, the roles and the retention setting */
 export async function snapshotGroups(
   jobs: JobRunner,
   environment: Environment,
-  authPages: readonly Page[],
-  timeMs: number,
+  { pages: corePages, ...fromCore }: Pick<PinnedState, 'timeMs' | 'retention'> & { readonly pages: readonly Page[] },
 ): Promise<PinnedState> {
   const { shards, renewIfDue, release, releaseAndThrow } = await holdGroups(jobs, environment, 'compacted');
   // Fetch the revisions again: a group may have compacted past the hold's revision before the hold reached it.
@@ -108,14 +107,14 @@ export async function snapshotGroups(
     yield* mergeRows(cursorsAt({ revision, from, historyFrom }), read);
   }
   async function* pages(rows: AsyncIterable<Page>): AsyncGenerator<Page> {
-    yield* authPages;
+    yield* corePages;
     for await (const page of appendLeases(rows, leases)) {
       if (page.length > 0) yield page;
       await renewIfDue();
     }
   }
   const latest = (): AsyncIterable<Page> => pages(liveRows());
-  return { revision, timeMs, pages: latest(), latest, history: () => pages(allRows()), [Symbol.dispose]: release };
+  return { revision, ...fromCore, pages: latest(), latest, history: () => pages(allRows()), [Symbol.dispose]: release };
 }
 
 function fetchPosition(jobs: JobRunner): Promise<SequencerReply> {

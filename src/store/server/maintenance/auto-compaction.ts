@@ -1,8 +1,11 @@
+import { equal } from '../../../kernel/data/equal.ts';
 import { compact } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
 import type { Keyspace, MemberContext } from '../keyspace/keyspace.ts';
-import type { Retention } from './retention.ts';
+import { isRecovering } from '../member/upgrade.ts';
+import { Retention } from './retention.ts';
 import type { RetentionFile } from './retention-file.ts';
+import type { RetentionSetting } from './retention-setting.ts';
 
 /** The delay between checks starts here and doubles up to the policy's interval, so that a short run compacts too. */
 const FIRST_CHECK_MS = 100;
@@ -16,26 +19,25 @@ interface Parts extends MemberContext {
 /** Periodically compacts old history. Only the leader compacts, but followers track revisions too, in case they are elected. */
 export class AutoCompaction {
   readonly #parts: Parts;
-  readonly #retention: Retention;
+  readonly #setting: RetentionSetting;
   /** Null for a member without a data directory. */
   readonly #file: RetentionFile | null;
+  #lastRetention = new Retention('all');
   #cancelTimer: () => void;
   #isChecking = false;
   #saved = { atMs: Number.NEGATIVE_INFINITY, revision: 0 };
 
-  constructor(parts: Parts, retention: Retention, file: RetentionFile | null) {
+  constructor(parts: Parts, setting: RetentionSetting, file: RetentionFile | null) {
     this.#parts = parts;
-    this.#retention = retention;
+    this.#setting = setting;
     this.#file = file;
-    const saved = file?.read() ?? null;
-    if (file !== null && saved !== null) retention.restore(saved, parts.environment.now(), file.wallClockMs());
     this.#cancelTimer = this.#schedule(FIRST_CHECK_MS);
   }
 
   close(): void {
     const { environment, keyspace } = this.#parts;
     this.#cancelTimer();
-    if (!this.#retention.isByCount) this.#retention.check(environment.now(), keyspace.stats()); // records the last writes
+    this.#retention.record(environment.now(), keyspace.stats().revision);
     this.#save();
   }
 
@@ -43,11 +45,26 @@ export class AutoCompaction {
     const { member, keyspace, core, environment, lifecycle } = this.#parts;
     if (this.#isChecking) return;
     this.#isChecking = true;
-    const revision = await keyspace.findCompactionRevision(this.#retention);
+    const retention = this.#retention;
+    const revision = await keyspace.findCompactionRevision(retention);
     this.#isChecking = false;
     if (lifecycle.isClosing) return;
     if (environment.now() - this.#saved.atMs >= SAVE_INTERVAL_MS_MIN) this.#save();
-    if (revision !== null && core.isLeader) await member.call(compact(revision)).catch(() => {}); // a failed compaction is retried at the next periodic check
+    // The slots that a new leader has yet to execute may change the setting.
+    const isCurrent = core.isLeader && !isRecovering(this.#parts) && retention === this.#retention;
+    if (revision !== null && isCurrent) await member.call(compact(revision)).catch(() => {}); // a failed compaction is retried at the next periodic check
+  }
+
+  /** Follows the setting. A new policy continues from the saved samples. */
+  get #retention(): Retention {
+    const policy = this.#setting.own ?? 'all';
+    if (equal(policy, this.#lastRetention.policy)) return this.#lastRetention;
+    this.#lastRetention = new Retention(policy);
+    const file = this.#file;
+    const saved = file?.read() ?? null;
+    if (file !== null && saved !== null)
+      this.#lastRetention.restore(saved, this.#parts.environment.now(), file.wallClockMs());
+    return this.#lastRetention;
   }
 
   #schedule(wantedMs: number): () => void {

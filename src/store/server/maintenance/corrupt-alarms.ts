@@ -1,13 +1,8 @@
-import { address } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
-import { NO_SESSION } from '../../../replication/sessions/sessions.ts';
 import { until } from '../../api/calls/retry.ts';
-import { TRUSTED } from '../../machine/auth/principal.ts';
-import { REPLICA } from '../../machine/process-names.ts';
 import { applyCorruptAlarmCommand, type CorruptAlarmCommand } from '../../sharding/core/corrupt-alarms.ts';
-import { coreCommandV6 } from '../../sharding/formats/requests.ts';
-import { encodeEnvelope } from '../../sharding/messages.ts';
 import type { AdminHost } from './admin-host.ts';
+import { submitCoreCommand } from './core-command.ts';
 
 /** The wait after each submission of the command. */
 const POLLING = { intervalMs: 50, attemptsMax: 10 };
@@ -27,18 +22,8 @@ export async function changeCorruptAlarms(
     const { corruptAlarms } = core.machine;
     return equal(new Set(applyCorruptAlarmCommand(corruptAlarms, change)), new Set(corruptAlarms));
   };
-  const [client, body] = [address(core.node, REPLICA), encodeEnvelope(coreCommandV6, change)];
-  const command = {
-    type: 'execute',
-    client,
-    session: NO_SESSION,
-    sequence: 0,
-    acknowledged: 0,
-    principal: TRUSTED,
-    body,
-  };
   for (let submissions = 0; submissions < SUBMISSIONS_MAX && !isApplied(); submissions += 1) {
-    node.deliver(REPLICA, { type: 'request', command });
+    submitCoreCommand({ node, core }, change);
     await until({ sleep }, isApplied, POLLING);
   }
   return isApplied();

@@ -3,6 +3,7 @@ import type { StoreMachine } from '../../machine/machine.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
 import { estimateHistoryBytes, estimateHistoryBytesMax } from '../../machine/mvcc/history-size.ts';
 import type { KeyspaceStats, MemberContext } from '../keyspace/keyspace.ts';
+import type { RetentionSetting } from './retention-setting.ts';
 
 /** Less history than this is not worth a warning. */
 const HISTORY_BYTES_MIN = 10_000_000;
@@ -43,7 +44,7 @@ type Store = StoreMachine<unknown>;
  */
 export class HistoryUsage {
   readonly #parts: Parts;
-  readonly #hasRetention: boolean;
+  readonly #retention: Pick<RetentionSetting, 'current'>;
   readonly #estimates = { upperBound: new WeakMap<Store, Estimate>(), full: new WeakMap<Store, Estimate>() };
   /** Resolves when all requested samples have ended. */
   #sampled: Promise<unknown> = Promise.resolve();
@@ -54,9 +55,9 @@ export class HistoryUsage {
   /** When the last two compactions were noticed, oldest first. */
   #compactedAtMs: readonly number[] = [];
 
-  constructor(parts: Parts, hasRetention: boolean) {
+  constructor(parts: Parts, retention: Pick<RetentionSetting, 'current'>) {
     this.#parts = parts;
-    this.#hasRetention = hasRetention;
+    this.#retention = retention;
   }
 
   /** Estimated size of the history in bytes. */
@@ -64,7 +65,7 @@ export class HistoryUsage {
     return this.#scale((store) => this.#estimates.full.get(store));
   }
 
-  /** Whether history is most of a store of some size, and nothing compacts it. */
+  /** Whether history is most of a store of some size, nothing compacts it, and nobody has chosen to keep it. */
   get isExcessive(): boolean {
     return this.#mayBeExcessive() && this.bytes >= this.#excessiveBytes;
   }
@@ -99,7 +100,8 @@ export class HistoryUsage {
   }
 
   #mayBeExcessive(): boolean {
-    if (this.#hasRetention || this.#isCompactedRegularly() || this.#totalBytes < HISTORY_BYTES_MIN) return false;
+    if (this.#retention.current !== undefined) return false;
+    if (this.#isCompactedRegularly() || this.#totalBytes < HISTORY_BYTES_MIN) return false;
     return !this.#parts.replicas.stores.some(({ compaction }) => compaction.isSweeping);
   }
 

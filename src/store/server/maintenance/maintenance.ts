@@ -7,15 +7,16 @@ import type { StoreMachine } from '../../machine/machine.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import type { Member } from '../api.ts';
 import type { CorePin, Keyspace, MemberContext } from '../keyspace/keyspace.ts';
+import { isCommand, type MemberKind } from '../member/kind.ts';
 import { AutoCompaction } from './auto-compaction.ts';
 import { CorePins } from './core-pins.ts';
 import type { DataDisk } from './disk-space.ts';
 import { HistoryUsage } from './history-usage.ts';
 import { Quota } from './quota.ts';
-import { Retention } from './retention.ts';
+import { RetentionSetting } from './retention-setting.ts';
 
 export interface MaintenanceOptions {
-  /** How much history automatic compaction keeps. The leader's setting applies. Default: no automatic compaction. */
+  /** How much history automatic compaction keeps. The leader's option applies. Default: the store's setting. */
   readonly keepHistory?: RetentionPolicy | undefined;
   /** A write raises the NOSPACE alarm if keys, values and history take more than this. Default: no quota. */
   readonly quotaBytes?: number | undefined;
@@ -44,23 +45,26 @@ const SWEEP_TIMEOUT_MS = 60_000;
 /** A member's housekeeping: automatic compaction, the quota, defragmentation, and snapshots for backups. */
 export class Maintenance {
   readonly quota: Quota;
+  readonly retention: RetentionSetting;
   readonly history: HistoryUsage;
   readonly #parts: Parts;
   readonly #pins: CorePins;
   readonly #readPins: CorePins;
+  /** Null for a command, which must not discard the history that it may have been run to rescue. */
   readonly #compaction: AutoCompaction | null;
   #reclaims = 0;
 
-  constructor(parts: Parts, { keepHistory, quotaBytes, onLog }: MaintenanceOptions) {
+  constructor(parts: Parts, { keepHistory, quotaBytes, onLog }: MaintenanceOptions, kind: MemberKind | undefined) {
     this.#parts = parts;
     this.quota = new Quota(parts, quotaBytes, onLog);
     this.#pins = new CorePins(parts, 'backup');
     this.#readPins = new CorePins(parts, 'read');
-    this.#compaction =
-      keepHistory === undefined
-        ? null
-        : new AutoCompaction(parts, new Retention(keepHistory), parts.disk?.retentionFile ?? null);
-    this.history = new HistoryUsage(parts, keepHistory !== undefined);
+    this.retention = new RetentionSetting(parts, keepHistory);
+    this.#compaction = isCommand(kind)
+      ? null
+      : new AutoCompaction(parts, this.retention, parts.disk?.retentionFile ?? null);
+    this.history = new HistoryUsage(parts, this.retention);
+    this.retention.update();
   }
 
   /** Whether the storage is being defragmented. Flushes wait meanwhile. */
@@ -68,13 +72,14 @@ export class Maintenance {
     return this.#reclaims > 0;
   }
 
-  /** Applies the retention policy now. Only for a single member that is not sharded: others wait for the periodic check. */
+  /** Stores and applies the retention policy now. Only for a single member that is not sharded: others wait for the periodic check. */
   async applyRetention(): Promise<void> {
     const { core, keyspace, environment } = this.#parts;
     if (this.#compaction === null || core.machine.isSharded || core.learner.membership.voters.length > 1) return;
     const releaseProcess = environment.keepProcess();
     try {
       await keyspace.catchUp({}).catch(() => {}); // the periodic check tries again
+      await this.retention.store();
       await this.#compaction.compactIfDue();
     } finally {
       releaseProcess();
@@ -82,6 +87,7 @@ export class Maintenance {
   }
 
   close(): void {
+    this.retention.update();
     this.#compaction?.close();
   }
 

@@ -5,7 +5,7 @@
 
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { count, finite, list, oneOf, record } from '../../../kernel/data/schema.ts';
+import { count, finite, list, oneOf, optional, record } from '../../../kernel/data/schema.ts';
 import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { tryRemove } from '../../../runtimes/host/disk.ts';
 import type { Sample } from './retention.ts';
@@ -14,11 +14,15 @@ export interface SavedSamples {
   /** The unit of `Sample.at`: milliseconds since the Unix epoch, or revisions written. */
   readonly unit: 'time' | 'count';
   readonly samples: readonly Sample[];
+  /** The samples by revisions written, beside those by time, if a sharded store keeps both a period and a number. */
+  readonly counts?: readonly Sample[];
 }
 
+const samplesV1 = list(record<Sample>({ at: ['at', finite], revision: ['revision', count] }));
 const savedSamplesV1 = record<SavedSamples>({
   unit: ['unit', oneOf('time', 'count')],
-  samples: ['samples', list(record<Sample>({ at: ['at', finite], revision: ['revision', count] }))],
+  samples: ['samples', samplesV1],
+  counts: ['counts', optional(samplesV1)],
 });
 
 export class RetentionFile {

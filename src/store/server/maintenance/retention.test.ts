@@ -20,7 +20,8 @@ test('by count, history is compacted when it is a tenth too long', () => {
 test('in a sharded store only written revisions count, however far apart they are', () => {
   const retention = new Retention({ revisions: 100 });
   const look = (written: number, revision: number) =>
-    retention.checkByCount(written, { revision, compactRevision: -1 });
-  assert.deepEqual([look(10, 30), look(60, 200), look(60, 10_200), look(109, 20_000)], [null, null, null, null]);
-  assert.deepEqual([look(110, 20_001), look(160, 20_100)], [30, 10_200]);
+    retention.checkByCount(0, written, { revision, compactRevision: -1, shardedAt: 1 });
+  assert.deepEqual([look(10, 30), look(60, 200), look(60, 10_200), look(100, 20_000)], [null, null, null, null]);
+  assert.deepEqual([look(110, 20_010), look(160, 20_100)], [30, 10_200]);
+  assert.equal(look(1_160, 21_100), 21_000, 'a burst between two samples');
 });

@@ -80,6 +80,11 @@ export function mayEndRollback(kind: MemberKind = SERVER): boolean {
   }
 }
 
+/** Returns whether the member runs for a command of the CLI, and not for the program or server that owns the store. */
+export function isCommand(kind: MemberKind = SERVER): boolean {
+  return kind.type === 'offline' || (kind.type === 'shared' && kind.occasion === 'command');
+}
+
 /** Returns whether the member keeps its process or thread alive until it stops. An open peer port always does. */
 export function keepsProcess(kind: MemberKind = SERVER): boolean {
   return kind.type !== 'embedded';

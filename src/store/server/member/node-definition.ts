@@ -1,7 +1,7 @@
 import { address, type NodeId } from '../../../kernel/address.ts';
 import { type AnyProcess, type Boot, type NodeDefinition, processesOf } from '../../../kernel/process.ts';
 import { membershipOf } from '../../../replication/membership/membership.ts';
-import { BASE_FORMAT } from '../../../runtimes/host/directory/format.ts';
+import { BASE_FORMAT, FORMAT_0_11 } from '../../../runtimes/host/directory/format.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { type ShardableNodeOptions, shardableNode } from '../../sharding/node.ts';
 import { MEMBERSHIP_CLIENT, MembershipClient } from '../membership/membership-client.ts';
@@ -32,7 +32,8 @@ export function defineMemberNode(
   const own = { peer: options.peerAddress ?? cluster?.get(name) ?? options.listen ?? null, client: clientAddress };
   const addresses = new Map(voters.map((node) => [node, { peer: cluster?.get(node) ?? null, client: '' }]));
   addresses.set(name, own);
-  const initial = clusterExists ? null : { ...membershipOf(voters, null, addresses), format: BASE_FORMAT };
+  const format = voters.length === 1 ? FORMAT_0_11 : BASE_FORMAT; // several founders ask each other first: see upgrade.ts
+  const initial = clusterExists ? null : { ...membershipOf(voters, null, addresses), format };
   const { core: limits, group: groupLimits } = planMemory(options.memoryBytes);
   const store = shardableNode({
     initial,

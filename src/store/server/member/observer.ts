@@ -13,6 +13,8 @@ export interface MemberObserver {
   onFailedWrite(): void;
   /** A peer sent a message to the member's `SideChannel`. */
   onSideMessage(from: NodeId, message: Message): void;
+  /** A connection to a peer has opened. No message has arrived on it yet. */
+  onConnected(peer: NodeId): void;
   /** The connection to a peer has closed. */
   onDisconnected(peer: NodeId): void;
   /** The member is shutting down. */

@@ -34,6 +34,7 @@ interface StatusSources {
   readonly stalledDisk: StalledDisk | null;
   readonly responseBytes: number;
   readonly history: HistoryUsage;
+  readonly keepHistory: MemberStatus['keepHistory'];
   readonly replicas: Pick<Replicas, 'damaged'>;
   readonly lastBackupServedAtMs: number | null;
   readonly backup: MemberStatus['backup'];
@@ -49,8 +50,8 @@ export function knownLeader({ node, core }: Pick<MemberContext, 'node' | 'core'>
 
 export function memberStatus(sources: StatusSources): MemberStatus {
   const { options, replica, keyspace, disk, diskSpace, responseBytes, history, replicas } = sources;
-  const { lastBackupServedAtMs, backup, awaitedMembers, reachabilityOf } = sources;
-  const { name, joins = '', quotaBytes = 0, keepHistory } = options;
+  const { keepHistory, lastBackupServedAtMs, backup, awaitedMembers, reachabilityOf } = sources;
+  const { name, joins = '', quotaBytes = 0 } = options;
   const { acceptor, learner, machine } = replica;
   const { membership } = learner;
   const { revision, compactRevision, bytes } = keyspace.stats();

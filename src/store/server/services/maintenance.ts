@@ -21,6 +21,7 @@ import {
 } from '../../api/maintenance_pb.ts';
 import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/member-status.ts';
 import { isRefused } from '../../api/refusal.ts';
+import { retentionFields } from '../../api/retention-fields.ts';
 import { status as grpcStatus } from '../../api/status-codes.ts';
 import { CHECKSUM_BYTES, streamBackup } from '../../backup/file/backup-file.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
@@ -304,8 +305,7 @@ function statusResponse(status: MemberStatus, totalBytes: number, diskSpace: Mem
     coterieVersion: status.version ?? '',
     historyBytes: status.historyBytes ?? 0,
     isMostlyHistory: status.isMostlyHistory ?? false,
-    keepHistoryMs: keepHistory && 'seconds' in keepHistory ? Math.round(keepHistory.seconds * 1000) : 0,
-    keepHistoryRevisions: keepHistory && 'revisions' in keepHistory ? keepHistory.revisions : 0,
+    ...retentionFields(keepHistory),
     clientCertificateExpiresAtMs: expiryOf('client'),
     peerCertificateExpiresAtMs: expiryOf('peer'),
     caCertificateExpiresAtMs: expiryOf('ca'),

@@ -1,0 +1,94 @@
+/**
+ * Decides how much history a store keeps: the leader's option applies, or else the stored setting, or else `'all'`.
+ *
+ * A store has a setting only if it was founded at format 12 (`member/upgrade.ts`), or restored from the backup of such a
+ * store. Its leader stores the default, or its own option. Any other store never gets a setting, at any format, because
+ * its programs may rely on its history, and may pass the option only some of the time.
+ */
+import { equal } from '../../../kernel/data/equal.ts';
+import { DAY_MS, SECOND_MS } from '../../../kernel/duration.ts';
+import { FORMAT_0_11 } from '../../../kernel/version.ts';
+import { until } from '../../api/calls/retry.ts';
+import type { RetentionPolicy } from '../../api/member-status.ts';
+import { clusterFormat } from '../keyspace/cluster-format.ts';
+import type { MemberContext } from '../keyspace/keyspace.ts';
+import { isRecovering } from '../member/upgrade.ts';
+import { submitCoreCommand } from './core-command.ts';
+
+export const DEFAULT_RETENTION: RetentionPolicy = { seconds: DAY_MS / SECOND_MS, revisionsMin: 10_000 };
+
+const RETRY_INTERVAL_MS = 200;
+const WAIT = { intervalMs: 1, timeoutMs: 5_000 };
+
+export class RetentionSetting {
+  readonly #context: MemberContext;
+  readonly #option: RetentionPolicy | undefined;
+  #stopRetries: (() => void) | null = null;
+  /** Whether the command has been submitted since the last retry. */
+  #isSubmitted = false;
+
+  constructor(context: MemberContext, option: RetentionPolicy | undefined) {
+    this.#context = context;
+    this.#option = option;
+  }
+
+  /** What applies while this member leads. Undefined if neither an option nor a setting says. */
+  get own(): RetentionPolicy | undefined {
+    return this.#option ?? this.#setting;
+  }
+
+  /** What applies now, as far as this member knows. */
+  get current(): RetentionPolicy | undefined {
+    return this.#context.core.isLeader ? this.own : (this.#setting ?? this.#option);
+  }
+
+  /**
+   * Makes a leader store its own policy, if the store has a setting and that differs. It retries until that is done.
+   * Call it whenever the core's leader or membership changes.
+   */
+  update(): void {
+    const { environment, lifecycle } = this.#context;
+    const unstored = this.#unstored;
+    const isUnknown = isRecovering(this.#context);
+    if (lifecycle.isClosing || (unstored === undefined && !isUnknown)) {
+      this.#stopRetries?.();
+      this.#stopRetries = null;
+      this.#isSubmitted = false;
+      return;
+    }
+    this.#stopRetries ??= environment.repeat(RETRY_INTERVAL_MS, () => {
+      this.#isSubmitted = false;
+      this.update();
+    });
+    if (unstored === undefined || isUnknown || this.#isSubmitted) return;
+    this.#isSubmitted = true;
+    submitCoreCommand(this.#context, { type: 'setRetention', policy: unstored });
+  }
+
+  /** Like `update`, but waits a limited time until the policy is stored. */
+  async store(): Promise<void> {
+    const { environment, lifecycle } = this.#context;
+    this.update();
+    await until(environment, () => this.#unstored === undefined, { ...WAIT, isCancelled: () => lifecycle.isStopped });
+    this.update();
+  }
+
+  /**
+   * Only its founding gives an unsharded store format 12. So the first slot of the log already shows that the store has
+   * a setting, and whoever leads after a crash stores it.
+   */
+  get #setting(): RetentionPolicy | undefined {
+    const { machine, learner, catchUp } = this.#context.core;
+    if (machine.retention !== null) return machine.retention;
+    const { membership } = learner;
+    const isLoaded = membership.cluster !== '' && catchUp.receiving === null;
+    return isLoaded && !machine.isSharded && clusterFormat(membership) >= FORMAT_0_11 ? DEFAULT_RETENTION : undefined;
+  }
+
+  /** The policy that this member must store, if any. */
+  get #unstored(): RetentionPolicy | undefined {
+    const { core } = this.#context;
+    const isDue = core.isLeader && this.#setting !== undefined && !equal(this.own, core.machine.retention);
+    return isDue ? this.own : undefined;
+  }
+}
