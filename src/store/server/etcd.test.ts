@@ -304,7 +304,7 @@ test('status reports the member as etcd does its own', async (t) => {
     hasNoQuota: true,
     coterieVersion: VERSION,
     ...{ historyBytes: 0, isMostlyHistory: false, keepHistoryMs: 86_400_000, keepHistoryRevisions: 0 },
-    ...{ keepHistoryRevisionsMin: 10_000, keepsAllHistory: false },
+    ...{ keepHistoryRevisionsMin: 10_000, keepsAllHistory: false, hasRetentionSetting: true },
     ...{ clientCertificateExpiresAtMs: 0, peerCertificateExpiresAtMs: 0, caCertificateExpiresAtMs: 0 },
     crlExpiresAtMs: 0,
     embedded: null,

@@ -4,6 +4,7 @@
  *
  * Times are those of the uploader's wall clock, in milliseconds since the Unix epoch.
  */
+
 import { decode } from '../../../kernel/data/decode.ts';
 import {
   bigint,
@@ -20,7 +21,9 @@ import {
 } from '../../../kernel/data/schema.ts';
 import { describeMismatch, encodeStored } from '../../../kernel/data/stored.ts';
 import { DAY_MS } from '../../../kernel/duration.ts';
+import type { RetentionPolicy } from '../../api/member-status.ts';
 import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
+import { retentionV12 } from '../../machine/retention-row.ts';
 import type { Destination } from '../destinations/destination.ts';
 import { BackupError } from '../file/backup-file.ts';
 import { damagedObject, seal, unseal } from './envelope.ts';
@@ -110,6 +113,16 @@ export interface Part {
   readonly leases: readonly LeaseTtl[];
   /** In at most one part. */
   readonly users: Users | null;
+}
+
+/**
+ * The retention setting of a full backup. A store without a setting writes none. It is an object of its own, because
+ * releases before 0.11 refuse a part or a manifest with another field.
+ */
+export interface RetentionRecord {
+  readonly chainId: string;
+  readonly backup: string;
+  readonly policy: RetentionPolicy;
 }
 
 /** Completes a full backup. It is written after the parts, and after the chain has reached `revision`. */
@@ -209,6 +222,12 @@ export const partV1: Schema<Part> = record<Part>({
   keys: ['keys', list(bytes)],
   leases: ['leases', leasesV1],
   users: ['users', nullable(usersRowV6)],
+});
+
+export const retentionRecordV1: Schema<RetentionRecord> = record<RetentionRecord>({
+  ...CHAIN_ID,
+  backup: ['backup', text],
+  policy: ['policy', retentionV12],
 });
 
 export const manifestV1: Schema<Manifest> = record<Manifest>({

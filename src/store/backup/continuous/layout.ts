@@ -5,14 +5,17 @@
  *     chain-000001/changes/0000000/0000000001     segments, a thousand in each folder
  *     chain-000001/full/0000000001-5f3a9c01       manifests, named after their first segment
  *     chain-000001/parts/0000000001-5f3a9c01/000001
+ *     chain-000001/parts/0000000001-5f3a9c01/retention   the retention setting, if the store has one
  *     chain-000001/users/0000000001-5f3a9c01      records of the users' version, named like manifests
  *     chain-000001/refusals/0000000007-c04e17b2   refusals, named after their segment and the chain's id
  *
  * Other names are ignored, and never deleted. Each read throws a `BackupError` with the code `backupDamaged` if its
  * object is missing, is damaged, or belongs elsewhere.
  */
+
 import { randomBytes } from 'node:crypto';
 import type { Schema } from '../../../kernel/data/schema.ts';
+import type { RetentionPolicy } from '../../api/member-status.ts';
 import type { Destination, ReadOptions } from '../destinations/destination.ts';
 import { BackupError } from '../file/backup-file.ts';
 import {
@@ -25,7 +28,9 @@ import {
   manifestV1,
   type Part,
   partV1,
+  type RetentionRecord,
   refusalV1,
+  retentionRecordV1,
   type Segment,
   segmentV1,
   type UsersRecord,
@@ -86,6 +91,10 @@ export class ChainFolder {
 
   partPath(backup: string, number: number): string {
     return `${this.#path}/parts/${backup}/${pad(number, 6)}`;
+  }
+
+  retentionPath(backup: string): string {
+    return `${this.#path}/parts/${backup}/retention`;
   }
 
   usersRecordPath(name: string): string {
@@ -188,6 +197,13 @@ export class ChainFolder {
     return this.#read(usersRecordV1, this.usersRecordPath(name), (record) => record.name === name);
   }
 
+  /** Returns null if the full backup has none. Unlike `Chain`, it does not check that the record is of this chain. */
+  readRetentionRecord(backup: string): Promise<RetentionRecord | null> {
+    return this.#read(retentionRecordV1, this.retentionPath(backup), (record) => record.backup === backup).catch(
+      (error) => (error instanceof MissingError ? null : Promise.reject(error)),
+    );
+  }
+
   /** How messages refer to an object. */
   describe(path: string): string {
     return `${path} in ${this.destination.name}`;
@@ -248,6 +264,12 @@ export class Chain {
 
   async readUsersRecord(name: string): Promise<UsersRecord> {
     return this.#own(await this.folder.readUsersRecord(name), this.folder.usersRecordPath(name));
+  }
+
+  /** Returns null if the full backup has no retention setting. */
+  async readRetention(backup: string): Promise<RetentionPolicy | null> {
+    const record = await this.folder.readRetentionRecord(backup);
+    return record && this.#own(record, this.folder.retentionPath(backup)).policy;
   }
 
   /** Returns null if the chain has no segment yet. */

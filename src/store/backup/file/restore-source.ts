@@ -1,12 +1,14 @@
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { GrantedLease } from '../../api/lease_pb.ts';
+import type { RetentionPolicy } from '../../api/member-status.ts';
 import { WireError } from '../../api/wire.ts';
 import { USERS_ROW } from '../../machine/auth/auth.ts';
 import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
 import { LEASE_PREFIX, leaseRow } from '../../machine/lease/leases.ts';
 import { ROWS, rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
+import { RETENTION_ROW, retentionRow, retentionV12 } from '../../machine/retention-row.ts';
 import { type Backup, BackupError, type OnProgress, readPages } from './backup-file.ts';
 import type { InitialState } from './initial-state.ts';
 
@@ -17,7 +19,8 @@ export type RestoreRecord =
    */
   | { readonly type: 'key'; readonly kv: KeyValue; readonly sub: number }
   | { readonly type: 'lease'; readonly id: bigint; readonly ttlSeconds: number }
-  | { readonly type: 'users'; readonly users: Users };
+  | { readonly type: 'users'; readonly users: Users }
+  | { readonly type: 'retention'; readonly policy: RetentionPolicy };
 
 /** The data to restore, in any file format. */
 export interface RestoreSource {
@@ -54,10 +57,11 @@ function decodeBackupRecord({ file }: Backup, key: string, row: Uint8Array): Res
   }
 }
 
-/** Returns null for a row that holds no key, lease or users. */
+/** Returns null for a row that holds no key, lease, users or retention setting. */
 export function decodeRecord(key: string, row: Uint8Array): RestoreRecord | null {
   if (key.startsWith(ROWS)) return { type: 'key', kv: KeyValue.decode(row), sub: rowPosition(key).sub };
   if (key === USERS_ROW) return { type: 'users', users: decodeRow(usersRowV6, key, row) };
+  if (key === RETENTION_ROW) return { type: 'retention', policy: decodeRow(retentionV12, key, row) };
   if (!key.startsWith(LEASE_PREFIX)) return null;
   const id = BigInt.asIntN(64, BigInt(`0x${key.slice(LEASE_PREFIX.length)}`));
   return { type: 'lease', id, ttlSeconds: GrantedLease.decode(row).ttlSeconds };
@@ -92,6 +96,8 @@ export function encodeRecord(record: RestoreRecord): Page[number] {
       return leaseRow(record.id, { ttlSeconds: record.ttlSeconds, grantedAt: 1 });
     case 'users':
       return [USERS_ROW, encodeStored(usersRowV6, record.users)];
+    case 'retention':
+      return retentionRow(record.policy);
     default:
       return record satisfies never;
   }

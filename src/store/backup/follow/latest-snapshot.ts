@@ -29,7 +29,7 @@ export function readLatestSnapshot(chunks: AsyncIterable<Uint8Array>, signal: Ab
   });
 }
 
-/** Returns the other records: the leases and the users. */
+/** Returns the other records: the leases, the users and the retention setting. */
 async function addKeys(source: RestoreSource, to: LatestVersions, signal: AbortSignal): Promise<RestoreRecord[]> {
   const metadata: RestoreRecord[] = [];
   for await (const record of source.records()) {

@@ -13,6 +13,7 @@ import {
   type ChangeStream,
   type HeadOptions,
   READ_REVISION,
+  retentionSettingOf,
   type Snapshot,
   type SourceStore,
   type StoreHead,
@@ -23,6 +24,8 @@ import { readLatestSnapshot } from './latest-snapshot.ts';
 
 /** etcd passes each request about users through its log, so the probes between segments ask less often. */
 const ETCD_AUTH_INTERVAL_MS = 5_000;
+/** Only the status has the retention setting, and it costs more than a probe. */
+const STATUS_INTERVAL_MS = 10_000;
 
 export interface MemberConnection {
   /** It has only this member's address. */
@@ -33,6 +36,8 @@ export interface MemberConnection {
 interface Server {
   readonly isEtcd: boolean;
   readonly hasAuthStatus: boolean;
+  readonly retention: StoreHead['retention'];
+  readonly readAtMs: number;
 }
 
 export class RemoteMember implements SourceStore {
@@ -52,7 +57,9 @@ export class RemoteMember implements SourceStore {
     if (response.type === 'refused') throw new RefusedError(response.code, response.message);
     const { clusterId, revision } = response;
     if (!clusterId) throw notExecuted('the cluster has not chosen its id yet');
-    return { clusterId, revision, ...(await this.#readAuthVersion(allowsCachedAuth, signal)) };
+    const server = await this.#identify(signal);
+    const auth = await this.#readAuthVersion(server, allowsCachedAuth, signal);
+    return { clusterId, revision, ...auth, retention: server.retention };
   }
 
   watch(startRevision: number, signal: AbortSignal): ChangeStream {
@@ -78,22 +85,27 @@ export class RemoteMember implements SourceStore {
 
   async takeSnapshot(signal: AbortSignal): Promise<Snapshot> {
     await this.readHead(signal); // etcd sends what this member has applied. This also renews an expired auth token
-    return await readLatestSnapshot(this.#connection.snapshot(signal), signal);
+    const snapshot = await readLatestSnapshot(this.#connection.snapshot(signal), signal);
+    this.#server = null; // its retention setting may be older than the snapshot's
+    return snapshot;
   }
 
   async #identify(signal: AbortSignal): Promise<Server> {
-    if (this.#server !== null) return this.#server;
-    const { version, etcdVersion = '' } = await this.#backend.status(signal);
+    const known = this.#server;
+    if (known !== null && (known.isEtcd || realNow() - known.readAtMs < STATUS_INTERVAL_MS)) return known;
+    const status = await this.#backend.status(signal);
+    const { version, etcdVersion = '' } = status;
     const isEtcd = version === undefined;
-    this.#server = { isEtcd, hasAuthStatus: !(isEtcd && /^3\.[0-4]\./.test(etcdVersion)) };
+    const hasAuthStatus = !(isEtcd && /^3\.[0-4]\./.test(etcdVersion));
+    this.#server = { isEtcd, hasAuthStatus, retention: retentionSettingOf(status), readAtMs: realNow() };
     return this.#server;
   }
 
   async #readAuthVersion(
+    { isEtcd, hasAuthStatus }: Server,
     allowsCache: boolean,
     signal: AbortSignal,
   ): Promise<Pick<StoreHead, 'authVersion' | 'isAuthCached'>> {
-    const { isEtcd, hasAuthStatus } = await this.#identify(signal);
     const readStatus = () => this.#backend.request(authService.authStatus, Empty.of(), true, signal);
     if (!isEtcd) return { authVersion: String((await readStatus()).authRevision), isAuthCached: false };
     const isAuthCached = allowsCache && realNow() - this.#etcdAuth.readAtMs < ETCD_AUTH_INTERVAL_MS;

@@ -38,6 +38,7 @@ export async function readFileAt(
   let bytes = 0;
   for await (const record of history.records()) {
     if (record.type === 'users') versions.users = record.users;
+    if (record.type === 'retention') versions.retention = record.policy;
     if (record.type === 'lease') versions.addLease(record.id, record.ttlSeconds);
     if (record.type !== 'key' || record.kv.modRevision > revision) continue;
     const row = KeyValue.encode(record.kv);

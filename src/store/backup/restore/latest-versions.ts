@@ -7,15 +7,18 @@
  * The result and its id depend only on the state, and not on the history that led to it. Members that are restored on
  * different machines must have identical rows, even if they began with different full backups.
  */
+
 import { createHash } from 'node:crypto';
 import { encodeStored } from '../../../kernel/data/stored.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { GrantedLease } from '../../api/lease_pb.ts';
+import type { RetentionPolicy } from '../../api/member-status.ts';
 import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
+import { retentionV12 } from '../../machine/retention-row.ts';
 import type { RestoreRecord, RestoreSource } from '../file/restore-source.ts';
 import { RowSorter } from './row-sorter.ts';
 
@@ -26,6 +29,7 @@ const NUMBER_BYTES = 4;
 
 export class LatestVersions implements AsyncDisposable {
   users: Users | null = null;
+  retention: RetentionPolicy | null = null;
   readonly #byKey: RowSorter;
   readonly #byRevision: RowSorter;
 
@@ -55,10 +59,10 @@ export class LatestVersions implements AsyncDisposable {
    * @param origin  identifies where the history came from
    */
   async finish(origin: string, onProgress: (bytes: number) => void): Promise<RestoreSource> {
-    const { users } = this;
+    const { users, retention } = this;
     const checksum = createHash('sha256').update(origin);
     const usedLeases = new Set<bigint>();
-    const leases: RestoreRecord[] = [];
+    const metadata: RestoreRecord[] = [];
     let bytes = 0;
     for await (const page of lastOfEachName(this.#byKey.pages())) {
       for (const [name, row] of page) {
@@ -70,7 +74,7 @@ export class LatestVersions implements AsyncDisposable {
         } else {
           const id = BigInt.asIntN(64, BigInt(`0x${name.slice(LEASE.length)}`));
           if (!usedLeases.has(id)) continue;
-          leases.push({ type: 'lease', id, ttlSeconds: GrantedLease.decode(row).ttlSeconds });
+          metadata.push({ type: 'lease', id, ttlSeconds: GrantedLease.decode(row).ttlSeconds });
           checksum.update(name);
         }
         checksum.update(row);
@@ -80,8 +84,14 @@ export class LatestVersions implements AsyncDisposable {
       onProgress(bytes);
     }
     await this.#byKey[Symbol.asyncDispose]();
-    if (users !== null) checksum.update(encodeStored(usersRowV6, users));
-    const metadata = users === null ? leases : [...leases, { type: 'users', users } as const];
+    if (users !== null) {
+      checksum.update(encodeStored(usersRowV6, users));
+      metadata.push({ type: 'users', users });
+    }
+    if (retention !== null) {
+      checksum.update(encodeStored(retentionV12, retention));
+      metadata.push({ type: 'retention', policy: retention });
+    }
     return { id: checksum.digest('hex'), records: () => this.#records(metadata) };
   }
 

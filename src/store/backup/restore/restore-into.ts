@@ -126,7 +126,7 @@ async function load(
   };
   onLoaded(0);
   for await (const record of source.records()) {
-    if (record.type === 'users') continue;
+    if (record.type === 'users' || record.type === 'retention') continue; // a running store keeps its own retention
     const bytes = record.type === 'key' ? sizeOf(record.kv) : 0;
     const records = rows.length + leases.length;
     if (records === BATCH_RECORDS_MAX || (records > 0 && batchBytes + bytes > batchBytesMax)) await flush();

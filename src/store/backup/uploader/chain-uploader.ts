@@ -1,4 +1,7 @@
 /** Keeps a `SegmentWriter` running: after each failure it finds the end of the chain again, and starts another. */
+
+import { equal } from '../../../kernel/data/equal.ts';
+import type { RetentionPolicy } from '../../api/member-status.ts';
 import type { Chain } from '../continuous/layout.ts';
 import { storeIdOf } from '../continuous/ownership.ts';
 import { attach, isRefusal, type Tail } from './attach.ts';
@@ -29,6 +32,8 @@ export class ChainUploader {
   latestProbe: Probe | null = null;
   /** The users that the chain has at `tail`. Null until a writer has found or recorded the store's version. */
   tailUsers: KnownUsers | null = null;
+  /** The retention setting that the store has reported last. */
+  latestRetention: RetentionPolicy | null = null;
   isRefused = false;
   readonly #context: UploaderContext;
   readonly #options: ChainUploaderOptions;
@@ -82,7 +87,7 @@ export class ChainUploader {
   async probe(signal: AbortSignal): Promise<Probe & StoreHead> {
     const atMs = this.#context.clock.wallMs();
     const head = await this.#context.store.readHead(signal);
-    this.#latestAuthVersion = head.authVersion;
+    this.#onHead(head);
     this.latestProbe = { revision: head.revision, atMs };
     return { ...head, atMs };
   }
@@ -94,6 +99,13 @@ export class ChainUploader {
       writer?.flush(probe);
       await this.#context.changed.until(() => isDone(this.tail) || this.writer !== writer, signal);
     }
+  }
+
+  #onHead({ authVersion, retention }: StoreHead): void {
+    this.#latestAuthVersion = authVersion;
+    if (equal(retention, this.latestRetention)) return;
+    this.latestRetention = retention;
+    this.#context.changed.notify();
   }
 
   #setOwnChain(chain: Chain): void {
@@ -125,9 +137,7 @@ export class ChainUploader {
       isAwaited,
       failures,
       users,
-      onHead: ({ authVersion }) => {
-        this.#latestAuthVersion = authVersion;
-      },
+      onHead: (head) => this.#onHead(head),
       onUploaded: (tail, tailUsers) => {
         this.tail = tail;
         this.tailUsers = tailUsers;

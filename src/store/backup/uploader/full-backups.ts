@@ -1,5 +1,8 @@
 /** Takes a chain's full backups when they are due. Segments are written meanwhile. */
+
 import { assert } from '../../../kernel/assert.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import type { RetentionPolicy } from '../../api/member-status.ts';
 import {
   encodeObject,
   FULL_BACKUP_INTERVAL_MS,
@@ -47,6 +50,8 @@ export class FullBackups {
   #hasLoss = false;
   /** Whether a change of the users follows `newest`. Its version may have come back since, as that of etcd 3.4 can. */
   #hasLaterChange = false;
+  /** The retention setting of `newest`. Null if it has none, or a damaged one. */
+  #retention: RetentionPolicy | null = null;
 
   constructor(context: UploaderContext, uploader: ChainUploader, options: FullBackupOptions) {
     this.#context = context;
@@ -119,7 +124,9 @@ export class FullBackups {
     const { folder, start } = tail.chain;
     const known = this.newest?.chainId === start.chainId ? this.newest : null;
     const found = await orDamage(readNewestManifest(tail));
-    this.#setNewest(isDamage(found) ? null : found);
+    const manifest = isDamage(found) ? null : found;
+    const retention = manifest && (await orDamage(tail.chain.readRetention(manifest.backup)));
+    this.#setNewest(manifest, isDamage(retention) ? null : retention);
     this.#hasLaterChange = this.newest !== null && (await hasLaterChange(tail.chain, this.newest));
     if (isDamage(found)) this.#onLoss(found);
     if (found === null) {
@@ -130,8 +137,9 @@ export class FullBackups {
   }
 
   /** The uploader's status changes with `newest`, so its report must follow before the next request to the destination. */
-  #setNewest(manifest: Manifest | null): void {
+  #setNewest(manifest: Manifest | null, retention: RetentionPolicy | null): void {
     this.newest = manifest;
+    this.#retention = retention;
     this.#context.changed.notify();
   }
 
@@ -140,16 +148,17 @@ export class FullBackups {
     this.#options.onDamage(message);
   }
 
-  /** Users and roles are not in a watch, so only a full backup can save them. */
+  /** Users, roles and the retention setting are not in a watch, so only a full backup can save them. */
   #isDue(users: KnownUsers | null = this.#uploader.tailUsers): boolean {
     if (this.newest === null || !this.isRestorable || this.#hasLaterChange) return true;
+    if (!equal(this.#retention, this.#uploader.latestRetention)) return true;
     const ageMs = Math.abs(this.#context.clock.wallMs() - this.newest.takenAtMs);
     return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== users?.authVersion;
   }
 
   async #take(start: Tail, users: KnownUsers, signal: AbortSignal): Promise<void> {
     const { chain } = start;
-    const manifest = await uploadParts(this.#context, start, users, this.#options.uploads, signal);
+    const { manifest, retention } = await uploadParts(this.#context, start, users, this.#options.uploads, signal);
     // The chain may have been continued by a copy of the store. Only if it reaches the snapshot is that the chain's own.
     const isOther = (tail: Tail | null): boolean => tail?.chain.start.chainId !== chain.start.chainId;
     const hasReached = (tail: Tail | null): boolean =>
@@ -159,7 +168,7 @@ export class FullBackups {
     if (isOther(this.#uploader.tail)) return;
     const object = await encodeObject(manifestV1, manifest);
     await uploadNew(this.#context, chain.folder.manifestPath(manifest.backup), object, this.#options.uploads, signal);
-    this.#setNewest(manifest);
+    this.#setNewest(manifest, retention);
     if (this.#hasLoss) this.#onRepaired();
     this.#options.onTaken(manifest);
     this.#hasLaterChange = await hasLaterChange(chain, manifest);

@@ -4,7 +4,14 @@ import { toWatchResponse } from '../../machine/watch/watches.ts';
 import type { Member } from '../../server/api.ts';
 import { WatchGoal, watchParts } from '../../server/keyspace/watch-parts.ts';
 import { decodeRecord, type RestoreRecord } from '../file/restore-source.ts';
-import { type ChangeStream, READ_REVISION, type Snapshot, type SourceStore, watchAllFrom } from './source-store.ts';
+import {
+  type ChangeStream,
+  READ_REVISION,
+  retentionSettingOf,
+  type Snapshot,
+  type SourceStore,
+  watchAllFrom,
+} from './source-store.ts';
 
 export function followMember(member: Member): SourceStore {
   return {
@@ -12,9 +19,16 @@ export function followMember(member: Member): SourceStore {
       const response = await member.call(READ_REVISION, { signal });
       if (response.type === 'refused') throw new Error(response.message);
       const authVersion = String(member.auth.state.revision);
-      const { clusterId } = member.status();
+      const status = member.status();
+      const { clusterId } = status;
       if (clusterId === 0n) throw new Error('the cluster has not chosen its id yet');
-      return { clusterId, revision: response.revision, authVersion, isAuthCached: false };
+      return {
+        clusterId,
+        revision: response.revision,
+        authVersion,
+        isAuthCached: false,
+        retention: retentionSettingOf(status),
+      };
     },
     watch: (startRevision, signal) => watch(member, startRevision, signal),
     async readLeaseTtl(id, signal) {

@@ -110,4 +110,5 @@ async function removeBefore(folder: ChainFolder, segment: number): Promise<void>
 export async function removeParts(folder: ChainFolder, backup: string): Promise<void> {
   const { destination, signal } = folder;
   await inBatches(await folder.listParts(backup), (part) => destination.remove(folder.partPath(backup, part), signal));
+  await destination.remove(folder.retentionPath(backup), signal);
 }

@@ -1,4 +1,5 @@
 import { KeyValue, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import type { MemberStatus, RetentionPolicy } from '../../api/member-status.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import { EVERYTHING } from '../../machine/requests.ts';
 import type { RestoreRecord } from '../file/restore-source.ts';
@@ -33,6 +34,14 @@ export interface StoreHead {
   readonly authVersion: string;
   /** Whether `authVersion` was read before this call, so that the users may have changed since. */
   readonly isAuthCached: boolean;
+  /** The store's retention setting, or null. It may be a few seconds old, but is not older than the last snapshot. */
+  readonly retention: RetentionPolicy | null;
+}
+
+export function retentionSettingOf(
+  status: Pick<MemberStatus, 'keepHistory' | 'hasRetentionSetting'>,
+): RetentionPolicy | null {
+  return status.hasRetentionSetting ? (status.keepHistory ?? null) : null;
 }
 
 /**
@@ -53,7 +62,7 @@ export const WATCH_SILENCE_MS_MAX = 30_000;
 
 export interface Snapshot {
   readonly revision: number;
-  /** The leases, the users, and the latest version of each key that exists. No history. They can be read once. */
+  /** The leases, the users, the retention setting, and the latest version of each key that exists. No history. They can be read once. */
   readonly records: AsyncIterable<RestoreRecord>;
   release(): Promise<void>;
 }

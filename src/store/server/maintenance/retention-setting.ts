@@ -15,7 +15,7 @@ import type { MemberContext } from '../keyspace/keyspace.ts';
 import { isRecovering } from '../member/upgrade.ts';
 import { submitCoreCommand } from './core-command.ts';
 
-export const DEFAULT_RETENTION: RetentionPolicy = { seconds: DAY_MS / SECOND_MS, revisionsMin: 10_000 };
+const DEFAULT_RETENTION: RetentionPolicy = { seconds: DAY_MS / SECOND_MS, revisionsMin: 10_000 };
 
 const RETRY_INTERVAL_MS = 200;
 const WAIT = { intervalMs: 1, timeoutMs: 5_000 };
@@ -30,6 +30,11 @@ export class RetentionSetting {
   constructor(context: MemberContext, option: RetentionPolicy | undefined) {
     this.#context = context;
     this.#option = option;
+  }
+
+  /** Whether the store has a setting. */
+  get exists(): boolean {
+    return this.#setting !== undefined;
   }
 
   /** What applies while this member leads. Undefined if neither an option nor a setting says. */
@@ -88,7 +93,7 @@ export class RetentionSetting {
   /** The policy that this member must store, if any. */
   get #unstored(): RetentionPolicy | undefined {
     const { core } = this.#context;
-    const isDue = core.isLeader && this.#setting !== undefined && !equal(this.own, core.machine.retention);
+    const isDue = core.isLeader && this.exists && !equal(this.own, core.machine.retention);
     return isDue ? this.own : undefined;
   }
 }

@@ -20,6 +20,7 @@ import { findUnderReplicated } from '../../sharding/placement/under-replication.
 import type { KeyspaceStats, MemberContext } from '../keyspace/keyspace.ts';
 import type { DataDisk, DiskSpaceMonitor } from '../maintenance/disk-space.ts';
 import type { HistoryUsage } from '../maintenance/history-usage.ts';
+import type { RetentionSetting } from '../maintenance/retention-setting.ts';
 import type { DiskReport } from './disk-stall.ts';
 import type { MemberOptions } from './options.ts';
 import type { Replicas } from './replicas.ts';
@@ -34,7 +35,7 @@ interface StatusSources {
   readonly stalledDisk: StalledDisk | null;
   readonly responseBytes: number;
   readonly history: HistoryUsage;
-  readonly keepHistory: MemberStatus['keepHistory'];
+  readonly retention: RetentionSetting;
   readonly replicas: Pick<Replicas, 'damaged'>;
   readonly lastBackupServedAtMs: number | null;
   readonly backup: MemberStatus['backup'];
@@ -50,7 +51,8 @@ export function knownLeader({ node, core }: Pick<MemberContext, 'node' | 'core'>
 
 export function memberStatus(sources: StatusSources): MemberStatus {
   const { options, replica, keyspace, disk, diskSpace, responseBytes, history, replicas } = sources;
-  const { keepHistory, lastBackupServedAtMs, backup, awaitedMembers, reachabilityOf } = sources;
+  const { lastBackupServedAtMs, backup, awaitedMembers, reachabilityOf } = sources;
+  const { current: keepHistory, exists: hasRetentionSetting } = sources.retention;
   const { name, joins = '', quotaBytes = 0 } = options;
   const { acceptor, learner, machine } = replica;
   const { membership } = learner;
@@ -103,6 +105,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
     ...(awaitedMembers.length > 0 && { awaitedMembers }),
     version: VERSION,
     ...(keepHistory !== undefined && { keepHistory }),
+    ...(hasRetentionSetting && { hasRetentionSetting }),
     ...(lastBackupServedAtMs !== null && { lastBackupServedAtMs }),
     ...(backup !== undefined && { backup }),
     // These read files or all replicas, and are getters for the same reason as `storageBytes`.

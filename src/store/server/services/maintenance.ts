@@ -306,6 +306,7 @@ function statusResponse(status: MemberStatus, totalBytes: number, diskSpace: Mem
     historyBytes: status.historyBytes ?? 0,
     isMostlyHistory: status.isMostlyHistory ?? false,
     ...retentionFields(keepHistory),
+    hasRetentionSetting: status.hasRetentionSetting ?? false,
     clientCertificateExpiresAtMs: expiryOf('client'),
     peerCertificateExpiresAtMs: expiryOf('peer'),
     caCertificateExpiresAtMs: expiryOf('ca'),

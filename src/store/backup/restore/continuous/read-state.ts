@@ -33,6 +33,8 @@ import { replay } from './replay.ts';
 import { isUnreadable } from './unreadable.ts';
 import { findUsersDoubt, mayPrecedeTarget, type Restored, readUsersHistory } from './users.ts';
 
+const WITHOUT_RETENTION = 'The store has no retention setting, so it keeps all history unless it is started with one';
+
 /** A chain that has been chosen for a target. Nothing has been downloaded yet. */
 export interface Selection {
   readonly target: Target;
@@ -143,6 +145,9 @@ export async function withState<T>(
       warnings.push(
         `${doubt.why}. The store has ${olderUsers}. Repeat the later changes before any client can reach it`,
       );
+    const retention = await orDamage(entry.chain.readRetention(base.backup));
+    if (isDamage(retention)) warnings.push(`${retention.message}. ${WITHOUT_RETENTION}`);
+    else versions.retention = retention;
     const source = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
     return await use({ source, moment: replayed.moment, completeAtMs: replayed.completeAtMs, warnings });
   }
