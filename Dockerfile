@@ -23,7 +23,6 @@ USER 1000:1000
 WORKDIR /var/lib/coterie
 VOLUME /var/lib/coterie
 ENV COTERIE_DATA=/var/lib/coterie/data COTERIE_CLIENT=0.0.0.0:2379 COTERIE_METRICS=0.0.0.0:2381
-# Run with -e COTERIE_KEEP_HISTORY=24h to bound the history. As a default, it would discard revisions from existing volumes.
 EXPOSE 2379 2380 2381
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["node", "-e", "fetch(`http://${process.env.COTERIE_METRICS}/readyz`).then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["coterie"]

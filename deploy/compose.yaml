@@ -12,7 +12,7 @@ x-settings: &settings
   COTERIE_CLUSTER: a=coterie-a:2380,b=coterie-b:2380,c=coterie-c:2380
   COTERIE_PEER: 0.0.0.0:2380
   COTERIE_INSECURE: "true"
-  COTERIE_KEEP_HISTORY: 1h
+  COTERIE_KEEP_HISTORY: 24h
   COTERIE_MEMORY: 512MiB
   # Shows data to a browser on the host, whose requests do not come from the container's loopback.
   COTERIE_CONSOLE: read

@@ -6,8 +6,8 @@
  */
 import { op, open } from 'coterie';
 
-// No `keepHistory`: after any downtime, the feed needs the revisions that it has not processed yet.
-await using store = await open(process.argv[2] ?? './.coterie-data/change-feed');
+// After any downtime, the feed needs the revisions that it has not processed yet.
+await using store = await open(process.argv[2] ?? './.coterie-data/change-feed', { keepHistory: 'all' });
 await using feed = await store.lock('revenue-feed'); // only one instance processes the feed at a time
 const saved = (await store.get('total-revenue'))?.json<{ total: number; cursor: string }>();
 let total = saved?.total ?? 0;

@@ -7,7 +7,7 @@ import { compare, op, open } from 'coterie';
 
 const directory = process.argv[2] ?? './.coterie-data/example';
 
-await using store = await open(directory, { keepHistory: '1h' });
+await using store = await open(directory);
 
 // A counter that is safe with concurrent writers: read, then compare-and-swap, and retry on conflict.
 for (let counted = false; !counted;) {

@@ -10,7 +10,7 @@ interface Mail {
   readonly to: string;
 }
 
-await using store = await open(process.argv[2] ?? './.coterie-data/queue', { keepHistory: '1h' });
+await using store = await open(process.argv[2] ?? './.coterie-data/queue');
 const mail = store.queue<Mail>('mail', { attempts: 3, backoffMs: 50 });
 
 await mail.add({ to: 'ada' }, { id: 'welcome-ada' });

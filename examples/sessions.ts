@@ -8,7 +8,7 @@ import { type Lease, open } from 'coterie';
 const IDLE_SECONDS = 2; // 1,800 in production
 const LEASE_EVERY_MS = 500; // 60,000 in production, so that all sessions used within a minute share one lease
 
-await using store = await open(process.argv[2] ?? './.coterie-data/sessions', { keepHistory: '1h' });
+await using store = await open(process.argv[2] ?? './.coterie-data/sessions');
 let lease: Lease | null = null;
 let leasedAt = 0;
 

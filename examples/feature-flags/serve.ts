@@ -18,7 +18,7 @@ const port = Number(process.env['PORT'] ?? 8001 + Object.keys(cluster).indexOf(n
 
 // On several machines the instances need certificates: see docs/operations/security.md.
 const { TLS_CA: ca, TLS_CERT: cert, TLS_KEY: key } = process.env;
-const store = await open(`${DATA}/${name}`, { name, cluster, ca, cert, key, keepHistory: '1h' });
+const store = await open(`${DATA}/${name}`, { name, cluster, ca, cert, key });
 const flags = new Map<string, string>();
 
 const server = createServer((request, response) => {

@@ -15,12 +15,12 @@ import { signCursor, verifyCursor } from './signed-cursors.ts';
 
 const PREFIX = 'votes/';
 const SECRET_KEY = 'secrets/cursors';
-/** Well below `keepHistory`, so that a page's cursor stays usable while nobody votes. */
+/** Well below the day of history that the store keeps, so that a page's cursor stays usable while nobody votes. */
 const PROGRESS_INTERVAL_MS = 60_000;
 /** Proxies close a silent connection, nginx after 60 seconds. */
 const KEEP_ALIVE_INTERVAL_MS = 15_000;
 const [directory = './.coterie-data/live-updates', port = '3000'] = process.argv.slice(2);
-const store = await open(directory, { keepHistory: '1h' });
+const store = await open(directory);
 const page = await readFile(new URL('index.html', import.meta.url));
 // The secret is in the store, so that signatures stay valid after a restart and on other instances.
 const secret = await store.transact(async (tx) => {

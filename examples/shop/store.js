@@ -6,7 +6,7 @@ const {
   INSTANCE,
   DATA = `./.coterie-data/shop/${INSTANCE}`,
   BACKUPS = './.coterie-data/shop/backups',
-  KEEP_HISTORY = '1h',
+  KEEP_HISTORY,
 } = process.env;
 
 /** Connects to servers, unless CLUSTER has the instances' addresses as JSON. Then they hold the store, and back it up. */

@@ -49,6 +49,11 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
     }
   });
 
+  it('keeps all history if keep-history is empty', async () => {
+    const [container] = (await render('--set=settings.keep-history=')).StatefulSet.spec.template.spec.containers;
+    assert.equal(envOf(container).COTERIE_KEEP_HISTORY, 'all');
+  });
+
   it('passes settings and credentials on, and selects only members for the service and its monitor', async () => {
     const objects = await render('--values', join(import.meta.dirname, 'all-values.yaml'));
     const { StatefulSet, CronJob, Service, ServiceMonitor, PersistentVolumeClaim } = objects;

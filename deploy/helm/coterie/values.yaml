@@ -53,7 +53,7 @@ storage:
 
 # Further flags of `coterie serve`, without the dashes, such as `quota: 2GiB`.
 settings:
-  # Set this to "" for a store behind kube-apiserver, which compacts by itself.
+  # Set this to "all" or "" for a store behind kube-apiserver, which compacts by itself.
   keep-history: 24h
 
 antiAffinity:

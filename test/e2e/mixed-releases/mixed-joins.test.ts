@@ -68,8 +68,10 @@ test('this version joins a cluster of 0.10 whose log begins in an earlier format
   await writeThrough(b);
 });
 
-test('0.10 joins a cluster of this version, which is then sharded and goes back to 0.10', async (t) => {
+test('0.10 joins a cluster that was upgraded to this version, which is then sharded and goes back to 0.10', async (t) => {
   const [a, b] = await founderAndJoiner(t);
+  await run(a, PREVIOUS);
+  await untilLoggedFormat(a, RELEASE_0_10.format);
   await run(a, MAIN);
   await run(b, PREVIOUS);
   await writeThrough(b);
@@ -78,4 +80,17 @@ test('0.10 joins a cluster of this version, which is then sharded and goes back 
   await writeThrough(b);
   await run(a, PREVIOUS);
   await writeThrough(a);
+});
+
+test('0.10 is told why it cannot join a store that this version has founded, and joins once it is upgraded', async (t) => {
+  const [a, b] = await founderAndJoiner(t);
+  await run(a, MAIN);
+  await run(b, PREVIOUS);
+  await until(
+    () => /reads formats up to 11, but .* has format 12/.test(b.complaints) || undefined,
+    () => `b has not logged the reason: ${b.complaints}`,
+  );
+  await run(b, MAIN);
+  await writeThrough(b);
+  assert.equal((await b.status())?.hasRetentionSetting, true);
 });

@@ -19,16 +19,23 @@ import { RELEASE_0_10, readJson } from './released-data.ts';
 const DEPLOY = join(import.meta.dirname, '../../releases/rollback-deploy.ts');
 const { version, commit } = RELEASE_0_10;
 
+/** A store that this version founds has format 12, so the previous release founds these. */
+async function found(directory: string, options = {}): Promise<void> {
+  const release = await unpackRelease(commit);
+  await (await release.open(directory, options)).close();
+}
+
 const formatOf = async (directory: string) => (await readJson(directory, 'identity.json')).format;
 
-/** The kinds of store that can be rolled back, which a sharded one cannot. `create` runs in this version, before the first deploy. */
+/** The kinds of store that can be rolled back, which a new or sharded one cannot. `create` runs before the first deploy. */
 const KINDS = {
   embedded: {},
   shared: { options: { shared: true } },
   restored: {
     async create(directory: string) {
       const file = `${directory}.backup`;
-      await using store = await open(':memory:');
+      await found(`${directory}.original`);
+      await using store = await open(`${directory}.original`);
       await store.backup(file);
       const { code, stderr } = await runRecorded(['restore', file, '--data', directory]);
       assert.equal(code, 0, stderr);
@@ -38,7 +45,7 @@ const KINDS = {
 
 for (const kind of sample(Object.keys(KINDS), (each) => each === 'embedded')) {
   test(`${version} and this version open each other's ${kind} store, also after a kill`, async (t) => {
-    const { create, options = {} } = KINDS[kind];
+    const { create = found, options = {} } = KINDS[kind];
     const { checkout: released } = await unpackRelease(commit);
     const parent = temporaryDirectory(t);
     const [directory, ledger] = [join(parent, 'data'), join(parent, 'ledger.json')];
@@ -48,7 +55,7 @@ for (const kind of sample(Object.keys(KINDS), (each) => each === 'embedded')) {
       assert.equal(code, ending === 'kill' ? null : 0, `${settings}: ${stderr}`);
     };
 
-    await create?.(directory);
+    await create(directory, options);
     await deploy(ROOT, 'kill');
     assert.equal(await formatOf(directory), BASE_FORMAT);
     await deploy(released, 'kill');
@@ -61,10 +68,11 @@ for (const kind of sample(Object.keys(KINDS), (each) => each === 'embedded')) {
   });
 }
 
-test(`${version} restores a backup of this version, and this version opens the result`, async (t) => {
+test(`${version} restores this version's backup of its store, and this version opens the result`, async (t) => {
   const parent = temporaryDirectory(t);
   const [file, directory] = [join(parent, 'store.backup'), join(parent, 'data')];
-  await using original = await open(':memory:');
+  await found(join(parent, 'original'));
+  await using original = await open(join(parent, 'original'));
   await original.put('saved', 'yes');
   await original.backup(file);
   const { main } = await unpackRelease(commit);
@@ -77,6 +85,7 @@ test(`${version} restores a backup of this version, and this version opens the r
 test(`${version} refuses a sharded directory of this version, and restores its backup`, async (t) => {
   const parent = temporaryDirectory(t);
   const [directory, file, restored] = ['data', 'store.backup', 'restored'].map((name) => join(parent, name));
+  await found(directory);
   {
     await using served = await serveMember({ directory });
     await enableSharding([served], ['m']);

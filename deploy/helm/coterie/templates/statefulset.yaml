@@ -97,6 +97,9 @@ spec:
             {{- if and (has $flag (list "audit" "console")) (eq (toJson $value) "false") }}
               {{- $value = "off" }}
             {{- end }}
+            {{- if and (eq $flag "keep-history") (eq (toJson $value) `""`) }}
+              {{- $value = "all" }}
+            {{- end }}
             {{- if not (kindIs "invalid" $value) }}
             {{- /* toJson keeps a large number out of exponent notation. */}}
             - { name: COTERIE_{{ $flag | upper | replace "-" "_" }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | quote }} }

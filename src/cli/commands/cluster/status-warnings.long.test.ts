@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { VERSION } from '../../../kernel/version.ts';
+import { directoryWithoutRetention } from '../../../store/server/maintenance/no-retention.fixture.ts';
 import { CertificateAuthority } from '../../../store/admin/certificate-authority.ts';
 import { put } from '../../../store/machine/requests.ts';
 import { loadSecurity } from '../../../store/server/security.ts';
@@ -26,17 +27,18 @@ async function pageOf({ monitor, member }: Served): Promise<string> {
 }
 
 for (const isSharded of [false, true]) {
-  test(`status, the page and one log line say when history is most of a ${isSharded ? 'sharded' : 'single-group'} store`, async () => {
+  test(`status, the page and one log line say when history is most of a ${isSharded ? 'sharded' : 'single-group'} store`, async (t) => {
     const events: unknown[] = [];
-    await using served = await serveMember({ onLog: (_, fields) => events.push(fields?.event) });
+    const directory = await directoryWithoutRetention(t);
+    await using served = await serveMember({ directory, onLog: (_, fields) => events.push(fields?.event) });
     if (isSharded) await enableSharding([served], ['m']);
-    assert.doesNotMatch(await statusOf(served), /history/);
+    assert.match(await statusOf(served), /\nhistory: keeps all \(the store has no retention setting\)\n$/);
     for (const key of 'az'.repeat(7))
       await served.member.call(put(Buffer.from(key), new Uint8Array(1e6)), LONG_TIMEOUT);
     await served.monitor.checkWarnings();
     await served.monitor.checkWarnings();
     assert.equal(events.filter((event) => event === 'mostlyHistory').length, 1);
-    assert.match(await statusOf(served), /note: history is most of the store.* 12 MB.*--keep-history 1h/s);
+    assert.match(await statusOf(served), /note: history is most of the store.* 12 MB.*--keep-history 1d/s);
     assert.match(await statusOf(served, '--json'), /"isMostlyHistory": ?true.*"code": ?"mostlyHistory"/s);
     assert.match(await pageOf(served), /History is most of the store.*--keep-history/s);
   });

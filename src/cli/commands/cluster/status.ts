@@ -1,7 +1,7 @@
 import { formatBytes } from '../../../kernel/size.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { clusterStatus } from '../../../store/admin/status.ts';
-import { expiryDate, stallOf } from '../../../store/api/calls/member-warnings.ts';
+import { describeRetention, expiryDate, stallOf } from '../../../store/api/calls/member-warnings.ts';
 import type { DiskStatus } from '../../../store/api/member-status.ts';
 import { isSharded, type MemberReport, spareVoters, viewOfAll } from '../../../store/health/cluster-view.ts';
 import { backupState } from '../../../store/health/data.ts';
@@ -43,7 +43,7 @@ Example:
       ? 'every group has a leader and disk space (the roles above refer to the core group)'
       : `the cluster tolerates ${pluralize(Math.max(0, spareVoters(view)), 'failure')}`;
     const verdict = healthy ? `healthy: all members are reachable, and ${margin}\n` : '';
-    const text = `${table(members)}\n${verdict}${describeBackups(members)}${describeFindings(findings)}`;
+    const text = `${table(members)}\n${verdict}${describeHistory(members)}${describeBackups(members)}${describeFindings(findings)}`;
     const json = { healthy, members: members.map(toJson), findings: findingsToJson(findings) };
     await printResult(given, terminal, json, text);
     return healthy ? EXIT.ok : EXIT.failed;
@@ -86,6 +86,14 @@ function table(members: readonly MemberReport[]): string {
         ];
       }),
   ]);
+}
+
+/** Shows the leader's retention, because a store without a setting follows the leader's option. etcd reports none. */
+function describeHistory(members: readonly MemberReport[]): string {
+  const leader = members.find(({ name, status }) => status?.leader === name)?.status;
+  if (leader?.version === undefined) return '';
+  const origin = leader.hasRetentionSetting ? '' : ' (the store has no retention setting)';
+  return `history: keeps ${describeRetention(leader.keepHistory ?? 'all')}${origin}\n`;
 }
 
 /** A backup that fails or lags is among the findings. */

@@ -10,6 +10,7 @@ import { until } from '../../../../test/support/until.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';
+import { directoryWithoutRetention } from '../../server/maintenance/no-retention.fixture.ts';
 
 const LARGE = new Uint8Array(1_000_000);
 
@@ -68,7 +69,7 @@ test('a feed that was up to date is told why it cannot resume after a night, and
 
 test('a store that is mostly history says so in its status and in one warning, until it is compacted', async (t) => {
   const warnings = collectWarnings(t);
-  const directory = temporaryDirectory(t);
+  const directory = await directoryWithoutRetention(t);
   {
     await using store = await open(directory);
     for (let count = 0; count < 5; count += 1) await store.put('k', LARGE);
@@ -89,7 +90,7 @@ test('a store that is mostly history says so in its status and in one warning, u
     warnings.map(({ code }) => code),
     ['mostlyHistory'],
   );
-  assert.match(warnings[0]?.message ?? '', /about 1[12] MB.*keepHistory: '1h'/);
+  assert.match(warnings[0]?.message ?? '', /about 1[12] MB.*keepHistory: '1d'/);
 });
 
 test('a program that exits at once, without closing its store, compacts what its earlier runs wrote', async (t) => {
@@ -107,7 +108,7 @@ test('a program that exits at once, without closing its store, compacts what its
 
 test('an instance warns of its history, and discards it once keepHistory is set', async (t) => {
   const warnings = collectWarnings(t);
-  const directory = temporaryDirectory(t);
+  const directory = await directoryWithoutRetention(t);
   const [port] = await freePorts(1);
   const options = { name: 'a', cluster: { a: `127.0.0.1:${port}` } };
   {

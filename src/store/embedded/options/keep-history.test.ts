@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { type OpenOptions, op, open, type Store } from '../../../exports/coterie.ts';
 import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 import { KeyIndex } from '../../machine/mvcc/key-index.ts';
+import { directoryWithoutRetention } from '../../server/maintenance/no-retention.fixture.ts';
 
 const LARGE = new Uint8Array(1_000_000);
 
@@ -20,6 +20,8 @@ async function putSmallKeys(store: Store, count: number): Promise<void> {
 
 test('keepHistory takes a duration or an object, and refuses what is ambiguous', async () => {
   for (const [keepHistory, policy] of [
+    [undefined, { seconds: 86_400, revisionsMin: 10_000 }],
+    ['all', 'all'],
     ['1h30m', { seconds: 5_400 }],
     [{ seconds: 5 }, { seconds: 5 }],
     [{ revisions: 7 }, { revisions: 7 }],
@@ -80,7 +82,7 @@ test('opening a large store with little history samples none of its live keys, b
 
 for (const keys of [0, 1_000]) {
   test(`open() warns of a history of large values beside ${keys} small keys`, async (t) => {
-    const directory = temporaryDirectory(t);
+    const directory = await directoryWithoutRetention(t);
     const warnings = collectWarnings(t);
     {
       await using store = await open(directory, { keepHistory: '1h' });
@@ -95,8 +97,8 @@ for (const keys of [0, 1_000]) {
   });
 }
 
-test('a store of few keys that are large has no warning, and its status has the size of its history', async () => {
-  await using store = await open(':memory:');
+test('a store of few keys that are large has no warning, and its status has the size of its history', async (t) => {
+  await using store = await open(await directoryWithoutRetention(t));
   for (const key of [...'abcdefghijkl', 'a']) await store.put(key, LARGE);
   const { historyBytes = 0, isMostlyHistory } = await store.status();
   assert.deepEqual([isMostlyHistory, Math.round(historyBytes / LARGE.length)], [false, 1]);
@@ -104,7 +106,7 @@ test('a store of few keys that are large has no warning, and its status has the 
 
 test('there is no warning about history while a client compacts regularly', async (t) => {
   collectWarnings(t);
-  await using store = await open(':memory:');
+  await using store = await open(await directoryWithoutRetention(t));
   for (let count = 0; count < 13; count += 1) await store.put('k', LARGE);
   assert.equal((await store.status()).isMostlyHistory, true);
   await store.compact(2);

@@ -113,8 +113,8 @@ test('a member that is closing raises nothing', () => {
   assert.deepEqual(settle(), { format: 9, timers: 0 });
 });
 
-test('a new store has format 11', async () => {
+test('a new store has format 12', async () => {
   await using served = await serveMember();
   await served.member.catchUp();
-  assert.equal(served.member.clusterFormat, 11);
+  assert.equal(served.member.clusterFormat, 12);
 });
