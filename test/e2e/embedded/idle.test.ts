@@ -5,6 +5,13 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { trackTimers } from './timers.ts';
 
+test('a store with the default retention has no timer below its 10,000 revisions', async (t) => {
+  const untilIdle = trackTimers(t);
+  await using store = await open(temporaryDirectory(t));
+  for (const value of 'abc') await store.put('key', value);
+  await untilIdle();
+});
+
 test('an idle embedded store does not poll, and still compacts after later writes', async (t) => {
   const directory = temporaryDirectory(t);
   const untilIdle = trackTimers(t);

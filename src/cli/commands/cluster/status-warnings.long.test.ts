@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { VERSION } from '../../../kernel/version.ts';
-import { directoryWithoutRetention } from '../../../store/server/maintenance/no-retention.fixture.ts';
 import { CertificateAuthority } from '../../../store/admin/certificate-authority.ts';
 import { put } from '../../../store/machine/requests.ts';
+import { directoryWithoutRetention } from '../../../store/server/maintenance/retention.fixture.ts';
 import { loadSecurity } from '../../../store/server/security.ts';
 import {
   enableSharding,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeStored } from '../../../kernel/data/stored.ts';
-import { refusalV1, usersRecordV1 } from './format.ts';
+import { refusalV1, retentionRecordV1, usersRecordV1 } from './format.ts';
 
 test('a record of the users keeps its stored bytes', () => {
   const record = {
@@ -21,4 +21,12 @@ test('a record of the users keeps its stored bytes', () => {
 test('a refusal keeps its stored bytes', () => {
   const stored = encodeStored(refusalV1, { chainId: 'c1', segment: 7 });
   assert.equal(Buffer.from(stored).toString('base64'), 'sgdjaGFpbklkgmMxB3NlZ21lbnQH');
+});
+
+test('a record of the retention setting keeps its stored bytes', () => {
+  const stored = encodeStored(retentionRecordV1, { chainId: 'c1', backup: '0000000007-5f3a9c01', policy: 'all' });
+  assert.equal(
+    Buffer.from(stored).toString('base64'),
+    'swdjaGFpbklkgmMxBmJhY2t1cJMwMDAwMDAwMDA3LTVmM2E5YzAxBnBvbGljeYNhbGw=',
+  );
 });

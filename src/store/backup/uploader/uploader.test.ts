@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
@@ -245,6 +246,23 @@ test('a full backup follows a change of the users, and each day', async (t) => {
   clock.advance(DAY_MS);
   await hasManifests(3);
   await assertChainEquals(await chain(), member);
+});
+
+test('a full backup follows a change of the retention setting, and the loss of its object', async (t) => {
+  const [directory, destination, clock] = [temporaryDirectory(t), new MemoryDestination(), new TestClock()];
+  /** Returns the setting in each full backup after a run. */
+  const run = async (keepHistory?) => {
+    await using served = await serveMember({ directory, keepHistory });
+    await served.member.catchUp();
+    await new TestUploader(served.member, destination, clock).close();
+    const [chain] = await openChains(destination);
+    return await Promise.all((await chain.folder.listManifests()).map((backup) => chain.readRetention(backup)));
+  };
+  assert.deepEqual(await run({ revisions: 5 }), [{ revisions: 5 }]);
+  assert.deepEqual(await run(), [{ revisions: 5 }]);
+  assert.deepEqual(await run('all'), [{ revisions: 5 }, 'all']);
+  for (const path of destination.objects.keys()) if (path.endsWith('/retention')) destination.objects.delete(path);
+  assert.deepEqual(await run(), [null, null, 'all']);
 });
 
 test('a compacted history starts a new chain, but a compaction of uploaded changes does not', async (t) => {

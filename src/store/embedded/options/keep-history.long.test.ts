@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -9,18 +9,11 @@ import { temporaryDirectory } from '../../../../test/support/temporary-directory
 import { until } from '../../../../test/support/until.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
+import { ageSamples, directoryWithoutRetention } from '../../server/maintenance/retention.fixture.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';
-import { directoryWithoutRetention } from '../../server/maintenance/no-retention.fixture.ts';
 
 const LARGE = new Uint8Array(1_000_000);
-
-/** Makes it look as if the store had been stopped for over an hour. */
-function ageSamples(directory: string): void {
-  const file = join(directory, 'retention.json');
-  const saved: { samples: { at: number }[] } = JSON.parse(readFileSync(file, 'utf8'));
-  for (const sample of saved.samples) sample.at -= 3_601_000;
-  writeFileSync(file, JSON.stringify(saved));
-}
+const OVER_AN_HOUR_MS = 3_601_000;
 
 async function firstOf(changes) {
   for await (const change of changes) return change;
@@ -37,7 +30,7 @@ test('the age of a revision survives a restart, and a damaged record of it is ig
   await run();
   const { compactRevision, revision } = await run();
   assert.equal(compactRevision, -1);
-  ageSamples(directory);
+  ageSamples(directory, OVER_AN_HOUR_MS);
   assert.equal((await run()).compactRevision, revision);
   writeFileSync(file, '{"unit":"time","samples":[7]}');
   assert.equal((await run()).compactRevision, revision);
@@ -54,7 +47,7 @@ test('a feed that was up to date is told why it cannot resume after a night, and
       last = await firstOf(store.watch({ prefix: 'orders/' }, { initial: true }));
       for (const key of ['cursor', 'other']) await store.put(key, last.cursor);
     }
-    if (existsSync(join(directory, 'retention.json'))) ageSamples(directory);
+    if (existsSync(join(directory, 'retention.json'))) ageSamples(directory, OVER_AN_HOUR_MS);
     await using store = await open(directory, { keepHistory });
     await store.put('orders/2', '');
     const starts = [{ after: last.cursor }, { revision: last.revision + 1 }];
@@ -138,7 +131,7 @@ test('a sharded store remembers the age of its revisions after a restart', async
     for (const key of 'azaz') ({ revision } = await store.put(key, 'v'));
     await store.status();
   }
-  ageSamples(options.directory);
+  ageSamples(options.directory, OVER_AN_HOUR_MS);
   await using served = await serveMember(options);
   await until(
     () => served.member.keyspace.stats().compactRevision >= revision || undefined,

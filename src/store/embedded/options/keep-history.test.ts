@@ -4,7 +4,7 @@ import { until } from '../../../../test/support/until.ts';
 import { type OpenOptions, op, open, type Store } from '../../../exports/coterie.ts';
 import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 import { KeyIndex } from '../../machine/mvcc/key-index.ts';
-import { directoryWithoutRetention } from '../../server/maintenance/no-retention.fixture.ts';
+import { directoryWithoutRetention } from '../../server/maintenance/retention.fixture.ts';
 
 const LARGE = new Uint8Array(1_000_000);
 

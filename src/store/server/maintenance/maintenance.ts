@@ -127,6 +127,7 @@ export class Maintenance {
 
   /** Returns a snapshot with everything that this member has applied. */
   async snapshot(): Promise<PinnedState> {
+    await this.retention.store();
     await this.#flushCore();
     return this.#parts.keyspace.snapshot(this.#pins.pin());
   }

@@ -70,11 +70,12 @@ export class RetentionSetting {
     submitCoreCommand(this.#context, { type: 'setRetention', policy: unstored });
   }
 
-  /** Like `update`, but waits a limited time until the policy is stored. */
+  /** Like `update`, but waits a limited time until this member's replica holds the setting that `current` shows. */
   async store(): Promise<void> {
-    const { environment, lifecycle } = this.#context;
+    const { core, environment, lifecycle } = this.#context;
+    const isStored = (): boolean => !this.exists || equal(this.current, core.machine.retention);
     this.update();
-    await until(environment, () => this.#unstored === undefined, { ...WAIT, isCancelled: () => lifecycle.isStopped });
+    await until(environment, isStored, { ...WAIT, isCancelled: () => lifecycle.isStopped });
     this.update();
   }
 

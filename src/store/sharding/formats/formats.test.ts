@@ -8,6 +8,7 @@ import { isPeerMessage } from '../../../exports/protocols.ts';
 import { encodeStored, loadStored } from '../../../kernel/data/stored.ts';
 import { alarmsIn } from '../../machine/alarms.ts';
 import { usersRowV6 } from '../../machine/auth/users.ts';
+import { retentionIn, retentionRow } from '../../machine/retention-row.ts';
 import { CoreMachine } from '../core/machine.ts';
 import { decodeEnvelope, encodeEnvelope } from '../messages.ts';
 import { GroupMachine } from '../shard/machine.ts';
@@ -138,6 +139,23 @@ test('commands with a stamp or a horizon keep the bytes of format 12', () => {
   }
   assert.equal(hex(encodeBatch([write])), '0067726201ab0003816302010400c8010101c1c0');
   assert.deepEqual(decodeBatch(encodeBatch([write])), [write]);
+});
+
+test('a retention setting and its command keep the bytes of format 12', () => {
+  for (const [policy, golden] of [
+    ['all', '83616c6c'],
+    [{ revisions: 5 }, 'b1097265766973696f6e7305'],
+    [{ seconds: 0.5 }, 'b1077365636f6e6473c6000000000000e03f'],
+    [{ seconds: 86_400, revisionsMin: 10_000 }, 'b2077365636f6e6473c480a3050c7265766973696f6e734d696ec4904e'],
+  ]) {
+    const [key, row] = retentionRow(policy);
+    assert.deepEqual([key, hex(row)], ['mretention', golden]);
+    assert.deepEqual(retentionIn({ get: () => row }), policy);
+    assert.equal(
+      hex(encodeEnvelope(commandV6, { type: 'setRetention', policy })),
+      `00677270b204747970658c736574526574656e74696f6e06706f6c696379${golden}`,
+    );
+  }
 });
 
 test('below format 12, this version stores and sends the field names that 0.10 did', async () => {

@@ -1,3 +1,5 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { stateOf } from '../../backup/file/restore-source.ts';
@@ -12,4 +14,12 @@ export async function directoryWithoutRetention(t: TestContext): Promise<string>
     revision: 1,
   });
   return directory;
+}
+
+/** Makes it look as if a stopped member had been stopped for this much longer. */
+export function ageSamples(directory: string, byMs: number): void {
+  const file = join(directory, 'retention.json');
+  const saved: { samples: { at: number }[] } = JSON.parse(readFileSync(file, 'utf8'));
+  for (const sample of saved.samples) sample.at -= byMs;
+  writeFileSync(file, JSON.stringify(saved));
 }

@@ -1,0 +1,157 @@
+/** Only a store that this version founds by itself gets a retention setting. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
+import { connect, open, type Store } from '../../../src/exports/coterie.ts';
+import { ageSamples } from '../../../src/store/server/maintenance/retention.fixture.ts';
+import { unpackRelease } from '../../releases/archives.ts';
+import { execute } from '../../support/command.ts';
+import { MAIN } from '../../support/paths.ts';
+import { freePorts } from '../../support/ports.ts';
+import { TestCluster, TestNode } from '../../support/servers/cluster.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { eventually } from '../../support/until.ts';
+import { OPTIONS, RELEASE_0_10 } from './released-data.ts';
+
+const release = await unpackRelease(RELEASE_0_10.commit);
+const YEAR_MS = 365 * 86_400_000;
+
+async function run(...words: string[]): Promise<void> {
+  const { code, stderr } = await runRecorded(words);
+  assert.equal(code, 0, stderr);
+}
+
+/** Writes more than the default keeps of an old history. Returns the first revision. */
+async function writeHistory(store: Pick<Store, 'put'>): Promise<number> {
+  const { revision } = await store.put('k', 'first');
+  for (let round = 0; round < 24; round += 1)
+    await Promise.all(Array.from({ length: 500 }, () => store.put('k', 'later')));
+  return revision;
+}
+
+async function assertKeepsAll(store: Store, revision: number): Promise<void> {
+  const { keepHistory, hasRetentionSetting } = await store.status();
+  assert.deepEqual([keepHistory, hasRetentionSetting], [undefined, undefined]);
+  assert.equal((await store.get('k', { revision }))?.valueText, 'first');
+}
+
+/** A store that compacted would have samples of its revisions, and would now find them a year old. */
+function letYearPass(directory: string): void {
+  if (existsSync(join(directory, 'retention.json'))) ageSamples(directory, YEAR_MS);
+}
+
+test('a store of 0.10 keeps all its history through a restart, a join, a backup and a restore', async (t) => {
+  const nodes: TestNode[] = [];
+  t.after(() => Promise.all(nodes.map((node) => node.kill())));
+  const parent = temporaryDirectory(t);
+  const at = (name: string): string => join(parent, name);
+  let first: number;
+  {
+    await using store = await release.open(at('a'), { keepHistory: '1000d' });
+    first = await writeHistory(store);
+  }
+  for (const options of [{ keepHistory: '1000d' }, {}, { backup: { to: at('continuous') } }]) {
+    letYearPass(at('a'));
+    await using store = await open(at('a'), { ...options });
+    if (options.keepHistory === undefined) await assertKeepsAll(store, first);
+  }
+
+  const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  for (const [index, name] of ['a', 'b'].entries()) {
+    const flags = ['--peer', addresses[2 + index], ...(index > 0 ? ['--join', addresses[0]] : [])];
+    nodes.push(new TestNode({ name, client: addresses[index], calls: 0 }, at(name), flags));
+    await nodes[index].start();
+  }
+  const [a, b] = nodes;
+  await eventually(async () => (await b.status())?.members.filter(({ learner }) => !learner).length === 2);
+  await eventually(async () => (await runRecorded(['member', 'remove', 'a', '--endpoints', b.client])).code === 0);
+  await a.kill();
+  await run('backup', at('file'), '--endpoints', b.client);
+  await b.stop();
+  letYearPass(b.directory);
+  await b.start();
+  {
+    await using store = connect(b.client, OPTIONS);
+    await assertKeepsAll(store, first);
+  }
+  assert.equal(await b.format(), 11);
+
+  await run('restore', at('file'), '--at', `${first}`, '--data', at('earlier'));
+  await using earlier = await release.open(at('earlier'));
+  assert.equal((await earlier.get('k'))?.valueText, 'first');
+  for (const backup of ['file', 'continuous']) {
+    const directory = at(`from-${backup}`);
+    await run('restore', at(backup), '--data', directory);
+    {
+      await using store = await open(directory);
+      first = await writeHistory(store);
+    }
+    letYearPass(directory);
+    await using store = await open(directory);
+    await assertKeepsAll(store, first);
+    const { code, stderr } = await execute(process.execPath, [
+      release.main,
+      'restore',
+      at(backup),
+      '--data',
+      `${directory}.old`,
+    ]);
+    assert.equal(code, 0, stderr);
+  }
+});
+
+test('a cluster with a founder of 0.10 has no setting, even after that founder is upgraded', async (t) => {
+  const cluster = await TestCluster.prepare(3, [], MAIN);
+  t.after(() => cluster.close());
+  const old = cluster.node('c');
+  old.program = release.main;
+  await cluster.startAll();
+  for (const program of [MAIN, release.main]) {
+    await old.stop();
+    old.program = program;
+    await old.start();
+    await using store = connect(old.client, OPTIONS);
+    await store.put('k', program);
+    for (const node of cluster.nodes) {
+      assert.equal((await eventually(() => node.status())).keepHistory, undefined);
+      assert.equal(await node.format(), 11);
+    }
+  }
+});
+
+test("a leader's flag becomes the setting of a new cluster, and stays after the flag is gone", async (t) => {
+  const cluster = await TestCluster.start(3);
+  t.after(() => cluster.close());
+  const restartAll = async (flagsOf: (node: TestNode) => readonly string[]): Promise<void> => {
+    for (const node of cluster.nodes) await node.kill();
+    for (const node of cluster.nodes) node.flags = flagsOf(node);
+    await cluster.startAll();
+  };
+  await restartAll(({ flags }) => [...flags, '--keep-history', 'all']);
+  for (const node of cluster.nodes) await eventually(async () => (await node.status())?.keepHistory === 'all');
+  await restartAll(({ flags }) => flags.slice(0, -2));
+  await using store = connect(cluster.endpoints, OPTIONS);
+  await store.put('k', 'v');
+  for (const node of cluster.nodes) await eventually(async () => (await node.status())?.keepHistory === 'all');
+});
+
+test('0.10 refuses the directory and the backup file of a new store, and restores its continuous backup', async (t) => {
+  const parent = temporaryDirectory(t);
+  const at = (name: string): string => join(parent, name);
+  {
+    await using store = await open(at('data'), { shared: true, backup: { to: at('continuous') } });
+    await store.put('k', 'v');
+    await store.backup(at('file'));
+  }
+  for (const shared of [false, true])
+    await assert.rejects(release.open(at('data'), { shared }), /a later version of coterie wrote .*format 12/);
+  const restore = (backup: string) =>
+    execute(process.execPath, [release.main, 'restore', at(backup), '--data', at('restored')]);
+  assert.match((await restore('file')).stderr, /a later version of coterie wrote .*format 12/);
+  assert.equal((await restore('continuous')).code, 0);
+  await using restored = await open(at('restored'));
+  assert.equal((await restored.get('k'))?.valueText, 'v');
+  assert.equal((await restored.status()).keepHistory, undefined);
+});
