@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { AuthRequest } from '../../src/store/api/command_pb.ts';
 import { call, write } from '../../src/store/backup/uploader/uploader.fixture.ts';
+import { directoryWithoutRetention } from '../../src/store/server/maintenance/retention.fixture.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { execute } from '../support/command.ts';
@@ -19,7 +20,8 @@ test('0.10 and this version take turns while the users change, and damage brings
   const destination = newPath();
   const objects = (pattern, cwd = destination) => globSync(`chain-*/${pattern}`, { cwd }).sort();
   const restore = (main, source, ...flags) => execute(process.execPath, [main, 'restore', source, ...flags]);
-  await using served = await serveMember();
+  // With a retention setting, this version would take another full backup after each of 0.10, which lacks it.
+  await using served = await serveMember({ directory: await directoryWithoutRetention(t) });
 
   for (const [turn, main] of [MAIN, released, MAIN].entries()) {
     await using uploader = new Subprocess(`uploader ${turn}`);

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { unpackRelease } from '../../../test/releases/archives.ts';
+import { MAIN } from '../../../test/support/paths.ts';
 import { TestCluster } from '../../../test/support/servers/cluster.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../test/support/until.ts';
@@ -30,9 +31,11 @@ for (const state of STATES.filter(({ isNew }) => !isNew)) {
 }
 
 test('a member of 0.7 is reported as unsupported, until it runs 0.10 beside this release', async (t) => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await TestCluster.prepare(3, [], MAIN);
   t.after(() => cluster.close());
   const [a, , c] = cluster.nodes;
+  c.program = (await unpackRelease('822f9756')).main; // so that the cluster is founded at format 11
+  await cluster.startAll();
   const restartWith = async (commit): Promise<void> => {
     await c.kill();
     c.program = (await unpackRelease(commit)).main;

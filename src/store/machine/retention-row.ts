@@ -4,8 +4,8 @@ import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
 import type { View } from '../../kernel/storage/storage.ts';
 import type { RetentionPolicy } from '../api/member-status.ts';
 
-/** Key of the setting's row. It is among the metadata that backups copy. */
-export const RETENTION_ROW = 'mretention';
+/** Key of the setting's row. It is outside the prefixes that backups copy; see `backup/file/saved-retention.ts`. */
+const RETENTION_ROW = 'gretention';
 
 const periodV12 = record<{ readonly seconds: number; readonly revisionsMin?: number }>({
   seconds: ['seconds', number],

@@ -89,8 +89,9 @@ test('a sharded store refuses a joiner of 0.10 with the reason, and admits it on
 });
 
 test('a large transaction commits during and right after `shards grow`', async (t) => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await TestCluster.start(3, [], previous.main); // a new cluster of this version has format 12 at once
   t.after(() => cluster.close());
+  for (const node of cluster.nodes) await restart(node, MAIN);
   await using store = connect((await cluster.follower()).client, OPTIONS);
   await addToAll(store, 5_000);
   for (const node of cluster.nodes) assert.equal(await node.format(), BASE_FORMAT);

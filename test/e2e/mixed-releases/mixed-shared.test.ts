@@ -26,8 +26,9 @@ const COUNTER = `
 `;
 
 test(`${RELEASE_0_10.version} and this version serve each other, and take over from each other after a kill or a close`, async (t) => {
-  const { checkout: released } = await unpackRelease(RELEASE_0_10.commit);
+  const { checkout: released, open } = await unpackRelease(RELEASE_0_10.commit);
   const directory = temporaryDirectory(t);
+  await (await open(directory)).close(); // the release could not take over a store that this version has founded
   const start = (name: string, checkout: string): Subprocess => {
     const library = pathToFileURL(join(checkout, 'src/exports/coterie.ts')).href;
     const words = ['--input-type=module', '-e', COUNTER, library, directory];

@@ -194,6 +194,7 @@ export function testTakingTurns(writer: Writer): void {
     const release = await unpackRelease(writer.commit);
     const directory = temporaryDirectory(t);
     const [data, destination] = [join(directory, 'a'), join(directory, 'backup')];
+    await (await release.open(data)).close(); // it could not open a store that this version has founded
     for (const [turn, checkout] of [CHECKOUT, release.checkout, CHECKOUT, release.checkout].entries()) {
       const library = pathToFileURL(join(checkout, 'src/exports/coterie.ts')).href;
       const words = ['--input-type=module', '--eval', TAKE_TURN, library, data, destination, `${turn}`];

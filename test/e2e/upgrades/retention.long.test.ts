@@ -137,7 +137,7 @@ test("a leader's flag becomes the setting of a new cluster, and stays after the 
   for (const node of cluster.nodes) await eventually(async () => (await node.status())?.keepHistory === 'all');
 });
 
-test('0.10 refuses the directory and the backup file of a new store, and restores its continuous backup', async (t) => {
+test('0.10 refuses the directory of a new store, and restores its backups without the setting', async (t) => {
   const parent = temporaryDirectory(t);
   const at = (name: string): string => join(parent, name);
   {
@@ -147,11 +147,16 @@ test('0.10 refuses the directory and the backup file of a new store, and restore
   }
   for (const shared of [false, true])
     await assert.rejects(release.open(at('data'), { shared }), /a later version of coterie wrote .*format 12/);
-  const restore = (backup: string) =>
-    execute(process.execPath, [release.main, 'restore', at(backup), '--data', at('restored')]);
-  assert.match((await restore('file')).stderr, /a later version of coterie wrote .*format 12/);
-  assert.equal((await restore('continuous')).code, 0);
-  await using restored = await open(at('restored'));
-  assert.equal((await restored.get('k'))?.valueText, 'v');
-  assert.equal((await restored.status()).keepHistory, undefined);
+  for (const backup of ['file', 'continuous']) {
+    const [restored, again] = [at(`from-${backup}`), at(`again-${backup}`)];
+    const { code, stderr } = await execute(process.execPath, [release.main, 'restore', at(backup), '--data', restored]);
+    assert.equal(code, 0, stderr);
+    await run('backup', `${restored}.backup`, '--from', restored);
+    await run('restore', `${restored}.backup`, '--data', again);
+    for (const directory of [restored, again]) {
+      await using store = await open(directory);
+      assert.equal((await store.get('k'))?.valueText, 'v');
+      assert.equal((await store.status()).keepHistory, undefined);
+    }
+  }
 });

@@ -68,11 +68,10 @@ for (const kind of sample(Object.keys(KINDS), (each) => each === 'embedded')) {
   });
 }
 
-test(`${version} restores this version's backup of its store, and this version opens the result`, async (t) => {
+test(`${version} restores a backup of this version, and this version opens the result`, async (t) => {
   const parent = temporaryDirectory(t);
   const [file, directory] = [join(parent, 'store.backup'), join(parent, 'data')];
-  await found(join(parent, 'original'));
-  await using original = await open(join(parent, 'original'));
+  await using original = await open(':memory:');
   await original.put('saved', 'yes');
   await original.backup(file);
   const { main } = await unpackRelease(commit);
@@ -85,7 +84,6 @@ test(`${version} restores this version's backup of its store, and this version o
 test(`${version} refuses a sharded directory of this version, and restores its backup`, async (t) => {
   const parent = temporaryDirectory(t);
   const [directory, file, restored] = ['data', 'store.backup', 'restored'].map((name) => join(parent, name));
-  await found(directory);
   {
     await using served = await serveMember({ directory });
     await enableSharding([served], ['m']);

@@ -5,7 +5,7 @@
  *     chain-000001/changes/0000000/0000000001     segments, a thousand in each folder
  *     chain-000001/full/0000000001-5f3a9c01       manifests, named after their first segment
  *     chain-000001/parts/0000000001-5f3a9c01/000001
- *     chain-000001/parts/0000000001-5f3a9c01/retention   the retention setting, if the store has one
+ *     chain-000001/retention/0000000001-5f3a9c01  the retention setting of a full backup, if the store has one
  *     chain-000001/users/0000000001-5f3a9c01      records of the users' version, named like manifests
  *     chain-000001/refusals/0000000007-c04e17b2   refusals, named after their segment and the chain's id
  *
@@ -94,7 +94,7 @@ export class ChainFolder {
   }
 
   retentionPath(backup: string): string {
-    return `${this.#path}/parts/${backup}/retention`;
+    return `${this.#path}/retention/${backup}`;
   }
 
   usersRecordPath(name: string): string {
@@ -166,6 +166,10 @@ export class ChainFolder {
   /** The oldest first. */
   listUsersRecords(): Promise<string[]> {
     return this.#list('users', BACKUP_NAME);
+  }
+
+  listRetentionRecords(): Promise<string[]> {
+    return this.#list('retention', BACKUP_NAME);
   }
 
   listRefusals(): Promise<string[]> {

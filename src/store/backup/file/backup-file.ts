@@ -15,7 +15,7 @@ import { decode } from '../../../kernel/data/decode.ts';
 import { encode } from '../../../kernel/data/encode.ts';
 import { count, finite, record, type Schema, text, type UnknownFields } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
-import { FORMAT, FORMAT_0_4, FORMAT_0_11 } from '../../../runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
 import { syncDirectory } from '../../../runtimes/host/disk.ts';
 import { type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
@@ -24,6 +24,7 @@ import type { Page } from '../../machine/portable-state.ts';
 import { pageV6 } from '../../sharding/formats/requests.ts';
 import { BackupError, explainFileError } from '../error.ts';
 import type { PinnedState } from './pinned-state.ts';
+import { savedRetentionRow } from './saved-retention.ts';
 
 export { BackupError, explainFileError };
 
@@ -77,10 +78,13 @@ export async function* streamBackup(member: { pin(): Promise<PinnedState> }): As
     bytes += chunk.length;
     return chunk;
   };
-  const { revision, timeMs } = state;
-  const format = state.retention === null ? FORMAT_0_4 : FORMAT_0_11;
-  yield addToChecksum(MAGIC, ...frame(headV6.save({ format, revision, timeMs, takenAt: new Date().toISOString() })));
+  const { revision, timeMs, retention } = state;
+  yield addToChecksum(
+    MAGIC,
+    ...frame(headV6.save({ format: FORMAT_0_4, revision, timeMs, takenAt: new Date().toISOString() })),
+  );
   for await (const page of state.pages) yield addToChecksum(...frame(page));
+  if (retention !== null) yield addToChecksum(...frame([savedRetentionRow(retention)]));
   yield addToChecksum(Buffer.alloc(2 * BLOCK_BYTES - (bytes % BLOCK_BYTES)));
   yield checksum.digest();
 }

@@ -1,5 +1,7 @@
 import type { Page } from '../../machine/portable-state.ts';
+import { retentionRow } from '../../machine/retention-row.ts';
 import { type Backup, type OnProgress, readPages } from './backup-file.ts';
+import { decodeSavedRetention } from './saved-retention.ts';
 
 /** The data with which a new cluster starts. */
 export interface InitialState {
@@ -12,5 +14,13 @@ export interface InitialState {
 }
 
 export function backupState(backup: Backup): InitialState {
-  return { id: backup.sha256, timeMs: backup.timeMs, pages: (onProgress) => readPages(backup, onProgress) };
+  async function* pages(onProgress: OnProgress): AsyncGenerator<Page> {
+    for await (const page of readPages(backup, onProgress)) yield page.map(toStoredRow);
+  }
+  return { id: backup.sha256, timeMs: backup.timeMs, pages };
+}
+
+function toStoredRow(entry: Page[number]): Page[number] {
+  const policy = decodeSavedRetention(...entry);
+  return policy === null ? entry : retentionRow(policy);
 }

@@ -6,7 +6,7 @@ export interface PinnedState extends Disposable {
   readonly revision: number;
   /** Upper bound on the value of the cluster's replicated clock at the time of the snapshot. */
   readonly timeMs: number;
-  /** The retention setting among the pages, or null if there is none. */
+  /** The retention setting, which no page has. Null for a store without one. */
   readonly retention: RetentionPolicy | null;
   /** The contents of a backup. They can be read once. */
   readonly pages: AsyncIterable<Page>;

@@ -8,9 +8,10 @@ import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
 import { LEASE_PREFIX, leaseRow } from '../../machine/lease/leases.ts';
 import { ROWS, rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
-import { RETENTION_ROW, retentionRow, retentionV12 } from '../../machine/retention-row.ts';
+import { retentionRow } from '../../machine/retention-row.ts';
 import { type Backup, BackupError, type OnProgress, readPages } from './backup-file.ts';
 import type { InitialState } from './initial-state.ts';
+import { decodeSavedRetention } from './saved-retention.ts';
 
 export type RestoreRecord =
   /**
@@ -61,7 +62,8 @@ function decodeBackupRecord({ file }: Backup, key: string, row: Uint8Array): Res
 export function decodeRecord(key: string, row: Uint8Array): RestoreRecord | null {
   if (key.startsWith(ROWS)) return { type: 'key', kv: KeyValue.decode(row), sub: rowPosition(key).sub };
   if (key === USERS_ROW) return { type: 'users', users: decodeRow(usersRowV6, key, row) };
-  if (key === RETENTION_ROW) return { type: 'retention', policy: decodeRow(retentionV12, key, row) };
+  const policy = decodeSavedRetention(key, row);
+  if (policy !== null) return { type: 'retention', policy };
   if (!key.startsWith(LEASE_PREFIX)) return null;
   const id = BigInt.asIntN(64, BigInt(`0x${key.slice(LEASE_PREFIX.length)}`));
   return { type: 'lease', id, ttlSeconds: GrantedLease.decode(row).ttlSeconds };

@@ -67,6 +67,7 @@ async function takeSnapshot(member: Member, signal: AbortSignal): Promise<Snapsh
         if (record !== null) yield record;
       }
     }
+    if (state.retention !== null) yield { type: 'retention', policy: state.retention };
   }
   return { revision: state.revision, records: records(), release: async () => state[Symbol.dispose]() };
 }

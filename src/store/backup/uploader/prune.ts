@@ -98,6 +98,8 @@ async function removeBefore(folder: ChainFolder, segment: number): Promise<void>
   for (const backup of (await folder.listBackupsWithParts()).filter(isBefore)) await removeParts(folder, backup);
   const records = (await folder.listUsersRecords()).filter(isBefore);
   await inBatches(records, (name) => destination.remove(folder.usersRecordPath(name), signal));
+  const settings = (await folder.listRetentionRecords()).filter(isBefore);
+  await inBatches(settings, (backup) => destination.remove(folder.retentionPath(backup), signal));
   const refusals = (await folder.listRefusals()).filter(isBefore);
   await inBatches(refusals, (name) => destination.remove(folder.refusalPath(name), signal));
   for await (const numbers of folder.listSegments()) {
@@ -110,5 +112,4 @@ async function removeBefore(folder: ChainFolder, segment: number): Promise<void>
 export async function removeParts(folder: ChainFolder, backup: string): Promise<void> {
   const { destination, signal } = folder;
   await inBatches(await folder.listParts(backup), (part) => destination.remove(folder.partPath(backup, part), signal));
-  await destination.remove(folder.retentionPath(backup), signal);
 }

@@ -261,7 +261,7 @@ test('a full backup follows a change of the retention setting, and the loss of i
   assert.deepEqual(await run({ revisions: 5 }), [{ revisions: 5 }]);
   assert.deepEqual(await run(), [{ revisions: 5 }]);
   assert.deepEqual(await run('all'), [{ revisions: 5 }, 'all']);
-  for (const path of destination.objects.keys()) if (path.endsWith('/retention')) destination.objects.delete(path);
+  for (const path of destination.objects.keys()) if (path.includes('/retention/')) destination.objects.delete(path);
   assert.deepEqual(await run(), [null, null, 'all']);
 });
 

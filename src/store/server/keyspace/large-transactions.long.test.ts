@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { z } from 'zod';
 import { connect, type Store } from '../../../exports/coterie.ts';
+import { directoryWithoutRetention } from '../maintenance/retention.fixture.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 
 const HOUR_MS = 3_600_000;
@@ -71,8 +72,8 @@ const LAYOUTS = { 'one group': null, ranges: ['invoices/5', 'k/5'], 'hash partit
 for (const [layout, into] of Object.entries(LAYOUTS))
   describe(layout, () => {
     for (const [name, run] of Object.entries(TRANSACTIONS))
-      test(name, async () => {
-        await using served = await serveMember();
+      test(name, async (t) => {
+        await using served = await serveMember({ directory: await directoryWithoutRetention(t) });
         if (into !== null) await enableSharding([served], into);
         await using store = connect(served.address, LONG_TIMEOUT);
         await run(store);

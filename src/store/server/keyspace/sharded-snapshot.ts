@@ -69,7 +69,7 @@ export async function holdGroups(
   return { shards, renewIfDue, release, releaseAndThrow };
 }
 
-/** @param fromCore  what the core holds: its pages have the users, the roles and the retention setting */
+/** @param fromCore  what the core holds: its pages have the users and roles */
 export async function snapshotGroups(
   jobs: JobRunner,
   environment: Environment,

@@ -6,6 +6,7 @@ import { hex } from '../../../../test/support/values.ts';
 import { address, decode, encode, MemoryStorage } from '../../../exports/kernel.ts';
 import { isPeerMessage } from '../../../exports/protocols.ts';
 import { encodeStored, loadStored } from '../../../kernel/data/stored.ts';
+import { savedRetentionRow } from '../../backup/file/saved-retention.ts';
 import { alarmsIn } from '../../machine/alarms.ts';
 import { usersRowV6 } from '../../machine/auth/users.ts';
 import { retentionIn, retentionRow } from '../../machine/retention-row.ts';
@@ -149,7 +150,8 @@ test('a retention setting and its command keep the bytes of format 12', () => {
     [{ seconds: 86_400, revisionsMin: 10_000 }, 'b2077365636f6e6473c480a3050c7265766973696f6e734d696ec4904e'],
   ]) {
     const [key, row] = retentionRow(policy);
-    assert.deepEqual([key, hex(row)], ['mretention', golden]);
+    assert.deepEqual([key, hex(row)], ['gretention', golden]);
+    assert.deepEqual(savedRetentionRow(policy), ['gsavedRetention', row]);
     assert.deepEqual(retentionIn({ get: () => row }), policy);
     assert.equal(
       hex(encodeEnvelope(commandV6, { type: 'setRetention', policy })),
