@@ -150,7 +150,7 @@ export const STATES: readonly State[] = [
   {
     finding: 'note mostlyHistory: history is most of the store: old revisions take about 20 MB (66%)',
     names: ['a'],
-    fields: () => ({ isMostlyHistory: true, historyBytes: 2e7, storageBytesInUse: 3e7 }),
+    fields: () => ({ keepHistory: undefined, isMostlyHistory: true, historyBytes: 2e7, storageBytesInUse: 3e7 }),
     logged: { event: 'mostlyHistory', bytes: 2e7 },
   },
   {

@@ -54,8 +54,8 @@ test('a store in memory discards history that is older than the duration', async
   assert.equal((await store.get('k'))?.valueText, 'new');
 });
 
-test('many small old revisions beside a few large values are not most of the store', async () => {
-  await using store = await open(':memory:');
+test('many small old revisions beside a few large values are not most of the store', async (t) => {
+  await using store = await open(await directoryWithoutRetention(t));
   for (let count = 0; count < 12; count += 1) await store.put(`large/${count}`, LARGE);
   for (let round = 0; round < 4; round += 1) await putSmallKeys(store, 1_000);
   const { historyBytes = 0, isMostlyHistory } = await store.status();
@@ -64,7 +64,7 @@ test('many small old revisions beside a few large values are not most of the sto
 });
 
 test('opening a large store with little history samples none of its live keys, but its status does', async (t) => {
-  const directory = temporaryDirectory(t);
+  const directory = await directoryWithoutRetention(t);
   {
     await using store = await open(directory);
     for (let count = 0; count < 11; count += 1) await store.put(`large/${count}`, LARGE);
