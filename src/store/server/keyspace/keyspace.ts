@@ -186,8 +186,8 @@ export interface CompactionPolicy {
   /**
    * Keeps a number of revisions in a sharded store. Its revision numbers have gaps, so subtracting them does not count
    * revisions. It keeps a few more seconds of history than `check`.
-   * @param written  how many revisions have been written since `range.shardedAt`; the count must include every revision up to
-   *   `range.revision`
+   * @param written  how many revisions have been written since `range.shardedAt`; the count must include every
+   *   revision up to `range.revision`
    */
   checkByCount(nowMs: number, written: number, range: RevisionRange & { readonly shardedAt: number }): number | null;
 }

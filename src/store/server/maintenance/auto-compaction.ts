@@ -38,6 +38,7 @@ export class AutoCompaction {
     const { environment, keyspace } = this.#parts;
     this.#cancelTimer();
     this.#retention.record(environment.now(), keyspace.stats().revision);
+    this.#saved.revision = 0; // saves even without a write, because the wall clock may have been corrected
     this.#save();
   }
 

@@ -72,7 +72,7 @@ export class Maintenance {
     return this.#reclaims > 0;
   }
 
-  /** Stores and applies the retention policy now. Only for a single member that is not sharded: others wait for the periodic check. */
+  /** Stores and applies the retention policy now, but only on a single member that is not sharded. */
   async applyRetention(): Promise<void> {
     const { core, keyspace, environment } = this.#parts;
     if (this.#compaction === null || core.machine.isSharded || core.learner.membership.voters.length > 1) return;
