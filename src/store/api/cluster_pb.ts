@@ -74,10 +74,14 @@ export const MemberListRequest: Codec<MemberListRequest> = message(
   (m) => write.bool(1, m.linearizable),
 );
 
-export interface MemberListResponse extends ResponseHeader { readonly members: readonly Member[] }
+export interface MemberListResponse extends ResponseHeader {
+  readonly members: readonly Member[];
+  /** Only from an instance that has no data yet: the newest format that it reads. New in 0.11. */
+  readonly readableFormat: number;
+}
 export const MemberListResponse: Codec<MemberListResponse> = message(
-  () => ({ ...read.header(1, ResponseHeader), members: read.list(2, Member) }),
-  (m) => { write.list(2, Member, m.members); write.header(1, ResponseHeader, m); },
+  () => ({ ...read.header(1, ResponseHeader), members: read.list(2, Member), readableFormat: read.whole(100) }),
+  (m) => { write.whole(100, m.readableFormat); write.list(2, Member, m.members); write.header(1, ResponseHeader, m); },
 );
 
 export const clusterService = {

@@ -121,6 +121,22 @@ test('a cluster with a founder of 0.10 has no setting, even after that founder i
   }
 });
 
+for (const [name, openB] of Object.entries({ 'this version': open, '0.10': release.open })) {
+  test(`an instance that founds a cluster with an instance of ${name} gives it a format that both read`, async (t) => {
+    const parent = temporaryDirectory(t);
+    const [first, second] = await freePorts(2);
+    const cluster = { a: `127.0.0.1:${first}`, b: `127.0.0.1:${second}` };
+    const stores = await Promise.all([
+      open(join(parent, 'a'), { name: 'a', cluster }),
+      openB(join(parent, 'b'), { name: 'b', cluster }),
+    ]);
+    await using a = stores[0];
+    await using b = stores[1];
+    await b.put('k', 'v');
+    assert.equal((await a.status()).hasRetentionSetting, openB === open || undefined);
+  });
+}
+
 test("a leader's flag becomes the setting of a new cluster, and stays after the flag is gone", async (t) => {
   const cluster = await TestCluster.start(3);
   t.after(() => cluster.close());

@@ -49,7 +49,11 @@ export function clusterClient(members: Members): ClusterClient {
     },
     list: async (request) => {
       const list = await members.list(request);
-      return { clusterId: list.clusterId ?? 0n, members: list.members.map(describeMember) };
+      return {
+        clusterId: list.clusterId ?? 0n,
+        members: list.members.map(describeMember),
+        readableFormat: list.readableFormat,
+      };
     },
     status: () => members.status(),
     add: async (...request) => describeMember((await members.add(...request)).member).name,

@@ -42,18 +42,20 @@ export class AutoCompaction {
     this.#save();
   }
 
-  async compactIfDue(): Promise<void> {
+  /** Returns whether a compaction was due, even if this member could not make it. */
+  async compactIfDue(): Promise<boolean> {
     const { member, keyspace, core, environment, lifecycle } = this.#parts;
-    if (this.#isChecking) return;
+    if (this.#isChecking) return false;
     this.#isChecking = true;
     const retention = this.#retention;
     const revision = await keyspace.findCompactionRevision(retention);
     this.#isChecking = false;
-    if (lifecycle.isClosing) return;
+    if (lifecycle.isClosing) return false;
     if (environment.now() - this.#saved.atMs >= SAVE_INTERVAL_MS_MIN) this.#save();
     // The slots that a new leader has yet to execute may change the setting.
     const isCurrent = core.isLeader && !isRecovering(this.#parts) && retention === this.#retention;
     if (revision !== null && isCurrent) await member.call(compact(revision)).catch(() => {}); // a failed compaction is retried at the next periodic check
+    return revision !== null;
   }
 
   /** Follows the setting. A new policy continues from the saved samples. */

@@ -78,6 +78,8 @@ export class Maintenance {
     if (this.#compaction === null || core.machine.isSharded || core.learner.membership.voters.length > 1) return;
     const releaseProcess = environment.keepProcess();
     try {
+      // The rest waits for an election, and so for the disk. Most starts have no need to.
+      if (!this.retention.mayNeedStoring && !(await this.#compaction.compactIfDue())) return;
       await keyspace.catchUp({}).catch(() => {}); // the periodic check tries again
       await this.retention.store();
       await this.#compaction.compactIfDue();

@@ -37,6 +37,14 @@ export class RetentionSetting {
     return this.#setting !== undefined;
   }
 
+  /** Whether a member that has just started may find something to store, once it leads and has executed its whole log. */
+  get mayNeedStoring(): boolean {
+    const { machine, learner } = this.#context.core;
+    return (
+      this.#option !== undefined || learner.membership.cluster === '' || (this.exists && machine.retention === null)
+    );
+  }
+
   /** What applies while this member leads. Undefined if neither an option nor a setting says. */
   get own(): RetentionPolicy | undefined {
     return this.#option ?? this.#setting;

@@ -32,7 +32,8 @@ export function defineMemberNode(
   const own = { peer: options.peerAddress ?? cluster?.get(name) ?? options.listen ?? null, client: clientAddress };
   const addresses = new Map(voters.map((node) => [node, { peer: cluster?.get(node) ?? null, client: '' }]));
   addresses.set(name, own);
-  const format = voters.length === 1 ? FORMAT_0_11 : BASE_FORMAT; // several founders ask each other first: see upgrade.ts
+  // Several initial voters first learn what the others read: see `foundAtNewestFormat`.
+  const format = voters.length > 1 || options.hasOlderFounder ? BASE_FORMAT : FORMAT_0_11;
   const initial = clusterExists ? null : { ...membershipOf(voters, null, addresses), format };
   const { core: limits, group: groupLimits } = planMemory(options.memoryBytes);
   const store = shardableNode({

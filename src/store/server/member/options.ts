@@ -30,6 +30,8 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly cluster: ReadonlyMap<NodeId, Endpoint> | null;
   /** Set when joining: the id of the existing cluster, which must already have added this member. */
   readonly joins?: string;
+  /** For an instance that founds a cluster alone: whether one that waits to join cannot read format 12. Default: false. */
+  readonly hasOlderFounder?: boolean;
   /** Starts a new cluster from this member's data, after the other members are permanently lost. Default: false. */
   readonly forceNewCluster?: boolean;
   /** With `forceNewCluster`: the commands with which the new cluster begins. Default: none. */

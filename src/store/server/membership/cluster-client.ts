@@ -8,6 +8,8 @@ export interface MemberList {
   readonly clusterId: bigint;
   /** Empty in the response of an instance that has no data. */
   readonly members: readonly MemberDescription[];
+  /** The newest format that an instance without data reads. 0 from any other, and from release 0.10. */
+  readonly readableFormat: number;
 }
 
 /** A client of etcd's Cluster service. Each call goes to the first endpoint that responds. */

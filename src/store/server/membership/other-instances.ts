@@ -10,7 +10,7 @@ import type { InstanceSettings } from './instance-settings.ts';
 const REQUEST_TIMEOUT_MS = 5_000;
 
 /** An instance's cluster id: 0 if it has no data, null if it is unreachable or its cluster has no id yet. */
-export type ClusterReport = readonly [instance: string, clusterId: bigint | null];
+export type ClusterReport = readonly [instance: string, clusterId: bigint | null, readableFormat?: number];
 
 /** One connection to each of the other instances. */
 export class OtherInstances implements AsyncDisposable {
@@ -44,7 +44,7 @@ export class OtherInstances implements AsyncDisposable {
           throw error;
         });
         const id = list?.clusterId ?? 0n;
-        return [name, id === 0n && list?.members.length !== 0 ? null : id];
+        return [name, id === 0n && list?.members.length !== 0 ? null : id, list?.readableFormat ?? 0];
       }),
     );
   }

@@ -1,4 +1,5 @@
 /** Assembles all services of a member, ready to be served by any transport. */
+import { FORMAT } from '../../../kernel/version.ts';
 import { authService } from '../../api/auth_pb.ts';
 import { clusterService, MemberListResponse } from '../../api/cluster_pb.ts';
 import { refuse } from '../../api/refusal.ts';
@@ -112,7 +113,7 @@ export function createPlaceholderServices(environment: Environment): Services {
   const methods = new MethodTable();
   const registry = new ServiceRegistry(methods, () => false);
   registry.reject(authService.authenticate.path, refusalFailure(refuse('authOff')));
-  registry.unary(clusterService.memberList, () => MemberListResponse.of());
+  registry.unary(clusterService.memberList, () => MemberListResponse.of({ readableFormat: FORMAT }));
   const health = new HealthService(registry, { hasLeader: false, isOpening: true, environment });
   return { methods, native: null, stop: () => health.close(), drain: () => registry.inFlight.drain(environment) };
 }
