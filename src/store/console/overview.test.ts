@@ -85,7 +85,10 @@ test('the overview names the other problems of a store without speaking of membe
     [{ isFull: true }, /✕ Writes are rejected.* coterie compact --all --data DIR Disk/],
     [{ isRestoring: true }, /✕ A restore has not finished/],
     [{ damagedReplicas: [{ group: 0, isServing: true }] }, /✕ A row on the disk is damaged/],
-    [{ keepHistory: undefined, isMostlyHistory: true, historyBytes: 2e7 }, /Note: History is most of the store.* keepHistory/],
+    [
+      { keepHistory: undefined, isMostlyHistory: true, historyBytes: 2e7 },
+      /Note: History is most of the store.* keepHistory/,
+    ],
   ] as const)
     assert.doesNotMatch((await show(fields, expected)).text, /leader|member|peer/i);
 });

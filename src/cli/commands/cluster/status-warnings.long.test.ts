@@ -32,8 +32,7 @@ for (const isSharded of [false, true]) {
     const directory = await directoryWithoutRetention(t);
     await using served = await serveMember({ directory, onLog: (_, fields) => events.push(fields?.event) });
     if (isSharded) await enableSharding([served], ['m']);
-    assert.match(await statusOf(served), /\nhistory: keeps all \(the store has no retention setting\)\n/);
-    assert.doesNotMatch(await statusOf(served), /history is most/);
+    assert.doesNotMatch(await statusOf(served), /history/);
     for (const key of 'az'.repeat(7))
       await served.member.call(put(Buffer.from(key), new Uint8Array(1e6)), LONG_TIMEOUT);
     await served.monitor.checkWarnings();

@@ -88,12 +88,12 @@ function table(members: readonly MemberReport[]): string {
   ]);
 }
 
-/** Shows the leader's retention, because a store without a setting follows the leader's option. etcd reports none. */
+/** Shows the leader's retention, because a store without a setting follows the leader's option. */
 function describeHistory(members: readonly MemberReport[]): string {
   const leader = members.find(({ name, status }) => status?.leader === name)?.status;
-  if (leader?.version === undefined) return '';
+  if (leader?.keepHistory === undefined) return '';
   const origin = leader.hasRetentionSetting ? '' : ' (the store has no retention setting)';
-  return `history: keeps ${describeRetention(leader.keepHistory ?? 'all')}${origin}\n`;
+  return `history: keeps ${describeRetention(leader.keepHistory)}${origin}\n`;
 }
 
 /** A backup that fails or lags is among the findings. */

@@ -8,6 +8,7 @@ import { temporaryDirectory } from '../../../../test/support/temporary-directory
 import { eventually } from '../../../../test/support/until.ts';
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { connect, type OpenOptions, open, type Store } from '../../../exports/coterie.ts';
+import { simulate } from '../../../exports/testing.ts';
 import { withOfflineStore } from '../../admin/offline-store.ts';
 import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 import { openForCommand } from '../../embedded/shared/open-shared.ts';
@@ -172,3 +173,10 @@ test('the backup of a sharded store carries the setting', async (t) => {
   await run('restore', file, '--data', restored);
   assert.equal((await statusOf(restored)).keepHistory, 'all');
 });
+
+test('simulated stores have the default as soon as they are open', () =>
+  simulate({ seeds: 1 }, ({ run }) =>
+    run('app', async () => {
+      for (const directory of ['data', ':memory:']) assert.deepEqual((await statusOf(directory)).keepHistory, DEFAULT);
+    }),
+  ));

@@ -81,7 +81,8 @@ export class RetentionSetting {
   /** Like `update`, but waits a limited time until this member's replica holds the setting that `current` shows. */
   async store(): Promise<void> {
     const { core, environment, lifecycle } = this.#context;
-    const isStored = (): boolean => !this.exists || equal(this.current, core.machine.retention);
+    const isStored = (): boolean =>
+      core.learner.membership.cluster !== '' && (!this.exists || equal(this.current, core.machine.retention));
     this.update();
     await until(environment, isStored, { ...WAIT, isCancelled: () => lifecycle.isStopped });
     this.update();
