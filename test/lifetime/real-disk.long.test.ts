@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { open } from '../../src/exports/coterie.ts';
 import { passHours } from '../../src/store/server/closed-time/clock-file.fixture.ts';
-import { ageSamples } from '../../src/store/server/maintenance/retention-file.fixture.ts';
+import { ageSamples } from '../../src/store/server/maintenance/retention.fixture.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { assertLevelsOff, runService } from './service.ts';
+import { assertLevelsOff, HOUR_MS, runService } from './service.ts';
 
 const INTERVAL_HOURS = 6;
 /** The log has at most three segments of 16 MiB. */
@@ -41,7 +41,7 @@ test('with default settings, the files of a program that runs every six hours le
       const otherBytes = directoryBytes(directory) - peak;
       assert(otherBytes < OTHER_BYTES_MAX, `the other files have ${otherBytes} bytes on day ${day}`);
       passHours(directory, INTERVAL_HOURS);
-      ageSamples(directory, INTERVAL_HOURS);
+      ageSamples(directory, INTERVAL_HOURS * HOUR_MS);
     }
     peaks.push(peak);
   }
