@@ -86,6 +86,7 @@ export const membershipV4: Schema<Membership> = record<Membership>({
   joining: ['joining', readonlyMap(text, nullable(text))],
   removed: ['removed', list(text)],
   format: ['format', optional(count)],
+  foundingFormat: ['foundingFormat', optional(count)],
   plan: ['plan', optional(count)],
   successors: ['successors', optional(readonlyMap(text, successionV10))],
 });

@@ -31,6 +31,8 @@ export interface Membership {
    * defines the numbers. It never decreases. Default: 0.
    */
   readonly format?: number;
+  /** The format that the cluster had in its first slot, if the application recorded it there. It never changes. @internal */
+  readonly foundingFormat?: number;
   /**
    * Sequence number of the latest replica placement plan that this group has applied. It never decreases. Only the
    * groups that hold shards have one.

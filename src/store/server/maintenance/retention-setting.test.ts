@@ -97,19 +97,34 @@ test('the default counts the writes of a store that has grown into shards', asyn
   assert(revisions.filter((revision) => revision > compactRevision).length >= 10_000);
 });
 
-test('a store whose founder stopped before it stored the setting gets the default', async (t) => {
-  const directory = temporaryDirectory(t);
-  const { mock } = t.mock.method(RetentionSetting.prototype, 'update', () => {});
+for (const kind of ['store', 'sharded store']) {
+  test(`a ${kind} whose founder stopped before it stored the setting gets the default`, async (t) => {
+    const directory = temporaryDirectory(t);
+    const { mock } = t.mock.method(RetentionSetting.prototype, 'update', () => {});
+    {
+      await using served = await serveMember({ directory });
+      await eventually(() => served.member.status().clusterId !== 0n);
+      if (kind === 'sharded store') await enableSharding([served], ['m']);
+      await using store = connect(served.address, LONG_TIMEOUT);
+      await store.put('k', 'v');
+      assert.equal(served.member.core.machine.retention, null);
+    }
+    mock.restore();
+    await using served = await serveMember({ directory });
+    assert.deepEqual(await eventually(() => served.member.core.machine.retention), DEFAULT);
+  });
+}
+
+test('an unsharded store without a setting gets none when it rises to format 12', async (t) => {
+  const directory = await directoryWithoutRetention(t);
   {
     await using served = await serveMember({ directory });
-    await eventually(() => served.member.status().clusterId !== 0n);
-    await using store = connect(served.address, LONG_TIMEOUT);
-    await store.put('k', 'v');
-    assert.equal(served.member.core.machine.retention, null);
+    const upgrade = { type: 'upgrade', node: served.member.name, format: 12 } as const;
+    await eventually(async () => (await served.member.changeMembers(upgrade)) === null);
   }
-  mock.restore();
-  await using served = await serveMember({ directory });
-  assert.deepEqual(await eventually(() => served.member.core.machine.retention), DEFAULT);
+  assert.equal((await statusOf(directory, { keepHistory: '1h' })).hasRetentionSetting, undefined);
+  assert.equal((await statusOf(directory)).keepHistory, undefined);
+  assert.equal(formatOf(directory), 12);
 });
 
 test('a store without a setting gets none from an option, from shards, or from a restore', async (t) => {

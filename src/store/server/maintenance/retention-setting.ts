@@ -10,7 +10,6 @@ import { DAY_MS, SECOND_MS } from '../../../kernel/duration.ts';
 import { FORMAT_0_11 } from '../../../kernel/version.ts';
 import { until } from '../../api/calls/retry.ts';
 import type { RetentionPolicy } from '../../api/member-status.ts';
-import { clusterFormat } from '../keyspace/cluster-format.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 import { isRecovering } from '../member/upgrade.ts';
 import { submitCoreCommand } from './core-command.ts';
@@ -88,16 +87,13 @@ export class RetentionSetting {
     this.update();
   }
 
-  /**
-   * Only its founding gives an unsharded store format 12. So the first slot of the log already shows that the store has
-   * a setting, and whoever leads after a crash stores it.
-   */
+  /** The first slot of the log already shows that a new store has a setting, so whoever leads after a crash stores it. */
   get #setting(): RetentionPolicy | undefined {
     const { machine, learner, catchUp } = this.#context.core;
     if (machine.retention !== null) return machine.retention;
-    const { membership } = learner;
-    const isLoaded = membership.cluster !== '' && catchUp.receiving === null;
-    return isLoaded && !machine.isSharded && clusterFormat(membership) >= FORMAT_0_11 ? DEFAULT_RETENTION : undefined;
+    const { cluster, foundingFormat = 0 } = learner.membership;
+    const isLoaded = cluster !== '' && catchUp.receiving === null;
+    return isLoaded && foundingFormat >= FORMAT_0_11 ? DEFAULT_RETENTION : undefined;
   }
 
   /** The policy that this member must store, if any. */

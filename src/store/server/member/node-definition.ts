@@ -33,8 +33,9 @@ export function defineMemberNode(
   const addresses = new Map(voters.map((node) => [node, { peer: cluster?.get(node) ?? null, client: '' }]));
   addresses.set(name, own);
   // Several initial voters first learn what the others read: see `foundAtNewestFormat`.
-  const format = voters.length > 1 || options.hasOlderFounder ? BASE_FORMAT : FORMAT_0_11;
-  const initial = clusterExists ? null : { ...membershipOf(voters, null, addresses), format };
+  const mayLockOut = voters.length > 1 || options.hasOlderFounder;
+  const formats = mayLockOut ? { format: BASE_FORMAT } : { format: FORMAT_0_11, foundingFormat: FORMAT_0_11 };
+  const initial = clusterExists ? null : { ...membershipOf(voters, null, addresses), ...formats };
   const { core: limits, group: groupLimits } = planMemory(options.memoryBytes);
   const store = shardableNode({
     initial,
