@@ -1,6 +1,9 @@
 /**
  * Keeps the samples of a `Retention` in the data directory. Without them, a process that lives shorter than its
  * retention period would never compact. The file is only a hint: if it is lost or damaged, compaction happens later.
+ *
+ * A wall clock that was set back and has caught up again must not look like downtime. So while the clock is behind an
+ * earlier reading, the file has that reading. Once the clock has passed it, the time since the last sample does not count.
  */
 
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -18,16 +21,27 @@ export interface SavedSamples {
   readonly counts?: readonly Sample[];
 }
 
+interface Contents extends SavedSamples {
+  /** The highest earlier reading of the wall clock, if the clock was behind it when the samples were saved. */
+  readonly setBackFromMs?: number;
+}
+
+/** A smaller step back is an ordinary correction of the clock. */
+const SET_BACK_MS_MIN = 60_000;
+
 const samplesV1 = list(record<Sample>({ at: ['at', finite], revision: ['revision', count] }));
-const savedSamplesV1 = record<SavedSamples>({
+const contentsV1 = record<Contents>({
   unit: ['unit', oneOf('time', 'count')],
   samples: ['samples', samplesV1],
   counts: ['counts', optional(samplesV1)],
+  setBackFromMs: ['setBackFromMs', optional(finite)],
 });
 
 export class RetentionFile {
   readonly #path: string;
   readonly #guard: DirectoryGuard;
+  /** The highest known reading of the wall clock, in this process or an earlier one. */
+  #highestMs = 0;
 
   constructor(guard: DirectoryGuard) {
     this.#guard = guard;
@@ -40,22 +54,35 @@ export class RetentionFile {
   }
 
   read(): SavedSamples | null {
-    try {
-      const saved: unknown = JSON.parse(readFileSync(this.#path, 'utf8'));
-      return savedSamplesV1.check(saved, 'ignore') === null ? (saved as SavedSamples) : null;
-    } catch {
-      return null;
-    }
+    const saved = this.#readContents();
+    if (saved?.unit !== 'time') return saved;
+    const { samples, setBackFromMs } = saved;
+    const [nowMs, newestMs] = [this.wallClockMs(), samples.at(-1)?.at ?? 0];
+    this.#highestMs = Math.max(this.#highestMs, nowMs, setBackFromMs ?? newestMs);
+    if (setBackFromMs === undefined || nowMs < setBackFromMs - SET_BACK_MS_MIN) return saved;
+    return { ...saved, samples: samples.map(({ at, revision }) => ({ at: at + nowMs - newestMs, revision })) };
   }
 
   write(saved: SavedSamples): void {
     if (!this.#guard.isOwn()) return;
+    const nowMs = this.wallClockMs();
+    this.#highestMs = Math.max(this.#highestMs, nowMs);
+    const contents = nowMs < this.#highestMs - SET_BACK_MS_MIN ? { ...saved, setBackFromMs: this.#highestMs } : saved;
     try {
-      writeFileSync(`${this.#path}.new`, JSON.stringify(saved), { mode: 0o600 });
+      writeFileSync(`${this.#path}.new`, JSON.stringify(contents), { mode: 0o600 });
       // Not retried on Windows, because that would block the member. The next write makes up for a failure.
       renameSync(`${this.#path}.new`, this.#path);
     } catch {
       tryRemove(`${this.#path}.new`); // a full disk must not stop the compaction that would free it
+    }
+  }
+
+  #readContents(): Contents | null {
+    try {
+      const contents: unknown = JSON.parse(readFileSync(this.#path, 'utf8'));
+      return contentsV1.check(contents, 'ignore') === null ? (contents as Contents) : null;
+    } catch {
+      return null;
     }
   }
 }

@@ -9,11 +9,13 @@ import { eventually } from '../../../../test/support/until.ts';
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { connect, type OpenOptions, open, type Store } from '../../../exports/coterie.ts';
 import { simulate } from '../../../exports/testing.ts';
+import { DAY_MS } from '../../../kernel/duration.ts';
 import { withOfflineStore } from '../../admin/offline-store.ts';
 import { collectWarnings } from '../../client/kv/warnings.fixture.ts';
 import { openForCommand } from '../../embedded/shared/open-shared.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../served.fixture.ts';
 import { ageSamples, directoryWithoutRetention } from './retention.fixture.ts';
+import { RetentionFile } from './retention-file.ts';
 import { RetentionSetting } from './retention-setting.ts';
 
 const DEFAULT = { seconds: 86_400, revisionsMin: 10_000 };
@@ -125,6 +127,24 @@ test('an unsharded store without a setting gets none when it rises to format 12'
   assert.equal((await statusOf(directory, { keepHistory: '1h' })).hasRetentionSetting, undefined);
   assert.equal((await statusOf(directory)).keepHistory, undefined);
   assert.equal(formatOf(directory), 12);
+});
+
+test('a run with a clock that was set back does not age the history', async (t) => {
+  const directory = temporaryDirectory(t);
+  let offsetMs = 0;
+  t.mock.method(RetentionFile.prototype, 'wallClockMs', () => Date.now() + offsetMs);
+  const runAt = async (days: number): Promise<number | undefined> => {
+    offsetMs = days * DAY_MS;
+    await using store = await open(directory, { keepHistory: '30d' });
+    await store.put('k', '');
+    return (await store.status()).compactRevision;
+  };
+  for (const days of [0, -365, -364, 1, 2]) assert.equal(await runAt(days), -1, `day ${days}`);
+  assert.equal(await runAt(33), 6);
+
+  // If the clock stays back, it was ahead before, and history ages by it.
+  await runAt(-365);
+  assert.equal(await runAt(-334), 8);
 });
 
 test('a store without a setting gets none from an option, from shards, or from a restore', async (t) => {
