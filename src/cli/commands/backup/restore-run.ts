@@ -3,6 +3,7 @@ import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { splitList } from '../../../runtimes/host/net/endpoint.ts';
 import { shellLine } from '../../../runtimes/host/shell/words.ts';
+import { describeRetention } from '../../../store/api/calls/member-warnings.ts';
 import { connectDestination, restoreInto } from '../../../store/backup/restore/restore-into.ts';
 import {
   addUnknownLeases,
@@ -153,14 +154,18 @@ export class RestoreRun implements Disposable {
       this.warn(`${why}. To start at revision ${revision}, restore into a new cluster`);
     }
     warnOfStartRevision(given, this.terminal, restored.revision, { isLongExpected });
-    const { isAuthEnabled } = restored;
+    const { isAuthEnabled, retention } = restored;
+    const history =
+      retention === undefined
+        ? ''
+        : `History: the store now keeps ${describeRetention(retention)}, like the old one, unless its members have --keep-history\n`;
     const users =
       isAuthEnabled === null
         ? ''
         : `Users and roles are now those of the backup, and authentication is ${isAuthEnabled ? 'enabled' : 'disabled'}\n`;
     return {
       json: { revision: restored.revision },
-      text: `restored ${what} into ${printable(into)}, at revision ${restored.revision}${ageSentence(age)}\n${leases}${users}`,
+      text: `restored ${what} into ${printable(into)}, at revision ${restored.revision}${ageSentence(age)}\n${leases}${users}${history}`,
     };
   }
 

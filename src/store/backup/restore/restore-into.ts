@@ -1,9 +1,11 @@
 /** Streams a backup into a running sharded cluster. `sharding/restore/commands.ts` describes the protocol. */
+import { equal } from '../../../kernel/data/equal.ts';
 import { encodeStored } from '../../../kernel/data/stored.ts';
 import { AdminError, quoteKey } from '../../admin/errors.ts';
 import { Shards } from '../../admin/shards.ts';
 import { retryStep, STEP_TIMEOUT_MS, sendStep } from '../../admin/steps.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
+import type { RetentionPolicy } from '../../api/member-status.ts';
 import { shardsService } from '../../api/shards_pb.ts';
 import { type ConnectOptions, connectBackend } from '../../client/connection.ts';
 import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
@@ -32,6 +34,17 @@ export interface Restored {
   readonly leases: number;
   /** Whether authentication is enabled in the source. Null if the source has no users or roles, so the target's stay. */
   readonly isAuthEnabled: boolean | null;
+  /** The target's new retention setting. Absent if it has no setting, or had the same one. */
+  readonly retention?: RetentionPolicy;
+}
+
+/** What the source holds. */
+interface Contents {
+  readonly sample: KeySample;
+  readonly leases: number;
+  readonly users: Users | null;
+  /** `'all'` for a source without a setting, because its programs may rely on its history. */
+  readonly retention: RetentionPolicy;
 }
 
 /** A batch is one step of a group's state machine, and must fit in a request. A larger row gets a batch of its own. */
@@ -50,7 +63,8 @@ export async function restoreInto(
 ): Promise<Restored> {
   const check = { type: 'check', source: source.id } as const;
   const target = await destination.send<RestoreTarget>(check);
-  const { sample, leases, users } = await scan(source, target, options);
+  const { sample, leases, users, retention } = await scan(source, target, options);
+  const newSetting = target.retention && !equal(target.retention, retention) ? { retention } : {};
   const { pending } = target;
   const splitKeys = pending === null ? sample.splitKeys(target.shards, target.splitBytes) : [];
   for (const [index, key] of splitKeys.entries()) {
@@ -64,13 +78,13 @@ export async function restoreInto(
   try {
     await destination.send({ type: 'begin', source: source.id, bounds: splitKeys, ...run });
     await load(source, destination, target, run, (bytes) => options.onProgress('loading', bytes, sample.bytes));
-    await destination.send({ type: 'finish', ...run, users });
+    await destination.send({ type: 'finish', ...run, users, ...newSetting });
   } catch (cause) {
     if (cause instanceof AdminError || !(cause instanceof Error)) throw cause;
     const remedy = 'The cluster refuses reads and writes until you run this command again';
     throw new AdminError(`the restore did not finish: ${cause.message}. ${remedy}`, { cause });
   }
-  return { revision: run.revision, leases, isAuthEnabled: users?.isEnabled ?? null };
+  return { revision: run.revision, leases, isAuthEnabled: users?.isEnabled ?? null, ...newSetting };
 }
 
 /** Reads the whole source before anything changes, so that a malformed or oversized record is found first. */
@@ -78,13 +92,15 @@ async function scan(
   source: RestoreSource,
   target: RestoreTarget,
   { revision, onProgress }: RestoreIntoOptions,
-): Promise<{ readonly sample: KeySample; readonly leases: number; readonly users: Users | null }> {
+): Promise<Contents> {
   const sample = new KeySample();
   let leases = 0;
   let users: Users | null = null;
+  let retention: RetentionPolicy = 'all';
   for await (const record of source.records()) {
     if (record.type === 'lease') leases += 1;
     if (record.type === 'users' && record.users.users.size + record.users.roles.size > 0) users = record.users;
+    if (record.type === 'retention') retention = record.policy;
     if (record.type !== 'key') continue;
     const { kv } = record;
     if (kv.key.length === 0 || kv.modRevision < 1 || kv.modRevision >= revision)
@@ -96,7 +112,7 @@ async function scan(
   }
   const usersBytes = users === null ? 0 : encodeStored(usersRowV6, users).length;
   if (usersBytes > target.requestBytesMax) throw tooLarge('the users and roles', usersBytes, target);
-  return { sample, leases, users };
+  return { sample, leases, users, retention };
 }
 
 function tooLarge(what: string, bytes: number, { requestBytesMax }: RestoreTarget): AdminError {
@@ -126,7 +142,7 @@ async function load(
   };
   onLoaded(0);
   for await (const record of source.records()) {
-    if (record.type === 'users' || record.type === 'retention') continue; // a running store keeps its own retention
+    if (record.type === 'users' || record.type === 'retention') continue;
     const bytes = record.type === 'key' ? sizeOf(record.kv) : 0;
     const records = rows.length + leases.length;
     if (records === BATCH_RECORDS_MAX || (records > 0 && batchBytes + bytes > batchBytesMax)) await flush();

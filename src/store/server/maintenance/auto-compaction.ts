@@ -74,6 +74,7 @@ export class AutoCompaction {
     const delayMs = Math.max(1, Math.min(wantedMs, this.#retention.checkIntervalMs));
     return this.#parts.environment.setTimer(delayMs, () => {
       this.#cancelTimer = this.#scheduleAfterIdle(2 * delayMs);
+      this.#setting.update(); // a restore may have replaced the setting that the leader's option gave
       void this.compactIfDue();
     });
   }

@@ -4,6 +4,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
@@ -207,6 +208,31 @@ test('the backup of a sharded store carries the setting', async (t) => {
   await run('backup', file, '--endpoints', served.address);
   await run('restore', file, '--data', restored);
   assert.equal((await statusOf(restored)).keepHistory, 'all');
+});
+
+test("a restore into a running store replaces its setting, but not its leader's option", async (t) => {
+  const [withSetting, without] = ['with', 'without'].map((name) => join(temporaryDirectory(t), name));
+  const [week, month] = [{ seconds: 604_800 }, { seconds: 2_592_000 }];
+  for (const [file, directory] of [
+    [withSetting, temporaryDirectory(t)],
+    [without, await directoryWithoutRetention(t)],
+  ]) {
+    await using store = await open(directory, { keepHistory: month });
+    await store.put('k', 'v');
+    await store.backup(file);
+  }
+  for (const [file, options, expected] of [
+    [withSetting, {}, month],
+    [without, {}, 'all'],
+    [withSetting, { keepHistory: week }, week],
+    [withSetting, { directory: await directoryWithoutRetention(t) }, null],
+  ]) {
+    await using served = await serveMember(options);
+    await enableSharding([served], ['m']);
+    await run('restore', file, '--into', served.address);
+    assert.deepEqual(served.member.status().keepHistory, expected ?? undefined);
+    await eventually(() => isDeepStrictEqual(served.member.core.machine.retention, expected));
+  }
 });
 
 test('simulated stores have the default as soon as they are open', () =>
