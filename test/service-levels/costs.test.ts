@@ -23,7 +23,7 @@ const PAUSE_MS = 20;
 
 for (const topology of TOPOLOGIES) {
   test(`${topology}: each operation stays within its requests, writes and bytes, heartbeats included`, (t) =>
-    Deployment.run(topology, 1, async (deployment) => {
+    Deployment.run(topology, 2, async (deployment) => {
       const instance = deployment.addInstance();
       for (const [name, { run }] of Object.entries(OPERATIONS)) {
         await run(instance, 0);

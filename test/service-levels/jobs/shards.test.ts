@@ -77,8 +77,9 @@ test("completions that commit one by one do not wait for each other's locks", as
 
 for (const moment of ['before', 'during']) {
   test(`each job of a batch completes once, if a shard that one of them needs fails ${moment} the commit`, () =>
-    Deployment.run('sharded', 1, async (deployment) => {
+    Deployment.run('sharded', 2, async (deployment) => {
       const { group } = deployment.map.shards.find(({ from }) => from === 'h');
+      await deployment.request({ type: 'grow', settings: { movesMax: 0 } }); // or the placer adds replicas again
       await deployment.request({ type: 'move', group, to: ['c'] });
       await deployment.until('the shard has moved', () => deployment.map.groups.get(group).move === null);
       const { store } = deployment.addInstance();
@@ -88,12 +89,15 @@ for (const moment of ['before', 'during']) {
       const completed: string[] = [];
       let started = 0;
       const handler = async (job) => {
+        if (job.value === null) return;
         started += 1;
         await go.promise;
         await job.transact((tx) => tx.put(job.value, ''));
         completed.push(job.value);
       };
       queue.work(handler, { concurrency: keys.length, ttlSeconds: 60, batchCompletions: true });
+      // How long a worker waits for a batch depends on its recent round trips, and its first claim is slow.
+      for (let turn = 0; turn < 3; turn += 1) await queue.add(null).then(() => deployment.sleep(100));
       await queue.addMany(keys.map((value) => ({ value })));
       await deployment.until('the jobs have started', () => started === keys.length);
 
