@@ -158,7 +158,7 @@ export class RestoreRun implements Disposable {
     const history =
       retention === undefined
         ? ''
-        : `History: the store now keeps ${describeRetention(retention)}, like the old one, unless its members have --keep-history\n`;
+        : `The retention setting is now: ${describeRetention(retention)}. To change it, start the members with --keep-history\n`;
     const users =
       isAuthEnabled === null
         ? ''
