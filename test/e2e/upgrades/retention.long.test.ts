@@ -153,6 +153,29 @@ test("a leader's flag becomes the setting of a new cluster, and stays after the 
   for (const node of cluster.nodes) await eventually(async () => (await node.status())?.keepHistory === 'all');
 });
 
+test('the setting reaches a member that joins by snapshot, and outlasts force-new-cluster', async (t) => {
+  const nodes: TestNode[] = [];
+  t.after(() => Promise.all(nodes.map((node) => node.kill())));
+  const parent = temporaryDirectory(t);
+  const at = (name: string): string => join(parent, name);
+  {
+    await using store = await open(at('original'), { keepHistory: 'all' });
+    await store.backup(at('file'));
+  }
+  await run('restore', at('file'), '--data', at('a')); // no log has its first slot
+  const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  for (const [index, name] of ['a', 'b'].entries()) {
+    const flags = ['--peer', addresses[2 + index], ...(index > 0 ? ['--join', addresses[0]] : [])];
+    nodes.push(new TestNode({ name, client: addresses[index], calls: 0 }, at(name), flags));
+    await nodes[index].start();
+  }
+  await eventually(async () => (await nodes[1].status())?.members.filter(({ learner }) => !learner).length === 2);
+  for (const node of nodes) await node.kill();
+  await run('member', 'force-new-cluster', at('b'));
+  await using store = await open(at('b'), { name: 'b' });
+  assert.equal((await store.status()).keepHistory, 'all');
+});
+
 test('0.10 refuses the directory of a new store, and restores its backups without the setting', async (t) => {
   const parent = temporaryDirectory(t);
   const at = (name: string): string => join(parent, name);
