@@ -21,9 +21,9 @@ import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
 import type { PurgeFailure } from '../../api/purge_pb.ts';
 import { isRefused, refuse } from '../../api/refusal.ts';
 import { LEASES } from '../../api/shard.ts';
+import { REPLICA } from '../../machine/process-names.ts';
 import { compact } from '../../machine/requests.ts';
-import { jumpCommands } from '../../sharding/disaster-recovery/commands.ts';
-import { CORE, type StoreMap } from '../../sharding/map.ts';
+import type { StoreMap } from '../../sharding/map.ts';
 import type { Member } from '../api.ts';
 import type { Keyspace, MemberContext } from '../keyspace/keyspace.ts';
 import { logNoop } from './local-replicas.ts';
@@ -89,19 +89,17 @@ export class PurgeCoordinator {
   }
 
   async #compact(): Promise<void> {
-    const { core, member, keyspace } = this.#parts;
+    const { node, core, member, keyspace } = this.#parts;
     const next = this.#revision + 1;
     await this.#withLeader(async () => {
-      const { state, isSharded, corruptAlarms } = core.machine;
+      const { state, isSharded } = core.machine;
       if (state.restore !== undefined || state.recovery !== undefined)
         throw this.#failOwn('a restore or a disaster recovery has not finished');
       if (keyspace.stats().revision >= next) return;
-      if (!isSharded && state.map.version > 0) throw notExecuted('the store is becoming sharded');
       // Neither writes a key, so watches see nothing, and a full store accepts them.
-      if (isSharded) await logNoop(member, LEASES.group);
-      else
-        for (const command of jumpCommands(next, corruptAlarms))
-          await member.run({ type: 'order', group: CORE, command });
+      if (isSharded) return logNoop(member, LEASES.group);
+      node.deliver(REPLICA, { type: 'skipRevision', revision: next });
+      throw notExecuted('the leader has not advanced the revision');
     });
     const response = await this.#withLeader(() => member.call(compact(next)));
     if (isRefused(response) && response.code !== 'compacted')
