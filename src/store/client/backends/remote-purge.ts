@@ -1,3 +1,4 @@
+import { notExecuted } from '../../api/calls/errors.ts';
 import type { Method } from '../../api/codec.ts';
 import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
 import { purgeService } from '../../api/purge_pb.ts';
@@ -24,8 +25,13 @@ export async function purgeRemotely(
   signal: AbortSignal | undefined,
 ): Promise<PurgeOutcome> {
   const request = { id: `${remote.clock.random()} ${remote.clock.now()}`, revision: target === 'all' ? 0 : target };
+  const start = () =>
+    remote.request(purgeService.start, request, false, signal).catch((error) => {
+      // A member without a leader refuses it, as it does a change of the membership.
+      throw error instanceof Error && 'code' in error && error.code === 'refused' ? notExecuted(error.message) : error;
+    });
   try {
-    await remote.request(purgeService.start, request, false, signal);
+    await start();
   } catch (error) {
     if (error instanceof RefusedError && error.code === 'malformedRequest')
       return describeMissingMethod(remote, signal);
@@ -37,7 +43,7 @@ export async function purgeRemotely(
       signal?.throwIfAborted();
       const { state, ...outcome } = await remote.request(purgeService.poll, request, true, signal);
       if (state === 'ended') return { type: 'purge', ...outcome };
-      if (state === 'unknown') await remote.request(purgeService.start, request, false, signal);
+      if (state === 'unknown') await start();
     }
   } catch (error) {
     throw isUnavailableOrUnknown(error) ? new UnknownOutcomeError(`the purge has begun, but ${error.why}`) : error;
