@@ -11,6 +11,7 @@ import { scrape } from '../../../src/store/server/monitoring/scrape.fixture.ts';
 import { MAIN } from '../../support/paths.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { skipUnless } from '../../support/tools.ts';
+import { findSecrets, secret } from '../purge/secrets.ts';
 import { smallDisk } from './small-disk.ts';
 
 const MiB = 2 ** 20;
@@ -212,3 +213,38 @@ for (const leftMiB of [0.5, 6]) {
     assert.deepEqual((await store.get('old/3'))?.value, VALUE);
   });
 }
+
+test('a purge names the member whose copy does not fit, and succeeds once there is space', options, async (t) => {
+  const { cluster, disks, coterie } = await startCluster(t, 3);
+  await using store = connect(cluster.endpoints, { timeoutMs: 60_000 });
+  await writeAgain(KEYS, (count) => putLarge(store, count));
+  await store.put(secret(1), secret(2));
+  await store.delete(secret(1));
+  await coterie('purge', '--all');
+  await store.put(secret(3), secret(4));
+  await store.delete(secret(3));
+  addBallast(disks[1], 40);
+  const leastMiB = watchDisks(t, [disks[1]]);
+  const { code, stderr } = await runRecorded(['purge', '--all', '--endpoints', cluster.endpoints.join()]);
+  assert.equal(code, 1);
+  assert.match(stderr, /could not clean member b \(.* needs 1\d\.\d MB beside a reserve of 33.6 MB[^)]*\)\./);
+  assert.ok(leastMiB() > 32);
+  for (const disk of [disks[0], disks[2]]) assert.deepEqual(findSecrets(disk), {});
+  rmSync(join(disks[1], 'ballast'));
+  await coterie('purge', '--all');
+  assert.deepEqual(findSecrets(disks[1]), {});
+  assert.equal(await store.count({ prefix: '' }), KEYS);
+});
+
+test('a purge works on a disk that refuses writes, if little data remains', options, async (t) => {
+  const disk = await emptyDisk(t);
+  await using store = await open(join(disk, 'a'), { timeoutMs: 60_000 });
+  await writeAgain(10, (count) => putLarge(store, count));
+  await store.put(secret(1), secret(2));
+  await store.purge('all');
+  addBallast(disk, 6);
+  await store.delete(secret(1));
+  await store.purge('all');
+  assert.deepEqual(findSecrets(disk), {});
+  assert.equal(await store.count({ prefix: '' }), 10);
+});

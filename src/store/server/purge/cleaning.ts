@@ -107,7 +107,8 @@ export class Cleaning {
     const group = groupOf(replica);
     if (chosen < slot) this.#local.wake(group);
     else this.#parts.node.deliver(replicaName(group), { type: 'settle' });
-    const activity = chosen < slot ? 'waiting for its leader' : 'flushing';
+    const usual = chosen < slot ? 'waiting for its leader' : 'flushing';
+    const activity = replica.isLowOnSpace ? 'waiting for disk space' : usual;
     return pending(`${describeGroup(group)} was ${activity}`, Math.min(chosen, slot));
   }
 
