@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../../src/exports/coterie.ts';
-import { calm } from '../../../src/store/client/calm.fixture.ts';
+import { calm, calmCluster } from '../../../src/store/client/calm.fixture.ts';
 import { MODES } from '../../../src/store/embedded/directory.fixture.ts';
 import { enableSharding, serveMember } from '../../../src/store/server/served.fixture.ts';
 import { CALM, simulateTwice, temporaryProject, texts } from '../../../src/store/simulated/programs.fixture.ts';
@@ -142,12 +142,14 @@ test('a purge works under fake timers', async (t) => {
   t.mock.timers.reset();
 });
 
-test('a simulated store discards its history', () =>
-  calm(async ({ store }) => {
-    const { revision } = await store.put('key', '1');
-    assert.deepEqual(await store.purge('all'), { revision, boundaries: [] });
-    await assert.rejects(store.get('key', { revision }), { code: 'compacted' });
-  }));
+for (const [name, simulate] of Object.entries({ store: calm, cluster: calmCluster })) {
+  test(`a simulated ${name} discards its history`, () =>
+    simulate(async ({ store }) => {
+      const { revision } = await store.put('key', '1');
+      assert.deepEqual(await store.purge('all'), { revision, boundaries: [] });
+      await assert.rejects(store.get('key', { revision }), { code: 'compacted' });
+    }));
+}
 
 test('a simulated program can purge its embedded store', async () => {
   const path = file(`import { open } from 'coterie';

@@ -1,17 +1,19 @@
 /** A purge that cannot clean a member fails and names it, and a rerun succeeds once the cause is gone. */
 import assert from 'node:assert/strict';
-import { mkdirSync, rmdirSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, rmdirSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../../src/exports/coterie.ts';
+import { afterPrefix } from '../../../src/kernel/storage/storage.ts';
+import { INDEX } from '../../../src/store/machine/mvcc/index-nodes.ts';
 import { put } from '../../../src/store/machine/requests.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../../../src/store/server/served.fixture.ts';
 import type { ServerOptions } from '../../../src/store/server/start.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/until.ts';
-import { findSecrets, PATIENT, secret } from './secrets.ts';
+import { assertRestIsKept, deleteSecrets, findSecrets, PATIENT, secret, writeSecrets } from './secrets.ts';
 
 /** Starts members in this process, and deletes a secret. The client reaches only the first member. */
 async function start(t: TestContext, names: readonly string[], options: Partial<ServerOptions> = {}) {
@@ -142,4 +144,29 @@ test('a purge erases a vote that only a deposed leader has', async (t) => {
   await store.delete({ all: true });
   await store.purge('all');
   assert.deepEqual(findSecrets(parent), {});
+});
+
+test('a purge repairs a damaged key index', async (t) => {
+  const { served, parent, store } = await start(t, ['a']);
+  await writeSecrets(store);
+  await deleteSecrets(store);
+  await store.purge('all');
+  const { versions } = served[0].member.core.machine;
+  const nodes = Array.from(versions.storage.entries(INDEX, afterPrefix(INDEX)), ([, row]) => Buffer.from(row));
+  const leaf = nodes[nodes.length >> 1];
+  const { dataFile } = served[0].member.node.eraser;
+  const file = openSync(dataFile, 'r+');
+  writeSync(file, Buffer.of(leaf[0] ^ 1), 0, 1, readFileSync(file).indexOf(leaf));
+  closeSync(file);
+  versions.trim();
+  await store.purge('all');
+  await assertRestIsKept(store);
+  assert.deepEqual(findSecrets(parent), {});
+});
+
+test('a purge of a store without a leader is not executed', async (t) => {
+  const { served, store } = await start(t, ['a', 'b']);
+  await served.pop()[Symbol.asyncDispose]();
+  await eventually(() => served[0].member.core.election.leader === null);
+  await assert.rejects(store.purge('all'), { name: 'UnavailableError', code: 'unavailable', message: /no leader/ });
 });
