@@ -3,9 +3,10 @@
 import { count, list, text, union } from '../../../kernel/data/schema.ts';
 import { isPeerMessage } from '../../../replication/schema.ts';
 import { REPLICA } from '../../machine/process-names.ts';
+import type { SkipRevision } from '../core/skip-revision.ts';
 import { preferenceMessageV10 } from '../leader-preference/messages.ts';
 import { isReplica, ROUTER } from '../map.ts';
-import type { Coordinating, SkipRevision } from '../messages.ts';
+import type { Coordinating } from '../messages.ts';
 
 const coordinatingV7 = union<Coordinating>({ coordinating: { attemptIds: ['attemptIds', list(text)] } });
 const skipRevisionV12 = union<SkipRevision>({ skipRevision: { revision: ['revision', count] } });
