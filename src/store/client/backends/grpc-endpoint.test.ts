@@ -5,6 +5,7 @@ import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createLocalServer } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { Client, credentials } from '@grpc/grpc-js';
 import { NameServer } from '../../../../test/support/name-server.ts';
 import { freePorts, listen } from '../../../../test/support/ports.ts';
@@ -136,6 +137,21 @@ test('a connection carries at most 1,000 watches, and 100 without the native pro
     assert.equal(sessions.size, 3);
     for (const stop of stops.reverse()) stop.abort();
     await eventually(() => sessions.size === 1, 'the spare connections to close');
+  }
+});
+
+test('the watches of a lost connection end over several turns of the event loop', async (t) => {
+  const { address, sessions } = await serve(t);
+  const endpoint = await connectEndpoint(t, address, { isLeaderlessAt: () => false });
+  const watches = Array.from({ length: 900 }, () => endpoint.watch(WATCH, new AbortController().signal, ''));
+  await Promise.all(watches.map((watch) => watch.next()));
+  let ended = 0;
+  for (const watch of watches) void Promise.allSettled([watch.next()]).then(() => (ended += 1));
+  for (const session of sessions) session.destroy();
+  while (ended < watches.length) {
+    const before = ended;
+    await setImmediate();
+    assert.ok(ended - before <= 250, `${ended - before} watches ended in one turn`);
   }
 });
 

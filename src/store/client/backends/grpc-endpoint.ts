@@ -19,6 +19,7 @@ import { grpc, LOOKUP_OPTION, type Lookup, loadGrpc, SCHEME } from './grpc-libra
 import { GrpcRedialer } from './grpc-redialer.ts';
 import { describeProxyFailure, type HttpProxy, openTunnel, proxyFor } from './proxy.ts';
 import { PING_INTERVAL_MS } from './silence-detector.ts';
+import { pacedStreamEnds } from './stream-ends.ts';
 
 /** Size of a TLS alert record. A TLS server sends no more than this to a client that connects without TLS. */
 const ALERT_BYTES = 7;
@@ -65,6 +66,7 @@ export class GrpcEndpoint implements Endpoint {
   #proxyProblem: string = PROXY_UNREACHABLE;
   readonly #client: ClientState | undefined;
   readonly #redialer: GrpcRedialer<GrpcChannel> | undefined;
+  readonly #streamInterceptor = pacedStreamEnds();
   /** The channels for new calls, of which the first with room is used. Empty before the first use. */
   #channels: GrpcChannel[] = [];
   /** The retired channels that still have open calls. */
@@ -186,6 +188,7 @@ export class GrpcEndpoint implements Endpoint {
   #createChannel(): GrpcChannel {
     this.#redialer?.onDial();
     return new GrpcChannel({
+      streamInterceptor: this.#streamInterceptor,
       createClient: (channel) => this.#createClient(channel),
       onSuspect: (channel) => this.#onSuspect(channel),
       // After a lost connection, grpc-js would dial the address that it has looked up before, which another cluster may
