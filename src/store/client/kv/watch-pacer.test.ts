@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { BackedStore } from '../../facade/backed-store.ts';
+import { LONG_TIMEOUT, serveMember } from '../../server/served.fixture.ts';
+import { connectNatively } from '../connection.ts';
 import { WatchPacer } from './watch-pacer.ts';
 
 test('a watch waits until another has a response or has stalled, or until it is aborted', async () => {
@@ -28,4 +31,21 @@ test('a watch waits until another has a response or has stalled, or until it is 
   onTimer();
   await setImmediate();
   assert.deepEqual(outcomes, ['aborted', 251, 252, 253]);
+});
+
+test('watches whose callers pause within the initial keys do not hold up other watches', async () => {
+  await using served = await serveMember();
+  const backend = connectNatively(served.address, LONG_TIMEOUT);
+  const { clock } = backend;
+  const withoutStall = { ...clock, after: (delayMs, call) => clock.after(delayMs === 1_000 ? 2 ** 30 : delayMs, call) };
+  Object.defineProperty(backend, 'clock', { value: Object.setPrototypeOf(withoutStall, clock) });
+  await using store = new BackedStore(backend);
+  await store.put('k', 'initial');
+  const watches = Array.from({ length: 300 }, () => store.watch('k', { initial: true })[Symbol.asyncIterator]());
+  const values = [];
+  const readAll = () => watches.map(async (watch) => values.push((await watch.next()).value.kv.valueText));
+  await Promise.all(readAll());
+  await store.put('k', 'changed');
+  await Promise.all(readAll());
+  assert.equal(values.lastIndexOf('initial'), 299);
 });

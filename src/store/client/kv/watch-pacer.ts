@@ -24,7 +24,7 @@ export class WatchPacer {
 
   /** Returns null if the watch may open at once. Otherwise resolves at its turn, or rejects when the signal aborts. */
   enter(watch: object, signal: AbortSignal): Promise<void> | null {
-    if (this.#opening.size < OPENING_MAX) {
+    if (this.#opening.size < OPENING_MAX || this.#opening.has(watch)) {
       this.#opening.add(watch);
       return null;
     }
@@ -34,7 +34,7 @@ export class WatchPacer {
     return untilAborted(promise, signal);
   }
 
-  /** Must be called at a watch's first response, and when it ends. */
+  /** Must be called at a watch's first response or key, and when it ends. */
   leave(watch: object): void {
     if (this.#opening.delete(watch) || this.#waiting.delete(watch)) this.#admit();
   }

@@ -50,7 +50,7 @@ export function watchChanges(
   signal: AbortSignal,
   pacer: WatchPacer | null,
 ): AsyncGenerator<WatchItem, void> {
-  return backgroundIterator(new ChangeStream(store, backend, watched, start, signal).changes(pacer));
+  return backgroundIterator(new ChangeStream(store, backend, watched, start, signal, pacer).changes());
 }
 
 class ChangeStream {
@@ -64,14 +64,23 @@ class ChangeStream {
   /** Null if the watch yields only changes. */
   readonly #progress: ProgressSchedule | null = null;
   readonly #start: WatchStart | null;
+  readonly #pacer: WatchPacer | null;
   #backoffMs = BACKOFF_MS_MIN;
 
-  constructor(store: KeyValueStore, backend: Backend, spec: WatchSpec, start: WatchStart | null, signal: AbortSignal) {
+  constructor(
+    store: KeyValueStore,
+    backend: Backend,
+    spec: WatchSpec,
+    start: WatchStart | null,
+    signal: AbortSignal,
+    pacer: WatchPacer | null,
+  ) {
     this.#store = store;
     this.#backend = backend;
     this.#spec = spec;
     this.#start = start;
     this.#signal = signal;
+    this.#pacer = pacer;
     this.#position = new WatchPosition(spec.start);
     this.#known =
       spec.start.phase === 'initial' && !spec.isResumed ? new KnownKeys(spec.previous === 'required') : null;
@@ -82,8 +91,9 @@ class ChangeStream {
     this.#progress = progress;
   }
 
-  async *changes(pacer: WatchPacer | null): AsyncGenerator<WatchItem, void> {
+  async *changes(): AsyncGenerator<WatchItem, void> {
     const position = this.#position;
+    const pacer = this.#pacer;
     while (!this.#signal.aborted) {
       try {
         const turn = pacer?.enter(this, this.#signal);
@@ -91,6 +101,8 @@ class ChangeStream {
         await this.#locate();
         if (position.checkpoint.phase === 'initial') yield* this.#readKeys();
         if (position.checkpoint.phase === 'reread') yield* this.#rereadKeys();
+        const streamTurn = pacer?.enter(this, this.#signal);
+        if (streamTurn) await streamTurn;
         for await (const response of this.#openStream()) {
           pacer?.leave(this);
           for (const change of this.#changesIn(response)) yield change;
@@ -198,6 +210,8 @@ class ChangeStream {
   }
 
   #toChange(key: Uint8Array, fields: ChangeFields): WithCursor<Change> {
+    // The caller may take any time over the keys that are read before the stream opens.
+    if (this.#position.checkpoint.phase !== 'events') this.#pacer?.leave(this);
     this.#known?.record(toByteString(key), fields.kv);
     // A reread that has begun must be able to start again.
     if (this.#known?.isTooLarge && this.#position.checkpoint.phase !== 'reread') this.#known = null;
