@@ -33,10 +33,11 @@ export interface WaitQueueStore {
   /** Commits a transaction whose branches have at most one operation each. */
   commit(txn: TxnRequest): Promise<WaitQueueResult>;
   /**
-   * Resolves at the first change to any of the ranges at or after `revision`. It may also resolve without a change, for example
+   * Resolves at the first change to `keys` at or after `revision`. It may also resolve without a change, for example
    * after a compaction.
+   * @param only  if given, changes to other keys need not end the wait
    */
-  changed(ranges: readonly KeyRange[], revision: number): Promise<void>;
+  changed(keys: KeyRange, revision: number, only?: readonly Uint8Array[]): Promise<void>;
 }
 
 /** The result of a transaction. If the branch that ran was a range read, `found` holds the keys that it returned. */
@@ -50,8 +51,6 @@ export interface WaitQueueResult {
 
 const AFTER_SLASH = Uint8Array.of(SLASH + 1);
 const NO_END = new Uint8Array();
-/** With more permits than this, a waiter watches the whole queue, because each key takes a watch of its own. */
-const WATCHED_KEYS_MAX = 8;
 
 /**
  * Returns the range of all keys with the prefix `NAME/`. It holds the waiters' keys, and any unrelated keys that users
@@ -123,11 +122,13 @@ export async function waitToAcquire(
       ahead = (await scanWaiters(store, queue, keysOnly)).filter(isAhead).reverse();
       if (!(await store.commit(TxnRequest.of({ compares: [entryExists(entry)] }))).succeeded) return 'gone';
     }
-    if (ahead.length < permits) return revision;
+    const nearest = ahead.slice(0, permits).map(({ key }) => key);
+    const [next] = nearest;
+    if (next === undefined || nearest.length < permits) return revision;
     if (ifAvailable) return 'taken';
-    // No permit is free while the nearest `permits` waiters ahead remain, so watch only their keys.
-    const nearest = ahead.slice(0, permits).map(({ key }) => ({ key, end: NO_END }));
-    await store.changed(permits <= WATCHED_KEYS_MAX ? nearest : [queue], revision + 1);
+    // No permit is free while the nearest `permits` waiters ahead remain, so wait only for their keys.
+    if (permits === 1) await store.changed({ key: next, end: NO_END }, revision + 1);
+    else await store.changed(queue, revision + 1, nearest);
   }
 }
 
@@ -166,7 +167,7 @@ export async function* observeFirstWaiter(
     const current = first?.modRevision ?? 0;
     if (current !== reported) yield { revision, first };
     reported = current;
-    await store.changed([first === null ? queue : { key: first.key, end: NO_END }], revision + 1);
+    await store.changed(first === null ? queue : { key: first.key, end: NO_END }, revision + 1);
   }
 }
 

@@ -60,6 +60,8 @@ for (const shards of [null, ['m'], 2])
 for (const [permits, clients] of [
   [2, 100],
   [10, 1],
+  [10, 5],
+  [10, 100],
 ])
   test(`a release wakes few of the waiters of a semaphore with ${permits} permits and ${clients} clients`, async (t) => {
     await using served = await serveMember();
@@ -74,7 +76,7 @@ for (const [permits, clients] of [
     }
     for (const turn of turns) await (await turn).release();
     const perWaiter = commits.reduce((sum, mock) => sum + mock.callCount(), 0) / turns.length;
-    assert.ok(perWaiter <= 3 + 2 * permits, `each waiter sent ${perWaiter} requests`);
+    assert.ok(perWaiter <= 6, `each waiter sent ${perWaiter} requests`);
   });
 
 test('a waiter behind other waiters of its client can give up, and moves up when they do', async () => {
@@ -94,4 +96,21 @@ test('a waiter behind other waiters of its client can give up, and moves up when
   }
   await held.release();
   assert.ok((await turns[3]).token > held.token);
+});
+
+test("a client's waiters for a semaphore share one watch, and all get a permit after a burst of releases", async (t) => {
+  await using served = await serveMember();
+  await using holder = connect(served.address, LONG_TIMEOUT);
+  await using store = connect(served.address, LONG_TIMEOUT);
+  const held = await Promise.all(Array.from({ length: 30 }, () => holder.semaphore('s', 30).acquire(TTL)));
+  const [watch, commit] = ['watch', 'commit'].map((name) => t.mock.method(store, name).mock);
+  const turns = [];
+  for (let n = 1; n <= 30; n += 1) {
+    turns.push(store.semaphore('s', 30).acquire(TTL));
+    await eventually(() => commit.callCount() === 2 * n);
+    await commit.calls.at(-1).result;
+  }
+  assert.equal(watch.callCount(), 1);
+  await Promise.all(held.map((permit) => permit.release()));
+  await Promise.all(turns);
 });

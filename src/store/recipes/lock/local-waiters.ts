@@ -1,48 +1,52 @@
 /**
- * Keeps most of one client's waiters for a semaphore away from the store. A waiter cannot get a permit while `permits`
- * others wait ahead of it. So it neither reads nor watches the queue until then, and a release does not wake it.
+ * Lets one client's waiters for a semaphore share a watch. Permits go out in order, so a waiter cannot get one while an
+ * earlier waiter cannot. Only the first therefore watches the queue, and the others sleep until an earlier one leaves.
  */
 import { toByteString } from '../../api/byte-string.ts';
-import { onAbort } from '../../api/calls/abort.ts';
+import { untilAborted } from '../../api/calls/until-aborted.ts';
 
-interface Waiter {
-  readonly createRevision: number;
-  readonly wake: () => void;
-}
+/** More than one, so that the number of waiters that read at once grows while many permits are free. */
+const WOKEN_BY_EACH = 2;
 
 /** For each store or namespace, the waiters of each semaphore, sorted by create revision. */
-const waitersByStore = new WeakMap<object, Map<string, Waiter[]>>();
+const waitersByStore = new WeakMap<object, Map<string, LocalWaiter[]>>();
 
-/** Calls `wait` once fewer than `permits` of this client's waiters are ahead, or when the signal aborts. */
-export async function behindLocalWaiters<T>(
-  store: object,
-  {
-    name,
-    permits,
-    createRevision,
-  }: { readonly name: Uint8Array; readonly permits: number; readonly createRevision: number },
-  signal: AbortSignal,
-  wait: () => Promise<T>,
-): Promise<T> {
-  const semaphores = waitersByStore.get(store) ?? new Map<string, Waiter[]>();
-  waitersByStore.set(store, semaphores);
-  const id = `${permits}/${toByteString(name)}`;
-  const waiters = semaphores.get(id) ?? [];
-  semaphores.set(id, waiters);
+export class LocalWaiter {
+  readonly #semaphores: Map<string, LocalWaiter[]>;
+  readonly #id: string;
+  readonly #waiters: LocalWaiter[];
+  readonly #createRevision: number;
+  /** Null unless it sleeps. */
+  #wake: (() => void) | null = null;
 
-  const { promise, resolve: wake } = Promise.withResolvers<void>();
-  const waiter = { createRevision, wake };
-  const position = waiters.findLastIndex((other) => other.createRevision < createRevision) + 1;
-  waiters.splice(position, 0, waiter);
-  if (position < permits || signal.aborted) wake();
-  const stopListening = onAbort(signal, wake);
-  try {
-    await promise;
-    return await wait();
-  } finally {
-    stopListening();
-    waiters.splice(waiters.indexOf(waiter), 1);
-    waiters[permits - 1]?.wake();
-    if (waiters.length === 0) semaphores.delete(id);
+  constructor(store: object, name: Uint8Array, permits: number, createRevision: number) {
+    this.#semaphores = waitersByStore.get(store) ?? new Map();
+    waitersByStore.set(store, this.#semaphores);
+    this.#id = `${permits}/${toByteString(name)}`;
+    this.#waiters = this.#semaphores.get(this.#id) ?? [];
+    this.#semaphores.set(this.#id, this.#waiters);
+    this.#createRevision = createRevision;
+    const position = this.#waiters.findLastIndex((other) => other.#createRevision < createRevision) + 1;
+    this.#waiters.splice(position, 0, this);
+  }
+
+  /** Returns null for the first waiter, which must watch. Otherwise resolves when a permit may be free. */
+  sleep(signal: AbortSignal): Promise<void> | null {
+    if (this.#waiters[0] === this) return null;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#wake = resolve;
+    return untilAborted(promise, signal);
+  }
+
+  /** Must be called when the waiter has its permit, or has given up. */
+  leave(): void {
+    const waiters = this.#waiters;
+    waiters.splice(waiters.indexOf(this), 1);
+    if (waiters.length === 0) this.#semaphores.delete(this.#id);
+    const sleeping = waiters.values().filter((other) => other.#wake !== null);
+    for (const other of sleeping.take(WOKEN_BY_EACH)) {
+      other.#wake?.();
+      other.#wake = null;
+    }
   }
 }

@@ -1,4 +1,5 @@
 import type { OptionTypes } from '../../../kernel/options.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import {
   enqueue,
   entryExists,
@@ -9,7 +10,6 @@ import {
   waitToAcquire,
 } from '../../api/calls/wait-queue.ts';
 import type { Compare } from '../../api/kv_pb.ts';
-import type { KeyRange } from '../../api/span.ts';
 import { type Bytes, toBytes, toKey } from '../../client/kv/bytes.ts';
 import { rejectForCaller } from '../../client/kv/caller-stack.ts';
 import { LeaseLostError, RefusedError } from '../../client/kv/errors.ts';
@@ -21,11 +21,12 @@ import { op } from '../../client/kv/operations.ts';
 import type { CallOptions } from '../../client/kv/options/call-options.ts';
 import { asOutageOf, isOutageOf } from '../../client/kv/outage-errors.ts';
 import { keysRead, type TxnResult } from '../../client/kv/results.ts';
+import type { Selection } from '../../client/kv/selection.ts';
 import { inBackground } from '../../client/kv/traces.ts';
 import { asRecipe } from '../../client/kv/transact/bodies.ts';
 import { retryTransient } from '../retry.ts';
 import { candidateKey, encodeHolder } from './holder.ts';
-import { behindLocalWaiters } from './local-waiters.ts';
+import { LocalWaiter } from './local-waiters.ts';
 
 /**
  * A lock, semaphore permit, leadership term or job that this client holds. It is lost if its lease expires, because the
@@ -96,6 +97,8 @@ const TTL_SECONDS = 10;
 const CHECK_INTERVAL_MS = 1_000;
 /** How long an election waits for the write that records its process. */
 const RECORD_MS_MAX = 250;
+/** A waiter opens a watch for each of at most this many keys. For more, it filters the changes of the whole queue. */
+const WATCHED_KEYS_MAX = 8;
 
 /**
  * Acquires a lock, permit or leadership: grants a lease, joins the wait queue, and waits to reach the front. The lease
@@ -120,9 +123,10 @@ async function enqueueAndWait(store: KeyValueStore, request: AcquireRequest): Pr
       enqueue(queue, bytes, lease.id, valueBytes),
       value !== undefined && recordCandidate(store, lease, holder),
     ]);
-    const wait = () => waitToAcquire(queue, bytes, entry, { permits, ifAvailable });
-    const waiter = { name: bytes, permits, createRevision: entry.createRevision };
-    const outcome = await (permits === 1 || ifAvailable ? wait() : behindLocalWaiters(store, waiter, ended, wait));
+    const local = permits === 1 || ifAvailable ? null : new LocalWaiter(store, bytes, permits, entry.createRevision);
+    const changed: WaitQueueStore['changed'] = (...args) => local?.sleep(ended) ?? queue.changed(...args);
+    const waiting = waitToAcquire({ ...queue, changed }, bytes, entry, { permits, ifAvailable });
+    const outcome = await waiting.finally(() => local?.leave());
     if (outcome === 'gone')
       throw new LeaseLostError(
         lease.id,
@@ -162,19 +166,29 @@ export async function* observeLeaders(
 function waitQueueStore(store: KeyValueStore, signal: AbortSignal | undefined): WaitQueueStore {
   const commit: WaitQueueStore['commit'] = (txn) =>
     retryTransient(store.clock, signal, async () => toWaitQueueResult(await store.commit(txn, { signal })));
-  const rangeChanged = async ({ key, end }: KeyRange, revision: number, signal: AbortSignal): Promise<void> => {
-    try {
-      for await (const _ of store.watch(end.length === 0 ? key : { from: key, to: end }, { revision, signal })) return;
-    } catch (error) {
-      if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
-    }
-  };
-  const changed: WaitQueueStore['changed'] = async (ranges, revision) => {
+  const changed: WaitQueueStore['changed'] = async ({ key, end }, revision, only) => {
+    if (only === undefined || only.length > WATCHED_KEYS_MAX)
+      return firstChange(store, end.length === 0 ? key : { from: key, to: end }, { revision, signal }, only);
     const settled = new AbortController();
-    const ended = signal === undefined ? settled.signal : AbortSignal.any([signal, settled.signal]);
-    await Promise.race(ranges.map((range) => rangeChanged(range, revision, ended))).finally(() => settled.abort());
+    const options = { revision, signal: AbortSignal.any([settled.signal, ...(signal ? [signal] : [])]) };
+    await Promise.race(only.map((each) => firstChange(store, each, options))).finally(() => settled.abort());
   };
   return { commit, changed };
+}
+
+/** Resolves at the first change, or at a compaction. With `only`, it ignores the changes to other keys. */
+async function firstChange(
+  store: KeyValueStore,
+  keys: Uint8Array | Selection,
+  options: CallOptions & { readonly revision: number },
+  only?: readonly Uint8Array[],
+): Promise<void> {
+  const wanted = only && new Set(only.map((key) => toByteString(key)));
+  try {
+    for await (const { key } of store.watch(keys, options)) if (wanted?.has(toByteString(key)) ?? true) return;
+  } catch (error) {
+    if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+  }
 }
 
 function toWaitQueueResult({ revision, succeeded, results: [first] }: TxnResult): WaitQueueResult {

@@ -8,7 +8,6 @@
  * position. If the caller cancels, its key is deleted. If the caller crashes, the key expires with its lease.
  */
 
-import { assert } from '../../../kernel/assert.ts';
 import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import {
   enqueue,
@@ -148,8 +147,7 @@ export function queueStore(member: Member, { signal, principal, client }: CallCo
       const { kvs: found, more } = first?.type === 'range' ? first : { kvs: [], more: false };
       return { revision, succeeded, found, more };
     },
-    changed: async ([keys, other], startRevision) => {
-      assert(keys !== undefined && other === undefined, 'a lock or an election watches exactly one range');
+    changed: async (keys, startRevision) => {
       for await (const part of watchParts(member.watches, WatchCreate.of({ ...keys, startRevision }), signal)) {
         if (part.type === 'compacted' || part.events.length > 0) return;
       }
