@@ -62,7 +62,7 @@ test('beyond the limit, a watch, a lock and a worker report tooManyWatches until
   for (const watch of watches) void watch.next().catch(() => {}); // it ends with the store
   await setTimeout(0);
 
-  const refusal = { code: 'tooManyWatches', message: /limit of 100,000 watches/ };
+  const refusal = { code: 'tooManyWatches', message: /limit of 50,000 watches/ };
   await assert.rejects(Array.fromAsync(store.watch('k')), refusal);
   await assert.rejects(store.lock('busy'), refusal);
   const codes = [];
