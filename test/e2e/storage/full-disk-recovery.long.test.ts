@@ -19,6 +19,7 @@ const DISK_MIB = 128;
 const VALUE = new Uint8Array(100_000).fill(7);
 /** The current values take 15 MB, so a copy of them does not fit beside the reserve. */
 const KEYS = 150;
+const SMALL_KEYS = 60_000;
 
 const probe = await smallDisk(1);
 if (probe !== null) unmount(probe);
@@ -97,6 +98,13 @@ function putLarge(store: Store, count: number): Promise<unknown> {
   return store.put(key < KEYS / 10 ? `old/${key}` : `data/${key % 10}/${key}`, VALUE);
 }
 
+/** Writes 100 small values. Each pass over the keys has another order. */
+function putScattered(store: Store, count: number): Promise<unknown> {
+  const step = [1, 7_919, 104_729, 15_485_863][Math.floor((100 * count) / SMALL_KEYS) % 4];
+  const numbers = Array.from({ length: 100 }, (_, at) => ((100 * count + at) * step) % SMALL_KEYS);
+  return store.commit({ success: numbers.map((number) => op.put(`key/${number}`, VALUE.subarray(0, 200))) });
+}
+
 /** Writes until the refusal lasts. A fast load is refused early, for the space that its next flush needs. */
 async function fill(write: (count: number) => Promise<unknown>): Promise<void> {
   for (let count = 0, refusals = 0; refusals < 8;) {
@@ -157,19 +165,34 @@ test(
   async (t) => {
     const disk = await emptyDisk(t);
     await using store = await open(join(disk, 'a'), { timeoutMs: 60_000 });
-    const keys = 60_000;
-    const putSmall = (count: number) => {
-      // Each pass over the keys has another order.
-      const step = [1, 7_919, 104_729, 15_485_863][Math.floor((100 * count) / keys) % 4];
-      const numbers = Array.from({ length: 100 }, (_, at) => ((100 * count + at) * step) % keys);
-      return store.commit({ success: numbers.map((number) => op.put(`key/${number}`, VALUE.subarray(0, 200))) });
-    };
+    const putSmall = (count: number) => putScattered(store, count);
     await fill(putSmall);
     const leastMiB = watchDisks(t, [disk]);
     await store.compact((await store.status()).revision);
     await writeAgain(100, putSmall);
     assert.ok(leastMiB() > 8);
-    assert.equal(await store.count({ prefix: 'key/' }), keys);
+    assert.equal(await store.count({ prefix: 'key/' }), SMALL_KEYS);
+  },
+);
+
+test(
+  'a backup of a full disk succeeds, but fails before a compaction takes the space of the log',
+  options,
+  async (t) => {
+    const { cluster, disks, coterie } = await startCluster(t, 1);
+    await using store = connect(cluster.endpoints, { timeoutMs: 60_000 });
+    await fill((count) => putScattered(store, count));
+    const leastMiB = watchDisks(t, disks);
+    const startBackup = () => fetch(`http://${cluster.endpoints[0]}/v3/maintenance/snapshot`, { method: 'POST' });
+    const endOf = async (backup: Response) => (await backup.text()).slice(-400);
+    const beforeCompaction = await startBackup();
+    for (let key = 0; key < 10; key += 1) await sleep(150, await store.delete(`key/${key}`));
+    assert.doesNotMatch(await endOf(beforeCompaction), /"error"/);
+    const duringCompaction = await startBackup();
+    await coterie('compact', '--all');
+    await writeAgain(100, (count) => putScattered(store, count));
+    assert.ok(leastMiB() > 16, 'the log keeps its half of the reserve');
+    assert.match(await endOf(duringCompaction), /released, because it made the data file grow .* Start a new backup/);
   },
 );
 

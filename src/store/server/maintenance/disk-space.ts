@@ -8,6 +8,7 @@ import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { DiskStatus } from '../../api/member-status.ts';
 import { RetentionFile } from './retention-file.ts';
+import { SnapshotGrowth } from './snapshot-growth.ts';
 import { budgetSpace } from './space-budget.ts';
 
 const POLL_MS_MAX = 100;
@@ -33,8 +34,10 @@ export interface DiskSpaceOptions {
   readonly isSweeping: () => boolean;
   /** Called after every poll of the disk, with the message that tells the member's replicas about the free space. */
   readonly onSpace: (space: Room) => void;
-  /** Called after every poll while `isFreeing`. Only a flush frees the log, and the pages of compacted history. */
+  /** Called while `isFreeing`, unless a snapshot is pinned. Only a flush frees the log, and the pages of compacted history. */
   readonly startFlushes: () => void;
+  /** The snapshots that are pinned for backups and long reads. */
+  readonly snapshots: { readonly hasPins: boolean; releasePins(): void };
   readonly onLog: Log | undefined;
 }
 
@@ -50,17 +53,18 @@ type DiskHost = Pick<Host, 'activity' | 'freeDiskBytes' | 'reusableBytes' | 'unu
 
 export function dataDisk(guard: DirectoryGuard, host: DiskHost): DataDisk {
   const directory: GivenPath = guard.shared;
-  let storageBytes = 0;
+  let lastBytes = 0;
+  const storageBytes = (): number => {
+    try {
+      lastBytes = directorySize(join(directory.path, 'storage'));
+    } catch {
+      // The status keeps the last size, as when there is no free descriptor.
+    }
+    return lastBytes;
+  };
   return {
-    storageBytes: () => {
-      try {
-        storageBytes = directorySize(join(directory.path, 'storage'));
-      } catch {
-        // The status keeps the last size, as when there is no free descriptor.
-      }
-      return storageBytes;
-    },
-    monitorSpace: (options) => new DiskSpaceMonitor(directory, host, options),
+    storageBytes,
+    monitorSpace: (options) => new DiskSpaceMonitor(directory, host, new SnapshotGrowth(storageBytes), options),
     retentionFile: new RetentionFile(guard),
   };
 }
@@ -78,6 +82,7 @@ function directorySize(directory: string): number {
 export class DiskSpaceMonitor {
   readonly #directory: GivenPath;
   readonly #host: DiskHost;
+  readonly #snapshotGrowth: SnapshotGrowth;
   readonly #options: DiskSpaceOptions;
   readonly #stopPolling: () => void;
   #spareBytes = 0;
@@ -89,9 +94,10 @@ export class DiskSpaceMonitor {
   #isLow = false;
   #isFreeing = false;
 
-  constructor(directory: GivenPath, host: DiskHost, options: DiskSpaceOptions) {
+  constructor(directory: GivenPath, host: DiskHost, snapshotGrowth: SnapshotGrowth, options: DiskSpaceOptions) {
     this.#directory = directory;
     this.#host = host;
+    this.#snapshotGrowth = snapshotGrowth;
     this.#options = options;
     this.#report(spaceOf(statfsSync(directory.path))); // the first check is synchronous, so that it precedes any write
     this.#stopPolling = host.activity.repeat({
@@ -130,7 +136,8 @@ export class DiskSpaceMonitor {
   }
 
   #pollIntervalMs(): number {
-    const fullInMs = this.#isLow ? POLL_MS_MAX : Math.floor(this.#spareBytes / WRITE_BYTES_PER_MS);
+    const isFileSteady = this.#isLow && !this.#options.snapshots.hasPins;
+    const fullInMs = isFileSteady ? POLL_MS_MAX : Math.floor(this.#spareBytes / WRITE_BYTES_PER_MS);
     return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, fullInMs));
   }
 
@@ -162,7 +169,8 @@ export class DiskSpaceMonitor {
   }
 
   #report({ freeBytes, totalBytes }: DiskSpace): void {
-    const { unflushedBytes, isSweeping, onSpace, startFlushes, onLog } = this.#options;
+    const { unflushedBytes, isSweeping, onSpace, startFlushes, snapshots, onLog } = this.#options;
+    if (this.#snapshotGrowth.isExcessive({ freeBytes, totalBytes }, snapshots.hasPins)) snapshots.releasePins();
     const isAmple = freeBytes > AMPLE_BYTES;
     const usage = {
       freeBytes,
@@ -171,6 +179,7 @@ export class DiskSpaceMonitor {
       pageBytes: this.#host.reusableBytes - this.#host.unusableBytes,
       unflushedBytes: isAmple ? 0 : unflushedBytes(),
       isSweeping: !isAmple && isSweeping(),
+      isPinned: snapshots.hasPins,
     };
     const { isLow, leftBytes, dataBytes, fileBytes, flushBytesMax, canFlush } = budgetSpace(usage, this.#isLow);
     if (isLow !== this.#isLow) {
@@ -187,7 +196,7 @@ export class DiskSpaceMonitor {
     this.#reportedAtMs = performance.now();
     const room = { type: 'room', isShort: isLow, flushBytesMax, disk: { freeBytes: dataBytes, totalBytes } } as const;
     this.#host.activity.ignore(() => onSpace(room));
-    if (this.#isFreeing) this.#host.activity.ignore(startFlushes);
+    if (this.#isFreeing && !snapshots.hasPins) this.#host.activity.ignore(startFlushes);
   }
 }
 

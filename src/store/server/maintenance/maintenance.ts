@@ -72,6 +72,16 @@ export class Maintenance {
     return this.#reclaims > 0;
   }
 
+  /** Whether a snapshot is pinned for a backup or a long read. */
+  get hasPins(): boolean {
+    return this.#pins.count + this.#readPins.count > 0;
+  }
+
+  /** Ends the backups and long reads that keep an almost full disk from reusing pages. */
+  releasePins(): void {
+    for (const pins of [this.#pins, this.#readPins]) pins.releaseForSpace();
+  }
+
   /** Stores and applies the retention policy now, but only on a single member that is not sharded. */
   async applyRetention(): Promise<void> {
     const { core, keyspace, environment } = this.#parts;

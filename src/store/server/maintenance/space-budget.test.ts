@@ -5,9 +5,9 @@ import { budgetSpace } from './space-budget.ts';
 const MiB = 2 ** 20;
 
 /** All sizes are in MiB. */
-function budget({ free, pages = 0, unflushed = 0, total = 640, isSweeping = false, wasLow = false }) {
+function budget({ free, pages = 0, unflushed = 0, total = 640, isSweeping = false, isPinned = false, wasLow = false }) {
   const sizes = { freeBytes: free * MiB, totalBytes: total * MiB, pageBytes: pages * MiB };
-  return budgetSpace({ ...sizes, unflushedBytes: unflushed * MiB, isSweeping }, wasLow);
+  return budgetSpace({ ...sizes, unflushedBytes: unflushed * MiB, isSweeping, isPinned }, wasLow);
 }
 
 test('the reserve is 64 MiB, or a quarter of a smaller disk', () => {
@@ -43,4 +43,10 @@ test("a compaction's flushes leave the log's space alone, even if each row copie
 test('a flush fits if the disk or the free pages can take it', () => {
   assert.equal(budget({ free: 0, pages: 4, unflushed: 1 }).canFlush, true);
   assert.equal(budget({ free: 2, unflushed: 1 }).canFlush, false);
+});
+
+test("a compaction's flushes do not rely on free pages that a snapshot may read, but writes are still admitted", () => {
+  const pinned = budget({ free: 48, pages: 400, isSweeping: true, isPinned: true });
+  assert.equal(pinned.flushBytesMax, budget({ free: 48, isSweeping: true }).flushBytesMax);
+  assert.equal(pinned.isLow, false);
 });

@@ -25,6 +25,8 @@ export interface SpaceUsage extends DiskSpace {
   readonly unflushedBytes: number;
   /** Whether a compaction is removing rows. */
   readonly isSweeping: boolean;
+  /** Whether a snapshot is pinned, which may still read the free pages. */
+  readonly isPinned: boolean;
 }
 
 export interface SpaceBudget {
@@ -41,7 +43,7 @@ export interface SpaceBudget {
 }
 
 export function budgetSpace(usage: SpaceUsage, wasLow: boolean): SpaceBudget {
-  const { freeBytes, totalBytes, pageBytes, unflushedBytes, isSweeping } = usage;
+  const { freeBytes, totalBytes, pageBytes, unflushedBytes, isSweeping, isPinned } = usage;
   const reserve = reserveOf(totalBytes);
   const afterFlushBytes = freeBytes - FLUSH_SPACE_PER_BYTE * unflushedBytes;
   const leftBytes = Math.max(0, afterFlushBytes + pageBytes);
@@ -52,7 +54,7 @@ export function budgetSpace(usage: SpaceUsage, wasLow: boolean): SpaceBudget {
   const hysteresis = isSweeping ? SWEEP_HYSTERESIS : HYSTERESIS;
   const isLow = isLogShort || leftBytes < reserve.bytes * (wasLow ? hysteresis : 1);
   const flushBytesMax = isSweeping
-    ? (leftBytes - Math.min(freeBytes, reserve.logBytes)) * SWEEP_FLUSH_SHARE_MAX
+    ? ((isPinned ? afterFlushBytes : leftBytes) - Math.min(freeBytes, reserve.logBytes)) * SWEEP_FLUSH_SHARE_MAX
     : afterFlushBytes * FLUSH_SHARE_MAX;
   return {
     isLow,

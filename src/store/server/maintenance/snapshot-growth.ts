@@ -1,0 +1,30 @@
+import type { DiskSpace } from '../../../runtimes/host/disk.ts';
+import { reserveOf } from '../../../runtimes/host/disk-reserve.ts';
+
+/** Fraction of the spare disk space by which the file may have grown. The rest is for the flush that is running. */
+const GROWTH_SHARE_MAX = 1 / 4;
+
+/**
+ * Limits how far pinned snapshots make the data file grow into the disk's reserve. The pages that a flush replaces cannot
+ * be reused until the snapshots are released. A file never gives that space back without a copy, so a file that has taken
+ * the log's part of the reserve refuses writes indefinitely.
+ */
+export class SnapshotGrowth {
+  readonly #storageBytes: () => number;
+  /** The size of the storage files when the first snapshot was pinned, or null while none is. */
+  #firstBytes: number | null = null;
+
+  constructor(storageBytes: () => number) {
+    this.#storageBytes = storageBytes;
+  }
+
+  /** Call it after each poll of the disk. Returns whether the snapshots must be released. */
+  isExcessive({ freeBytes, totalBytes }: DiskSpace, isPinned: boolean): boolean {
+    this.#firstBytes = isPinned ? (this.#firstBytes ?? this.#storageBytes()) : null;
+    const reserve = reserveOf(totalBytes);
+    if (this.#firstBytes === null || freeBytes >= reserve.bytes) return false;
+    // If another program has taken the log's part, writes are refused anyway, and only the deletes need space.
+    const spareBytes = freeBytes < reserve.logBytes ? freeBytes : freeBytes - reserve.logBytes;
+    return this.#storageBytes() - this.#firstBytes > GROWTH_SHARE_MAX * spareBytes;
+  }
+}
