@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Etcd, etcdctl, isEtcdMissing } from '../../../../test/support/servers/etcd.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { open } from '../../../exports/coterie.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
@@ -28,4 +29,14 @@ test('compact needs either a revision or --all', async (t) => {
     assert.equal(code, 2);
     assert.match(stderr, message);
   }
+});
+
+test('compact --all needs no permission to read', { skip: isEtcdMissing }, async (t) => {
+  const etcd = await Etcd.start(undefined, '--bcrypt-cost', '4');
+  t.after(() => etcd.stop());
+  for (const line of ['put k v', 'user add root:pw', 'user grant-role root root', 'user add ann:pw', 'auth enable'])
+    await etcdctl(etcd.address, ...line.split(' '));
+  const compact = (what) => runRecorded(['compact', what, '--endpoints', etcd.address, '--user', 'ann:pw']);
+  const { code } = await compact('1'); // later versions of etcd let only root compact
+  assert.equal((await compact('--all')).code, code);
 });

@@ -37,10 +37,19 @@ Example:
 
 /** Returns the revision. It is no error if the history is already gone, so that the command can be repeated. */
 async function compactAll(store: Store): Promise<number> {
-  // The status of a member that lags has an older revision. A read is linearizable, and one that never runs needs no shard.
-  const { revision } = await store.commit({ failure: [op.count('any')] });
+  const { revision } = await readRevision(store);
   await store.compact(revision).catch((error: unknown) => {
     if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
   });
   return revision;
+}
+
+async function readRevision(store: Store): Promise<{ readonly revision: number }> {
+  try {
+    // The status of a member that lags has an older revision. A read is linearizable, and one that never runs needs no shard.
+    return await store.commit({ failure: [op.count('any')] });
+  } catch (error) {
+    if (!(error instanceof RefusedError && error.code === 'permissionDenied')) throw error;
+    return store.status(); // etcd 3.4 lets every user compact
+  }
 }
