@@ -1,3 +1,4 @@
+import { formatBytes } from '../../kernel/size.ts';
 import type { DamagedRowError } from '../../kernel/storage/storage.ts';
 import type { StoreErrorCode, StoreRefusal } from './command_pb.ts';
 
@@ -47,13 +48,18 @@ export const MESSAGES: { readonly [Code in StoreErrorCode]: string } = {
     "coterie: not executed: users and roles cannot change until the restore into this store has finished; wait for it, or run 'coterie restore' again if it was interrupted",
 };
 
+/** @param quotaBytes  undefined if the store has no quota, or the client does not know it */
+export function describeSpaceLimit(quotaBytes?: number): string {
+  const quota = quotaBytes === undefined ? 'its quota' : `its quota of ${formatBytes(quotaBytes)}`;
+  return (
+    `the store has reached ${quota}, or its disk has little more than its reserve (at most 64 MiB) left. ` +
+    'Add space, or delete keys and compact the history (after a quota, also disarm the NOSPACE alarm)'
+  );
+}
+
 /** The limit and the remedy, which clients add to those of etcd's texts that state neither. */
 const EXPLANATIONS: ReadonlyMap<string, string> = new Map([
-  [
-    MESSAGES.noSpace,
-    'the store has reached its quota, or its disk has only a reserve of at most 64 MiB left. ' +
-      'Add space, or delete keys and compact the history (after a quota, also disarm the NOSPACE alarm)',
-  ],
+  [MESSAGES.noSpace, describeSpaceLimit()],
   [MESSAGES.leaseTtlTooLarge, "a lease's TTL must be at most 9,000,000,000 seconds: use a shorter one"],
 ]);
 

@@ -159,6 +159,8 @@ export class Links {
   renewals = 0;
   /** The lowest limit on the size of a request among the connected members, or among those that last were. */
   requestBytesMax: number = REQUEST_BYTES_DEFAULT;
+  /** The quota of the member that has connected last, if it has one. */
+  quotaBytes: number | undefined = undefined;
   readonly choice: MemberChoice;
   readonly #given: readonly string[];
   readonly #discovers: boolean;
@@ -392,6 +394,7 @@ export class Links {
       const { requestBytesMax = REQUEST_BYTES_DEFAULT } = view;
       Object.assign(link, { member: address(view.name), requestBytesMax, isVerified: true, failures: 0 });
       this.protocol = 'native';
+      this.quotaBytes = view.quotaBytes;
       this.#changed();
     }
     if (!this.#discovers) return;

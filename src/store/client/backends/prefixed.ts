@@ -51,6 +51,10 @@ export class PrefixedBackend implements Backend {
     return this.#backend.isCommand ?? false;
   }
 
+  get quotaBytes(): number | undefined {
+    return this.#backend.quotaBytes;
+  }
+
   get requestBytesMax(): number | undefined {
     return this.#backend.requestBytesMax;
   }
