@@ -216,6 +216,25 @@ test('compact --all --data frees the disk of a closed store', options, async (t)
   await succeed('put', 'more', '1', ...data);
 });
 
+test('get --data does not wait for an unfinished compaction of a full disk', options, async (t) => {
+  const disk = await emptyDisk(t);
+  const directory = join(disk, 'a');
+  let historyBytes: number;
+  {
+    await using store = await open(directory, { timeoutMs: 60_000 });
+    const puts = Array.from({ length: 100 }, (_, key) => op.put(`key/${key}`, 'value'));
+    for (let count = 0; count < 2_000; count += 1) await store.commit({ success: puts });
+    const { revision, storageBytesInUse } = await store.status();
+    historyBytes = storageBytesInUse;
+    await store.compact(revision);
+  }
+  addBallast(disk, 12);
+  assert.equal(await succeed('get', 'key/1', '--data', directory), 'value\n');
+  rmSync(join(disk, 'ballast'));
+  await using store = await open(directory);
+  assert.ok((await store.status()).storageBytesInUse > historyBytes / 4);
+});
+
 for (const leftMiB of [0.5, 6]) {
   test(`deletes and compaction work if another program leaves ${leftMiB} MiB`, options, async (t) => {
     const { cluster, disks, coterie } = await startCluster(t, 1);

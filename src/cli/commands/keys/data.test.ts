@@ -181,7 +181,10 @@ test(
       await using served = await serveMember(options);
       await using store = connect(served.address);
       await store.put('large', 'x'.repeat(10_001));
-      await assert.rejects(store.put('k', 'v'), { code: 'noSpace', message: /exceeded: .* quota of 10.0 kB.* compact/ });
+      await assert.rejects(store.put('k', 'v'), {
+        code: 'noSpace',
+        message: /exceeded: .* quota of 10.0 kB.* compact/,
+      });
       assert.match(await printed('alarm', 'disarm', '--endpoints', served.address), /^disarmed NOSPACE of member/);
       assert.equal(await etcdctl(served.address, 'alarm', 'list'), '');
       assert.match(await etcdctl(served.address, 'put', 'k', 'v'), /mvcc: database space exceeded$/m);

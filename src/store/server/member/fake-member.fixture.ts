@@ -152,6 +152,8 @@ export class FakeMember implements Member {
 
   async reclaim(): Promise<void> {}
 
+  noteCompactRequest(): void {}
+
   async waitForDiskSpace(): Promise<void> {}
 
   async purge(): Promise<never> {
