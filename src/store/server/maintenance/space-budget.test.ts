@@ -50,3 +50,9 @@ test("a compaction's flushes do not rely on free pages that a snapshot may read,
   assert.equal(pinned.flushBytesMax, budget({ free: 48, isSweeping: true }).flushBytesMax);
   assert.equal(pinned.isLow, false);
 });
+
+test("a compaction's flushes get smaller as they make the file grow", () => {
+  const before = budget({ free: 64, isSweeping: true });
+  const after = budget({ free: 40, pages: 24, isSweeping: true });
+  assert.ok(after.flushBytesMax < before.flushBytesMax / 2);
+});

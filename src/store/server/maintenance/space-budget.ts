@@ -17,6 +17,11 @@ const FLUSH_SHARE_MAX = 1 / 4;
  * flushes later, so one flush gets an eighth.
  */
 const SWEEP_FLUSH_SHARE_MAX = 64 / 4096 / 8;
+/**
+ * Fraction of the file's free pages that counts for that limit. Each growth of the file adds free pages, so at their full
+ * weight the flushes would never get smaller, and the file could grow into the log's space.
+ */
+const SWEEP_PAGE_SHARE = 1 / 4;
 
 export interface SpaceUsage extends DiskSpace {
   /** Free pages in the storage file that new data can use. */
@@ -53,8 +58,9 @@ export function budgetSpace(usage: SpaceUsage, wasLow: boolean): SpaceBudget {
   const isLogShort = outsideBytes < reserve.logBytes;
   const hysteresis = isSweeping ? SWEEP_HYSTERESIS : HYSTERESIS;
   const isLow = isLogShort || leftBytes < reserve.bytes * (wasLow ? hysteresis : 1);
+  const sweepBytes = afterFlushBytes + (isPinned ? 0 : SWEEP_PAGE_SHARE * pageBytes);
   const flushBytesMax = isSweeping
-    ? ((isPinned ? afterFlushBytes : leftBytes) - Math.min(freeBytes, reserve.logBytes)) * SWEEP_FLUSH_SHARE_MAX
+    ? (sweepBytes - Math.min(freeBytes, reserve.logBytes)) * SWEEP_FLUSH_SHARE_MAX
     : afterFlushBytes * FLUSH_SHARE_MAX;
   return {
     isLow,
