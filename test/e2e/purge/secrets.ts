@@ -69,7 +69,12 @@ export async function writeSecrets(store: Store): Promise<void> {
 
 /** Deletes or overwrites all secrets, and lets some more expire. Returns the revision of the last delete. */
 export async function deleteSecrets(store: Store): Promise<number> {
-  for (let number = 0; number < 20; number += 1) await store.put(`ttl/${secret(number)}`, secret(number), { ttlMs: 1 });
+  for (let number = 0; number < 20; number += 1) {
+    // On a busy machine the put succeeds, but too slowly to confirm its TTL.
+    await store
+      .put(`ttl/${secret(number)}`, secret(number), { ttlMs: 1 })
+      .catch((error) => assert.match(error.message, /may expire before its ttlMs/));
+  }
   for (let number = 0; number < 20; number += 1) await store.put(`large/${number}`, 'x'.repeat(2_500 + 200 * number));
   const users = usersOf(store);
   await Promise.all(Array.from({ length: USERS - 1 }, (_, number) => users.delete(`${number + 1}`)));
