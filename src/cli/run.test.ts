@@ -382,7 +382,7 @@ describe('the commands', () => {
     await refused(
       ['get', 'k', '--rev', '2'],
       1,
-      'etcdserver: mvcc: required revision has been compacted: use a later revision, or omit it to read the latest',
+      'etcdserver: mvcc: required revision has been compacted: use a later revision',
     );
     await refused(
       ['get', 'k', '--rev', '9'],

@@ -3,7 +3,7 @@ import { blameNestedValue } from '../kernel/data/nesting.ts';
 import { errorMessage } from '../kernel/realms.ts';
 import { VERSION } from '../kernel/version.ts';
 import { quotedCommand } from '../runtimes/host/shell/words.ts';
-import type { ErrorCode } from '../store/client/kv/errors.ts';
+import type { ErrorCode, PurgeError } from '../store/client/kv/errors.ts';
 import { Arguments, parse } from './arguments.ts';
 import { type Command, CommandFailure, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
 import { allCommands, allSections, commandsOf } from './commands/index.ts';
@@ -35,7 +35,10 @@ export async function run(typed: readonly string[], unescaped: Terminal): Promis
     const frames = userFrames(error);
     const prefix = message.startsWith('coterie: ') ? '' : 'coterie: '; // a member's refusal has its own
     if (!asksForJson(typed)) warnLines(terminal, `${prefix}${message}\n${describeFrames(frames)}`);
-    else terminal.warn(JSON.stringify({ code: codeOf(error), message, ...(frames.length > 0 && { frames }) }));
+    else {
+      const failures = codeOf(error) === 'purgeFailed' ? (error as PurgeError).failures : undefined;
+      terminal.warn(JSON.stringify({ code: codeOf(error), message, failures, ...(frames.length > 0 && { frames }) }));
+    }
   };
   try {
     return await dispatch(typed, terminal, (command, given) => {
@@ -190,7 +193,7 @@ function adviceFor(code: string, given: Arguments): string | null {
     ['noRootUser', `first run ${suggest('user add root')}`],
     ['noRootRole', `first run ${suggest('user grant root root')}`],
     ['rootNeeded', 'the root user must keep the root role while authentication is enabled'],
-    ['compacted', 'use a later revision, or omit it to read the latest'],
+    ['compacted', 'use a later revision'],
     ['futureRevision', isDirectory ? 'use an earlier revision' : `${suggest('status')} shows the current revision`],
     ['duplicateKey', 'a transaction may write each key only once'],
     ['tooManyOperations', 'split the transaction'],
@@ -199,7 +202,7 @@ function adviceFor(code: string, given: Arguments): string | null {
       'noSpace',
       isDirectory
         ? `after the deletes, run ${suggest('compact --all')}`
-        : `after the deletes, run ${suggest('compact --all')}, and then ${suggest('alarm disarm')}`,
+        : `${suggest('status')} shows the cause and the commands to run`,
     ],
     ['damagedRow', 'write the key again, or restore the data directory from a backup'],
   ]);

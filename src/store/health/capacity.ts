@@ -9,7 +9,8 @@ import { type Finding, note, problem } from './finding.ts';
 const QUOTA_SHARE_MAX = 0.8;
 const UNUSED_BYTES_MAX = 256e6;
 
-export function* checkSpace({ members, statuses, suggest }: ClusterView): Generator<Finding> {
+export function* checkSpace(view: ClusterView): Generator<Finding> {
+  const { statuses, suggest } = view;
   const [fullGroups] = statuses.flatMap((status) => describeUnwritable(status, 'space') ?? []);
   if (fullGroups !== undefined) {
     const remedy =
@@ -21,12 +22,19 @@ export function* checkSpace({ members, statuses, suggest }: ClusterView): Genera
   const used = Math.max(
     ...statuses.map(({ storageBytesInUse, quotaBytes }) => (quotaBytes ? storageBytesInUse / quotaBytes : 0)),
   );
+  const isFull = fullGroups === undefined && statuses.some((status) => status.isFull);
+  const disarm = suggest.client('alarm disarm');
   // Above the quota, the next write raises the alarm.
-  if (used > 1 || (fullGroups === undefined && statuses.some(({ isFull }) => isFull))) {
-    // An embedded store has no address, and no quota that could raise the alarm.
-    const disarm = members.some(({ address }) => address !== '') ? `\nThen run: ${suggest.client('alarm disarm')}` : '';
-    const remedy = `Free up disk space, raise the quota, or delete keys and compact.\n${compact}${disarm}`;
-    yield problem('noSpace', 'writes are rejected: the disks are full, or the quota is reached', remedy);
+  if (used > 1) {
+    const remedy = `Raise the quota, or delete keys and compact.\n${compact}\nThen run: ${disarm}`;
+    yield problem('noSpace', 'writes are rejected: the quota is reached', remedy);
+  } else if (isFull && lowDisks(view).length > 0) {
+    const remedy = `Free up disk space, or delete keys and compact.\n${compact}`;
+    yield problem('noSpace', 'writes are rejected: the disks are full', remedy);
+  } else if (isFull) {
+    // A remote status does not list alarms, and a member whose disk is full may not have responded.
+    const remedy = `If there is space again, run: ${disarm}\nOtherwise delete keys.\n${compact}`;
+    yield problem('noSpace', 'writes are rejected: the disks are full, or the NOSPACE alarm is still raised', remedy);
   } else if (used > QUOTA_SHARE_MAX) {
     const remedy = `Raise the quota, or delete keys and compact.\n${compact}`;
     yield note('nearQuota', `${Math.floor(100 * used)}% of the quota is used`, remedy);

@@ -53,7 +53,9 @@ test('a purge changes nothing while a member is down', async (t) => {
   await served.pop()[Symbol.asyncDispose]();
   const { code, stderr } = await runRecorded(['purge', '--all', `--endpoints=${served[0].address}`]);
   assert.equal(code, 1);
-  assert.match(stderr, /could not clean member c \(it is down or unreachable\)/);
+  assert.match(stderr, /could not clean member c \(it is down or unreachable: start it, or remove it\)/);
+  const json = await runRecorded(['purge', '--all', '--json', `--endpoints=${served[0].address}`]);
+  assert.partialDeepStrictEqual(JSON.parse(json.stderr), { code: 'purgeFailed', failures: [{ member: 'c' }] });
   assert.equal((await store.get(secret(1), { revision }))?.valueText, secret(2));
 
   served.push(await serveMember({ name: 'c', directory: join(parent, 'c') }));

@@ -46,7 +46,10 @@ test('status says what is wrong, with whom, and what to do', () => {
   );
   assert.match(described({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
   assert.match(described({ isFull: true }), /writes are rejected.*After the deletes.*compact --all/s);
-  assert.match(described({ quotaBytes: 100, storageBytesInUse: 111 }), /^problem: writes are rejected/);
+  assert.match(described({ quotaBytes: 100, storageBytesInUse: 111 }), /^problem: .* the quota is reached.*disarm/s);
+  const fullDisk = described({ isFull: true, disk: { freeBytes: 1, totalBytes: 1e9, isLow: true } });
+  assert.match(fullDisk, /writes are rejected: the disks are full\b.*compact --all/s);
+  assert.doesNotMatch(fullDisk, /quota|disarm/);
   assert.match(described({}, {}, { version: '0.5.0', leader: null, lag: 500 }), /^problem: unsupported release/);
   assert.match(
     described({ damagedReplicas: [{ group: 2, isServing: false }] }, {}, {}),

@@ -92,7 +92,7 @@ function table(members: readonly MemberReport[]): string {
 function describeHistory(members: readonly MemberReport[]): string {
   const leader = members.find(({ name, status }) => status?.leader === name)?.status;
   if (leader?.keepHistory === undefined) return '';
-  const origin = leader.hasRetentionSetting ? '' : ' (the store has no retention setting)';
+  const origin = leader.hasRetentionSetting ? '' : ' (only while the leader has that option)';
   return `history: keeps ${describeRetention(leader.keepHistory)}${origin}\n`;
 }
 

@@ -6,10 +6,12 @@
  *   4. Move the write-ahead log to a new file, checkpoint each replica there, and delete the old files.
  *   5. Restart the recording.
  */
+
 import { errorMessage } from '../../../kernel/realms.ts';
 import { type Slot, slotAfter } from '../../../replication/log.ts';
 import type { Replica } from '../../../replication/replica.ts';
 import type { Eraser } from '../../../runtimes/host/eraser.ts';
+import type { Log } from '../../../runtimes/host/log.ts';
 import { replicaName } from '../../sharding/map.ts';
 import { findStore } from '../../sharding/shard/machine.ts';
 import type { Maintenance } from '../maintenance/maintenance.ts';
@@ -31,6 +33,7 @@ export interface CleaningParts extends ReplicaParts {
   readonly replicas: Pick<Replicas, 'all' | 'trim'>;
   readonly maintenance: Pick<Maintenance, 'copyDataFile'>;
   readonly isRecording: boolean;
+  readonly onLog: Log | undefined;
 }
 
 /** A replica, and a slot after all those that may hold erased data. */
@@ -58,6 +61,12 @@ export class Cleaning {
       )
       .then((outcome) => {
         this.#outcome = outcome;
+        if (outcome === DONE)
+          parts.onLog?.(`has purged its files through revision ${revision}`, {
+            level: 'info',
+            event: 'purged',
+            revision,
+          });
       });
   }
 

@@ -178,7 +178,9 @@ export class PurgeCoordinator {
     if (format === 0) {
       const sinceMs = this.#disconnectedAtMs.get(member) ?? environment.realNow();
       this.#disconnectedAtMs.set(member, sinceMs);
-      return environment.realNow() - sinceMs > DOWN_MS ? failed('it is down or unreachable') : null;
+      return environment.realNow() - sinceMs > DOWN_MS
+        ? failed('it is down or unreachable: start it, or remove it')
+        : null;
     }
     this.#disconnectedAtMs.delete(member);
     return format < FORMAT_0_11 ? failed('it runs a release before 0.11: upgrade it') : ask(member, step);
