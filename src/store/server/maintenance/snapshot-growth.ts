@@ -11,8 +11,8 @@ const GROWTH_SHARE_MAX = 1 / 4;
  */
 export class SnapshotGrowth {
   readonly #storageBytes: () => number;
-  /** The size of the storage files when the first snapshot was pinned, or null while none is. */
-  #firstBytes: number | null = null;
+  /** The size of the storage files when they were first pinned, or since then last left the reserve free. Null if not pinned. */
+  #baseBytes: number | null = null;
 
   constructor(storageBytes: () => number) {
     this.#storageBytes = storageBytes;
@@ -20,11 +20,13 @@ export class SnapshotGrowth {
 
   /** Call it after each poll of the disk. Returns whether the snapshots must be released. */
   isExcessive({ freeBytes, totalBytes }: DiskSpace, isPinned: boolean): boolean {
-    this.#firstBytes = isPinned ? (this.#firstBytes ?? this.#storageBytes()) : null;
     const reserve = reserveOf(totalBytes);
-    if (this.#firstBytes === null || freeBytes >= reserve.bytes) return false;
+    if (!isPinned || this.#baseBytes === null || freeBytes >= reserve.bytes) {
+      this.#baseBytes = isPinned ? this.#storageBytes() : null;
+      return false;
+    }
     // If another program has taken the log's part, writes are refused anyway, and only the deletes need space.
     const spareBytes = freeBytes < reserve.logBytes ? freeBytes : freeBytes - reserve.logBytes;
-    return this.#storageBytes() - this.#firstBytes > GROWTH_SHARE_MAX * spareBytes;
+    return this.#storageBytes() - this.#baseBytes > GROWTH_SHARE_MAX * spareBytes;
   }
 }
