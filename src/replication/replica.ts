@@ -151,6 +151,14 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.withSoundRows(() => this.handle(from, message));
   }
 
+  /**
+   * Returns the commands to propose after `Leader.proposeWhenIdle`. They are executed in the machine's current state, or
+   * not at all. @internal
+   */
+  idleCommands(): readonly Uint8Array[] {
+    return [];
+  }
+
   private handle(from: Address, message: PaxosMessage): void {
     const { chosen, membership } = this.learner;
     const { promised } = this.acceptor;

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { LeaseGrantRequest } from '../../../src/store/api/lease_pb.ts';
 import { put } from '../../../src/store/machine/requests.ts';
 import { LONG_TIMEOUT, serveMembers } from '../../../src/store/server/served.fixture.ts';
 import { eventually } from '../../support/until.ts';
@@ -58,4 +59,17 @@ test('a leader proposes no jump while a write is in flight, or has been executed
   skip();
   await write();
   assert.deepEqual(jumps, []);
+});
+
+test('a leader whose log is never idle still jumps, if the commands in flight write nothing', async (t) => {
+  const { leader, write, jumps } = await start(t);
+  const revision = leader.core.machine.versions.revision + 1;
+  const { term } = leader.core.leader;
+  const grants: Promise<unknown>[] = [];
+  const grant = () => grants.push(leader.call(LeaseGrantRequest.of({ ttlSeconds: 600 }), LONG_TIMEOUT));
+  for (grant(); term.proposals.size === 0; grant()) await setImmediate();
+  leader.node.deliver('replica', { type: 'skipRevision', revision });
+  await Promise.all(grants);
+  await write();
+  assert.deepEqual(jumps, [1]);
 });

@@ -2,7 +2,8 @@
  * Advances a store without shards by one revision without a write, and compacts there, for a purge.
  *
  * Release 0.10 would move the revision back if a write overtook that jump, and a member may be rolled back to it. So the
- * leader ignores the request unless it names the next revision, and no command is in flight.
+ * leader holds new commands back until those in flight are executed, and then jumps only if the request still names the
+ * next revision.
  */
 import { type Address, address, nodeOf } from '../../../kernel/address.ts';
 import { Part } from '../../../kernel/process.ts';
@@ -18,17 +19,28 @@ export interface SkipRevision {
   readonly revision: number;
 }
 
-/** It has no state, so a replica creates one for each request. */
 export class RevisionSkipper extends Part<SkipRevision, never, never, never> {
+  /** The revision that was requested last, or 0. */
+  revision = 0;
+
   onRequest(from: Address, message: SkipRevision, replica: Replica, machine: CoreMachine): void {
     const { leader } = replica.election;
     if (leader !== null && leader !== replica.node) {
       if (nodeOf(from) === replica.node) this.send(address(leader, REPLICA), message);
       return;
     }
-    if (machine.state.map.version > 0 || message.revision !== machine.versions.revision + 1) return;
-    const commands = jumpCommands(message.revision, machine.corruptAlarms);
-    const encoded = commands.map((command) => encodeEnvelope(coreCommandV6, command));
-    replica.leader.proposeIfIdle(encoded, replica);
+    if (!isNext(message.revision, machine)) return;
+    this.revision = message.revision;
+    replica.leader.proposeWhenIdle();
   }
+
+  /** Call it only while no command is in flight. */
+  commands(machine: CoreMachine): Uint8Array[] {
+    if (!isNext(this.revision, machine)) return [];
+    return jumpCommands(this.revision, machine.corruptAlarms).map((command) => encodeEnvelope(coreCommandV6, command));
+  }
+}
+
+function isNext(revision: number, { state, versions }: CoreMachine): boolean {
+  return state.map.version === 0 && revision === versions.revision + 1;
 }
