@@ -145,7 +145,15 @@ test(
   NEEDS_HANGING_DISK,
   async (t) => {
     // A threshold of ten seconds leaves a busy machine time to hang the other disks.
-    const { disk, cluster, store } = await start(t, 3, MAIN, ['--election-timeout', '5s']);
+    const { main } = await unpackRelease(RELEASE_0_10.commit);
+    const { disk, cluster, store } = await start(t, 3, main, ['--election-timeout', '5s']);
+    const restartWith = async (program: string): Promise<void> => {
+      await cluster.killAll();
+      for (const node of cluster.nodes) node.program = program;
+      await cluster.startAll();
+    };
+    await restartWith(MAIN); // a store that this version founds cannot go back
+    await store.put('first', 'value');
     const leader = await cluster.leader();
     disk.hang(leader.directory);
     await store.put('key', 'value');
@@ -155,10 +163,7 @@ test(
     for (const node of cluster.nodes) await untilReady(node);
     disk.recover();
     await store.put('key', 'later');
-    await cluster.killAll();
-    const { main } = await unpackRelease(RELEASE_0_10.commit);
-    for (const node of cluster.nodes) node.program = main;
-    await cluster.startAll();
+    await restartWith(main);
     assert.equal((await store.get('key')).valueText, 'later');
   },
 );

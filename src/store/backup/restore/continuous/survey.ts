@@ -86,13 +86,15 @@ export async function surveyChain(entry: ChainEntry, options: SurveyOptions): Pr
   const steps = planSteps(existing, oldest.firstSegment, entry.lastSegment, options.readsFromSegment);
   const segmentsRead = await scanSteps(entry, steps, scan, options);
   const range = { from: momentOfBackup(entry, oldest), to: scan.finish() };
+  const usersProblems = options.readsParts ? await verifyUsersRecords(entry, oldest) : [];
+  const retentionProblems = await verifyRetentionRecords(entry, options);
   return {
     entry,
     backups,
     range,
     gaps: scan.gaps,
     minutes: [...scan.minutes.values()],
-    problems: [...problems, ...scan.problems, ...(options.readsParts ? await verifyUsersRecords(entry, oldest) : [])],
+    problems: [...problems, ...scan.problems, ...usersProblems, ...retentionProblems],
     isWhole: options.readsFromSegment <= oldest.firstSegment,
     coverage: { ...fullBackups, segmentsRead, segmentsListed: existing.length - segmentsRead },
   };
@@ -127,6 +129,13 @@ async function verifyUsersRecords({ chain }: ChainEntry, oldest: Manifest): Prom
   const names = (await chain.folder.listUsersRecords()).filter((name) => firstSegmentOf(name) >= oldest.firstSegment);
   const records = await Promise.all(names.map((name) => orDamage(chain.readUsersRecord(name))));
   return records.filter(isDamage).filter((error) => !(error instanceof MissingError));
+}
+
+/** Returns the damage. It does not spoil a full backup, which is then restored without its setting. */
+async function verifyRetentionRecords({ chain, backups }: ChainEntry, options: SurveyOptions): Promise<BackupError[]> {
+  const read = backups.filter((backup) => readsPartsOf(backup, options));
+  const policies = await Promise.all(read.map(({ backup }) => orDamage(chain.readRetention(backup))));
+  return policies.filter(isDamage);
 }
 
 function readsPartsOf({ firstSegment }: Manifest, { readsParts, readsFromSegment }: SurveyOptions): boolean {
