@@ -213,7 +213,7 @@ export class LmdbEngine implements StorageEngine {
   }
 
   async #flush(name: string, writes: Iterable<Write>): Promise<void> {
-    const before = { fileBytes: fileBytesOf(this.#root), reusableBytes: this.reusableBytes };
+    const before = { fileBytes: fileBytesOf(this.#root), reusableBytes: this.#reusableBytes ?? 0 };
     const flush = this.#compaction.then(() => this.#write(name, writes));
     this.#flushes.add(flush);
     try {
@@ -235,7 +235,9 @@ export class LmdbEngine implements StorageEngine {
     try {
       await this.#writer.write(this.#environment, name, writes, () => ({
         oversized: this.#readahead.mapping,
-        reusableBytes: this.#isPinned ? 0 : this.reusableBytes, // a snapshot may still read the free pages
+        // A snapshot may still read the free pages. They are not measured here, because a damaged file would fail that
+        // before the writer can report the damage.
+        reusableBytes: this.#isPinned ? 0 : (this.#reusableBytes ?? 0),
       }));
     } catch (error) {
       this.#integrity.distrust(error);
