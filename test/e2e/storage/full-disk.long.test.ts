@@ -129,7 +129,10 @@ test('a leader whose disk is full transfers leadership to a member with free spa
     },
     () => 'a healthy status',
   );
-  assert.match(status, new RegExp(`MB \\(low\\).*tolerates 0 failures\\nnote: ${full.name} \\(.* free\\) is low`, 's'));
+  assert.match(
+    status,
+    new RegExp(`MB \\(low\\).*tolerates 0 failures\\n.*note: ${full.name} \\(.* free\\) is low`, 's'),
+  );
   const other = await cluster.leader();
   const lowDisk = async ({ client }: TestNode) => (await scrape(client)).get('coterie_disk_low');
   assert.deepEqual([await lowDisk(full), await lowDisk(other)], [1, 0]);

@@ -81,6 +81,8 @@ export class LmdbEngine implements StorageEngine {
   /** Null if not measured since a database was opened, whose pages an earlier measurement took for free. */
   #reusableBytes: number | null = null;
   #unusableBytes = 0;
+  /** As of the last flush. It is not measured before a flush, for the reason given in `#write`. */
+  #fileBytes: number;
   #isClosing = false;
 
   /**
@@ -121,6 +123,7 @@ export class LmdbEngine implements StorageEngine {
     checkLockFile(lockFileOf(this.#environment));
     this.#root = openAsReader(this.#environment);
     try {
+      this.#fileBytes = fileBytesOf(this.#root);
       for (const made of [directory, dirname(directory)]) syncDirectoryNow(made); // LMDB does not sync directories
       onCreated?.();
       this.#renewReadahead();
@@ -213,7 +216,7 @@ export class LmdbEngine implements StorageEngine {
   }
 
   async #flush(name: string, writes: Iterable<Write>): Promise<void> {
-    const before = { fileBytes: fileBytesOf(this.#root), reusableBytes: this.#reusableBytes ?? 0 };
+    const before = { fileBytes: this.#fileBytes, reusableBytes: this.#reusableBytes ?? 0 };
     const flush = this.#compaction.then(() => this.#write(name, writes));
     this.#flushes.add(flush);
     try {
@@ -223,7 +226,8 @@ export class LmdbEngine implements StorageEngine {
     }
     const { bytes, isMostlyFree } = measureFreePages(this.#root, [...this.#databases.values()]);
     this.#reusableBytes = bytes;
-    const grownBytes = fileBytesOf(this.#root) - before.fileBytes;
+    this.#fileBytes = fileBytesOf(this.#root);
+    const grownBytes = this.#fileBytes - before.fileBytes;
     if (grownBytes > 0) this.#unusableBytes = Math.min(before.reusableBytes, REUSE_DELAY_FLUSHES * grownBytes);
     this.#renewReadahead();
     if (!isMostlyFree || this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
@@ -317,6 +321,7 @@ export class LmdbEngine implements StorageEngine {
     this.#environment = environment;
     this.#reusableBytes = 0;
     this.#unusableBytes = 0;
+    this.#fileBytes = fileBytesOf(root);
     this.#renewReadahead();
     for (const [name, storage] of this.#storages) storage.moveTo(this.#database(name), this.file);
   }
