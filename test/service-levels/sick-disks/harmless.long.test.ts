@@ -12,7 +12,7 @@ import { PINNED } from './load.ts';
  * With this seed, the first member's successor as leader stalls last. If it stalls second, as with about half of the seeds,
  * the first member cannot catch up, and its clients lose reads. The manual states this limit.
  */
-const IN_TURN_SEED = 3;
+const IN_TURN_SEED = 4;
 
 for (const role of ROLES) testPassingStall(role, 'disk', 1);
 for (const role of ['leader', 'shard'] as const)

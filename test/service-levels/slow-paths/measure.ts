@@ -89,13 +89,13 @@ export function measure(cell: Cell, seed = 1): Promise<Service> {
 }
 
 /** The control: the same run, in which no client, gateway or router holds or sheds a request. */
-export async function measureWithoutWindow(cell: Cell): Promise<Service> {
+export async function measureWithoutWindow(cell: Cell, seed?: number): Promise<Service> {
   const { add } = SendQueue.prototype;
   SendQueue.prototype.add = function (request, nowMs) {
     return add.call(this, { ...request, isExempt: true }, nowMs);
   };
   try {
-    return await measure(cell);
+    return await measure(cell, seed);
   } finally {
     SendQueue.prototype.add = add;
   }
