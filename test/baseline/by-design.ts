@@ -28,7 +28,7 @@ export const KEPT_KEYS: readonly RegExp[] = [
 /** Owners in the heap, as `heap.ts` names them. What only they hold is not examined. */
 export const KEPT_OBJECTS: readonly RegExp[] = [
   // The data and its history: caches and the tail of the log, within the memory setting.
-  /^(IndexNodes\.root|SortedMap\.root|EmptySubtrees\.(newer|older)|Log\.votes|Wal\.#(live|next))$/,
+  /^(IndexNodes\.root|SortedMap\.root|EmptySubtrees\.(newer|older)|SubtreeRevisions\.byId|Log\.votes|Wal\.#(live|next))$/,
   // Remembered request ids: a session's until it expires, and a shard's for ten minutes.
   /^(Sessions\.sessions|DeduplicationTable\.clients)$/,
   // A shard's cache of 256 leases, and the core's list of its last compactions.

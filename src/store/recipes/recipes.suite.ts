@@ -10,6 +10,7 @@ import { indexTests } from './collection/indexes/indexes.suite.ts';
 import { listingTests } from './listing.suite.ts';
 import type { LockFixture } from './lock/lock.suite.ts';
 import { topicTests } from './topic/topic.suite.ts';
+import type { SubscribeOptions } from './topic/topic.ts';
 
 /** Crons, topics, collections and leases that end pass this suite on every kind of store. */
 export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): void {
@@ -115,15 +116,15 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
     it('every subscriber gets each message, from now on or from an earlier revision', async () => {
       const topic = store.topic<number>('news');
       const first = await topic.publish(1);
-      const received = async (after: number | undefined, count: number): Promise<number[]> => {
+      const received = async (options: SubscribeOptions, count: number): Promise<number[]> => {
         const values: number[] = [];
-        for await (const { value } of other.topic<number>('news').subscribe(after === undefined ? {} : { after })) {
+        for await (const { value } of other.topic<number>('news').subscribe(options)) {
           if (values.push(value) === count) break;
         }
         return values;
       };
-      const fromNow = received(undefined, 1);
-      const both = [received(first, 2), received(first - 1, 3)];
+      const fromNow = received({}, 1);
+      const both = [received({ after: first }, 2), received({ after: first - 1 }, 3)];
       const later = async (): Promise<void> => {
         await topic.publish(2);
         await topic.publish(3);
@@ -136,9 +137,9 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
       await topic.publish(4); // at the latest now the one who had begun to listen hears one
       const [value = 0] = await fromNow;
       assert.ok(value > 1);
-      // When the history is gone, the messages are still there.
+      // When the history is gone, the messages are still there. Shards skip revisions, so they cannot rule out a gap.
       await store.compact((await topic.publish(5)) - 1);
-      assert.deepEqual(await received(first, 4), [2, 3, 4, 5]);
+      assert.deepEqual(await received({ after: first, onPossibleGap: () => {} }, 4), [2, 3, 4, 5]);
     });
 
     it('a collection checks what goes in and comes out', async () => {
