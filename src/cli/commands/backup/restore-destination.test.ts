@@ -89,7 +89,11 @@ test('restore --into fills a sharded cluster from a destination, and gives the d
   await using target = await serveMember();
   await enableSharding([target], ['t']);
   const { stdout, stderr } = await restore('--at', '3', '--into', target.address, '--take-over');
-  assert.match(stdout, /^restored revision 3 of .* into .*\n1 unknown lease .*\n.* now belongs to/, stderr);
+  assert.match(
+    stdout,
+    /^restored revision 3 of .* into .*\n1 unknown lease .*\nThe retention setting is now: all.*\n.* now belongs to/,
+    stderr,
+  );
   await using store = connect([target.address]);
   assert.deepEqual([(await store.get('user')).valueText, (await store.get('session')).lease], ['ada', 7n]);
   assert.equal((await owners()).at(-1), (await store.status()).clusterId.toString(16));
