@@ -39,7 +39,7 @@ export function checkDataFileExists(directory: string): void {
 }
 
 const PIN_POLL_MS = 5;
-/** For about so many flushes, LMDB keeps the pages that a flush has replaced, for its readers and its older meta page. */
+/** Approximate number of flushes for which LMDB keeps replaced pages, for its readers and its older meta page. */
 const REUSE_DELAY_FLUSHES = 3;
 
 /** What an engine needs of the node that it belongs to. */
@@ -227,8 +227,8 @@ export class LmdbEngine implements StorageEngine {
     const { bytes, isMostlyFree } = measureFreePages(this.#root, [...this.#databases.values()]);
     this.#reusableBytes = bytes;
     this.#fileBytes = fileBytesOf(this.#root);
-    const grownBytes = this.#fileBytes - before.fileBytes;
-    if (grownBytes > 0) this.#unusableBytes = Math.min(before.reusableBytes, REUSE_DELAY_FLUSHES * grownBytes);
+    const growthBytes = this.#fileBytes - before.fileBytes;
+    if (growthBytes > 0) this.#unusableBytes = Math.min(before.reusableBytes, REUSE_DELAY_FLUSHES * growthBytes);
     this.#renewReadahead();
     if (!isMostlyFree || this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
     this.#compaction = this.#compact().catch(() => undefined); // on failure the old environment stays in use, and a later flush retries

@@ -87,7 +87,7 @@ export class RetentionSetting {
     this.update();
   }
 
-  /** The first slot of the log already shows that a new store has a setting, so whoever leads after a crash stores it. */
+  /** The first slot of the log already shows that a new store has a setting, so any leader after a crash stores it. */
   get #setting(): RetentionPolicy | undefined {
     const { machine, learner, catchUp } = this.#context.core;
     if (machine.retention !== null) return machine.retention;

@@ -11,7 +11,7 @@ const GROWTH_SHARE_MAX = 1 / 4;
  */
 export class SnapshotGrowth {
   readonly #storageBytes: () => number;
-  /** The size of the storage files when they were first pinned, or since then last left the reserve free. Null if not pinned. */
+  /** Size of the storage files at the first pin, or at the last later poll that found the reserve free. Null if not pinned. */
   #baseBytes: number | null = null;
 
   constructor(storageBytes: () => number) {

@@ -20,7 +20,7 @@ import { combine, describeGroup, type LocalReplicas, type ReplicaParts } from '.
 import { DONE, failed, type Pending, pending, type StepState } from './messages.ts';
 
 const POLL_MS = 10;
-/** While the data file is copied, a record is logged this often, to tell a long copy from a hung disk. */
+/** While the data file is copied, a record is logged at this interval, to distinguish a long copy from a hung disk. */
 const PROBE_MS = 500;
 /** A copy is discarded if a backup begins meanwhile. */
 const COPIES_MAX = 5;

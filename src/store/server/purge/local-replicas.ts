@@ -12,7 +12,7 @@ export interface ReplicaParts extends MemberContext {
   readonly replicas: Pick<Replicas, 'all'>;
 }
 
-/** Logs a command that changes nothing. In a shard, it takes a revision, and tells the group of the latest compaction. */
+/** Logs a command that changes nothing. In a shard, it takes a revision, and makes the group learn of the latest compaction. */
 export function logNoop(member: ReplicaParts['member'], group: GroupId): Promise<unknown> {
   const command = group === CORE ? ({ type: 'reserve', limit: 0 } as const) : ({ type: 'noop' } as const);
   return member.run({ type: 'order', group, command });
