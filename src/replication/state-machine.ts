@@ -171,10 +171,17 @@ export interface StateMachine {
   mayRest?(): boolean;
 
   /**
+   * Returns whether a client's command may count a duration from the time of its slot. A new leader then fills every slot
+   * that earlier leaders could have used, before it takes a command. Otherwise a third leader could find an old vote in a
+   * later slot, whose time would make the replicated clock jump. Default: false. @internal
+   */
+  needsSteadyClock?(): boolean;
+
+  /**
    * Called right before `consult` answers a leader-only query. Returns false if a command must be executed first. The
    * leader then proposes the commands that `due` returns, and calls this again after each slot that it executes.
    */
-  prepareConsult?(question: Uint8Array, nowMs: number): boolean;
+  prepareConsult?(question: Uint8Array, nowMs: number, format?: number): boolean;
 
   /** Answers a leader-only query. The replica has just confirmed that it is still the leader. */
   consult(question: Uint8Array, nowMs: number): unknown;

@@ -192,7 +192,7 @@ export class Reader extends Role {
    * leader has finished executing that slot, so the follower cannot show a write before the leader does.
    */
   protected canAnswer(reading: PendingRead, index: Slot, { recoveredThrough }: Term, replica: Replica): boolean {
-    const { chosen, machine } = replica.learner;
+    const { chosen, machine, membership } = replica.learner;
     switch (reading.type) {
       case 'query':
         return chosen >= recoveredThrough;
@@ -200,7 +200,7 @@ export class Reader extends Role {
         return chosen >= index;
       case 'consult':
         if (!replica.leader.settleDue(replica)) return false;
-        if (machine.prepareConsult?.(reading.question, this.now()) !== false) return true;
+        if (machine.prepareConsult?.(reading.question, this.now(), membership.format) !== false) return true;
         replica.leader.proposeDueSoon();
         return false;
       default:

@@ -154,11 +154,19 @@ export const CompactionProgress: Codec<CompactionProgress> = message(() => ({
 });
 
 /** A command that only a leader proposes, from format 7 on. Its field numbers are not those of a StoreRequest. */
-export interface InternalCommand { readonly leaseCheckpoints: LeaseCheckpoints | null }
-export const InternalCommand: Codec<InternalCommand> = message(
-  () => ({ leaseCheckpoints: read.one(100, LeaseCheckpoints) }),
-  (m) => write.one(100, LeaseCheckpoints, m.leaseCheckpoints),
-);
+export interface InternalCommand {
+  readonly leaseCheckpoints: LeaseCheckpoints | null;
+  /** From format 12 on: reserves the ids of deadlines, unless a lease has one of them. */
+  readonly enableDeadlines: boolean;
+  /** From format 12 on: deletes one batch of the keys whose deadlines have passed. */
+  readonly expireKeys: boolean;
+}
+export const InternalCommand: Codec<InternalCommand> = message(() => ({
+  leaseCheckpoints: read.one(100, LeaseCheckpoints), enableDeadlines: read.bool(101), expireKeys: read.bool(102)
+}), (m) => {
+  write.bool(102, m.expireKeys); write.bool(101, m.enableDeadlines);
+  write.one(100, LeaseCheckpoints, m.leaseCheckpoints);
+});
 
 /** An empty list only advances the replicated clock. */
 export interface LeaseCheckpoints { readonly leases: readonly LeaseCheckpoint[] }

@@ -79,14 +79,27 @@ export interface LeaseTimeToLiveResponse extends ResponseHeader {
   readonly ttlSeconds: number;
   readonly grantedTtlSeconds: number;
   readonly keys: readonly Uint8Array[];
+  /** Coterie extension: present in the response for `CLOCK_ID`, if the store has deadlines. See `api/deadline.ts`. */
+  readonly clock: DeadlineClock | null;
 }
 export const LeaseTimeToLiveResponse: Codec<LeaseTimeToLiveResponse> = message(() => ({
   type: 'leaseTimeToLive', ...read.header(1, ResponseHeader), id: read.int64(2), ttlSeconds: read.whole(3),
-  grantedTtlSeconds: read.whole(4), keys: read.list(5, BYTES)
+  grantedTtlSeconds: read.whole(4), keys: read.list(5, BYTES), clock: read.one(100, DeadlineClock)
 }), (m) => {
-  write.list(5, BYTES, m.keys); write.whole(4, m.grantedTtlSeconds); write.whole(3, m.ttlSeconds); write.int64(2, m.id);
-  write.header(1, ResponseHeader, m);
+  write.one(100, DeadlineClock, m.clock); write.list(5, BYTES, m.keys); write.whole(4, m.grantedTtlSeconds);
+  write.whole(3, m.ttlSeconds); write.int64(2, m.id); write.header(1, ResponseHeader, m);
 });
+
+export interface DeadlineClock {
+  /** The replicated time. */
+  readonly timeMs: number;
+  /** Whether a put may ask for a deadline. False while the keys move to shards. */
+  readonly takesTtls: boolean;
+}
+export const DeadlineClock: Codec<DeadlineClock> = message(
+  () => ({ timeMs: read.whole(1), takesTtls: read.bool(2) }),
+  (m) => { write.bool(2, m.takesTtls); write.whole(1, m.timeMs); },
+);
 
 export interface LeasesRequest { readonly type: 'leases' }
 export const LeasesRequest: Codec<LeasesRequest> = message(() => ({ type: 'leases' }), () => {});

@@ -81,6 +81,15 @@ export const NO_CERTIFICATE: StoreRefusal = {
     "the member's --ca (--cert and --key), or start the member with --allow-anonymous (allowAnonymous for open())",
 };
 
+/** The refusal to grant or revoke a deadline. It has no code of its own, which clients of 0.10 could not decode. */
+export const RESERVED_LEASE: StoreRefusal = {
+  type: 'refused',
+  code: 'malformedRequest',
+  message:
+    'coterie: this lease id is reserved for the deadlines of keys with a TTL, and cannot be granted or revoked: ' +
+    'grant another id, or delete the key',
+};
+
 export function isRefused(response: object): response is StoreRefusal {
   return 'type' in response && response.type === 'refused';
 }

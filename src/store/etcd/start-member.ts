@@ -127,6 +127,7 @@ export async function startEtcdMember(
     monitoredNamespaces,
     slowRequestMs: values.durationMs('warning-unary-request-duration') || undefined,
     announces: false,
+    avoidsDeadlines: true,
     tls: dialTls ?? undefined,
     clientTls,
     peerListeners: peerListeners.map((url) => ({

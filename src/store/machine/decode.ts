@@ -1,4 +1,4 @@
-import { StoreRequest } from '../api/command_pb.ts';
+import { InternalCommand, StoreRequest } from '../api/command_pb.ts';
 import { WireError } from '../api/wire.ts';
 
 // A one-entry cache, outside of any machine's state. A leader decodes a command again for the response right after executing
@@ -14,6 +14,16 @@ export function decodeCommand(command: Uint8Array): StoreRequest | null {
     lastRequest = StoreRequest.decode(command);
     lastCommand = command;
     return lastRequest;
+  } catch (error) {
+    if (error instanceof WireError) return null;
+    throw error;
+  }
+}
+
+/** Decodes a command that is not a `StoreRequest`. Returns null for malformed bytes. */
+export function decodeInternalCommand(command: Uint8Array): InternalCommand | null {
+  try {
+    return InternalCommand.decode(command);
   } catch (error) {
     if (error instanceof WireError) return null;
     throw error;

@@ -2,16 +2,17 @@
 import { assert } from '../../kernel/assert.ts';
 import type { Moment, Outcome } from '../../replication/state-machine.ts';
 import { toByteString } from '../api/byte-string.ts';
-import type { IncrementRequest, StoreRefusal } from '../api/command_pb.ts';
+import type { IncrementRequest, InternalCommand, StoreRefusal } from '../api/command_pb.ts';
+import { isReservedId } from '../api/deadline.ts';
 import type { CompactRequest } from '../api/kv_pb.ts';
 import type { LeaseGrantRequest } from '../api/lease_pb.ts';
 import { LEASES_MAX } from '../api/lease-limit.ts';
-import { refuse } from '../api/refusal.ts';
+import { RESERVED_LEASE, refuse } from '../api/refusal.ts';
 import { setAlarm } from './alarms.ts';
 import type { Auth } from './auth/auth.ts';
 import { TRUSTED } from './auth/principal.ts';
 import { changesUsers } from './auth/users.ts';
-import { decodeCommand } from './decode.ts';
+import { decodeCommand, decodeInternalCommand } from './decode.ts';
 import { grantedTtlSeconds, type Leases } from './lease/leases.ts';
 import type { Compaction } from './mvcc/compaction.ts';
 import { LATEST } from './mvcc/index-nodes.ts';
@@ -48,8 +49,8 @@ export function executeCommand(
   const { versions, leases, auth } = store;
   const request = decodeCommand(command);
   if (request === null) {
-    const isCheckpoint = at.principal === TRUSTED && leases.executeCheckpoints(command, versions.storage);
-    return isCheckpoint ? [versions.revision] : refuse('malformedRequest');
+    const internal = at.principal === TRUSTED ? decodeInternalCommand(command) : null;
+    return internal === null ? refuse('malformedRequest') : executeInternal(store, internal, changes, at, rules);
   }
   const refusal = auth.authorize(at.principal, request, store);
   if (refusal !== null) return refusal;
@@ -68,6 +69,7 @@ export function executeCommand(
     case 'leaseGrant':
       return grantLease(store, request, at.slot);
     case 'leaseRevoke':
+      if (leases.deadlines.isLive(request.id, at.timeMs, versions)) return RESERVED_LEASE;
       if (!leases.isRevocable(request)) return refuse('leaseNotFound');
       return runTransaction(store, new Transaction(new LeasedKeys(request.id)), changes, rules);
     case 'leaseKeepAlive':
@@ -77,6 +79,23 @@ export function executeCommand(
     default:
       return runTransaction(store, new Transaction(request), changes, rules);
   }
+}
+
+function executeInternal(
+  store: StoreState,
+  { leaseCheckpoints, enableDeadlines, expireKeys }: InternalCommand,
+  changes: Change[],
+  at: Moment,
+  rules: TxnRules,
+): StepResult {
+  const { versions, leases } = store;
+  if (leaseCheckpoints === null && !enableDeadlines && !expireKeys) return refuse('malformedRequest');
+  if (leaseCheckpoints !== null) leases.executeCheckpoints(leaseCheckpoints, versions.storage);
+  if (enableDeadlines && leases.canEnableDeadlines(versions.storage)) leases.deadlines.enable(versions.storage);
+  leases.deadlines.findEarliest(versions);
+  const batch = expireKeys ? leases.deadlines.nextBatch(at.timeMs, versions) : null;
+  if (batch === null) return [versions.revision];
+  return runTransaction(store, new Transaction(new LeasedKeys(batch.from, batch.to)), changes, rules);
 }
 
 /**
@@ -104,6 +123,8 @@ export function runTransaction(
 }
 
 function grantLease({ leases, versions }: StoreState, request: LeaseGrantRequest, slot: number): StepResult {
+  // Not `leaseExists`: the `copy` of 0.10 would then write its keys with the deadlines of another store.
+  if (leases.deadlines.isEnabled && isReservedId(request.id)) return RESERVED_LEASE;
   if (leases.has(request.id)) return refuse('leaseExists');
   if (leases.size >= LEASES_MAX) return refuse('tooManyLeases');
   leases.grant(request.id, grantedTtlSeconds(request), slot, versions.storage);

@@ -2,6 +2,7 @@ import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { Storage } from '../../../kernel/storage/storage.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
 import type { AuthRequest, StoreErrorCode, StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
+import { isReservedId } from '../../api/deadline.ts';
 import { refuse } from '../../api/refusal.ts';
 import { includes, type Span } from '../../api/span.ts';
 import type { Leases } from '../lease/leases.ts';
@@ -137,6 +138,8 @@ export class Auth {
   private leaseCheck(principal: string, rights: Rights, { versions, leases }: LeasedState): LeaseCheck {
     const may: LeaseCheck = (lease, use) => {
       if (lease === 'all') return leases.list(0).every((id) => may(id, use));
+      // Nobody can renew a deadline or end it early, so writing with one gives no power over its other keys.
+      if (use === 'write' && leases.deadlines.isEnabled && isReservedId(lease)) return true;
       if (use === 'write' && this.writers.get(lease) === principal) return true;
       for (const [, key] of versions.leasedKeys(lease))
         if (!rights[use].some((span) => includes(span, key))) return false;

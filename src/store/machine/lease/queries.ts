@@ -1,9 +1,10 @@
 import { fromByteString } from '../../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
+import { CLOCK_ID, deadlineOf } from '../../api/deadline.ts';
 import type { LeaseTimeToLiveRequest, LeaseTimeToLiveResponse } from '../../api/lease_pb.ts';
 import { refuse } from '../../api/refusal.ts';
 import { firstOf, type Versions } from '../mvcc/versions.ts';
-import type { Leases } from './leases.ts';
+import type { Leases, LeaseTime } from './leases.ts';
 
 interface LeaseState {
   readonly versions: Versions;
@@ -32,17 +33,35 @@ export function answerLeaseQuery(state: LeaseState, request: StoreRequest | null
 }
 
 function timeToLive(
-  { leases, versions }: LeaseState,
+  state: LeaseState,
   { id, keys, keysLimit }: LeaseTimeToLiveRequest,
   nowMs: number,
 ): Omit<LeaseTimeToLiveResponse, 'type' | 'revision'> {
-  const time = leases.timeOf(id, nowMs);
-  if (time === null) return { id, ttlSeconds: -1, grantedTtlSeconds: 0, keys: [] };
+  const { leases, versions } = state;
+  const { isEnabled, takesTtls } = leases.deadlines;
+  const timeMs = Math.floor(leases.replicatedMs(nowMs));
+  const clock = id === CLOCK_ID && isEnabled ? { timeMs, takesTtls } : null;
+  const time = leases.timeOf(id, nowMs) ?? timeOfDeadline(state, id, timeMs);
+  if (time === null) return { id, ttlSeconds: -1, grantedTtlSeconds: 0, keys: [], clock };
   const keysMax = keysLimit > 0 ? keysLimit : Number.POSITIVE_INFINITY;
   const attached = keys
     ? firstOf(versions.leasedKeys(id), keysMax)
         .map(([, key]) => key)
         .sort()
     : [];
-  return { id, ttlSeconds: time.leftSeconds, grantedTtlSeconds: time.ttlSeconds, keys: attached.map(fromByteString) };
+  return {
+    id,
+    ttlSeconds: time.leftSeconds,
+    grantedTtlSeconds: time.ttlSeconds,
+    keys: attached.map(fromByteString),
+    clock,
+  };
+}
+
+/** A deadline has no granted TTL. In its place stands the remaining time, rounded up, because a copy grants that. */
+function timeOfDeadline({ leases, versions }: LeaseState, id: bigint, timeMs: number): LeaseTime | null {
+  const deadlineMs = deadlineOf(id);
+  if (deadlineMs === null || !leases.deadlines.isLive(id, timeMs, versions)) return null;
+  const leftSeconds = Math.max(0, Math.floor((deadlineMs - timeMs) / 1_000));
+  return { ttlSeconds: leftSeconds + 1, leftSeconds };
 }

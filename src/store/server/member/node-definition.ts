@@ -48,6 +48,7 @@ export function defineMemberNode(
     limits,
     groupLimits,
     defersLongResponses: true,
+    avoidsDeadlines: options.avoidsDeadlines,
     ...overrides,
   });
   const to = options.announces === false ? { peer: null, client: '' } : own; // omitted addresses keep their values

@@ -32,6 +32,8 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly joins?: string;
   /** For an instance that founds a cluster alone: whether one that waits to join cannot read format 12. Default: false. */
   readonly hasOlderFounder?: boolean;
+  /** Whether this member never enables deadlines, so that it grants every lease id that etcd does. Default: false. */
+  readonly avoidsDeadlines?: boolean;
   /** Starts a new cluster from this member's data, after the other members are permanently lost. Default: false. */
   readonly forceNewCluster?: boolean;
   /** With `forceNewCluster`: the commands with which the new cluster begins. Default: none. */

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import * as fc from 'fast-check';
+import { TTL_MS_MAX } from '../client/kv/ttl.ts';
+import {
+  CLOCK_ID,
+  deadlineIdAfter,
+  deadlineOf,
+  isReservedId,
+  leaseForDeadline,
+  requestedTtlMs,
+  ttlId,
+} from './deadline.ts';
+
+const durationMs = fc.integer({ min: 0, max: 41 }).chain((bits) => fc.integer({ min: 1, max: 2 ** bits }));
+
+test('the ids of deadlines and of requests are stored, and never change', () => {
+  const digits = (id) => BigInt.asUintN(64, id).toString(16);
+  assert.equal(digits(deadlineIdAfter(1_000, 1_027)), '8020000000001403');
+  assert.equal(digits(ttlId(1_000)), '80210000000003e8');
+});
+
+test('the longest TTL has an id, and the id of the clock asks for none', () => {
+  assert.equal(requestedTtlMs(ttlId(TTL_MS_MAX)), TTL_MS_MAX);
+  assert.equal(requestedTtlMs(ttlId(0.1)), 1);
+  assert.equal(requestedTtlMs(CLOCK_ID), null);
+});
+
+test('a time beyond the range gives an id that is no deadline', () => {
+  assert.equal(deadlineOf(deadlineIdAfter(Number.MAX_SAFE_INTEGER)), null);
+});
+
+test('the lease for a deadline is never shorter, at most a sixteenth longer in whole seconds, and positive', async () => {
+  await fc.assert(
+    fc.property(durationMs, durationMs, fc.nat(), (timeMs, ttlMs, revision) => {
+      const deadline = deadlineIdAfter(timeMs + ttlMs, revision);
+      const leftSeconds = Math.ceil((deadlineOf(deadline) - timeMs) / 1_000);
+      const { id, ttlSeconds } = leaseForDeadline(deadline, timeMs);
+      assert.ok(ttlSeconds >= leftSeconds && ttlSeconds <= Math.max(2, (leftSeconds * 17) / 16), `${ttlSeconds}`);
+      assert.ok(id > 0n && id === BigInt.asIntN(64, id) && !isReservedId(id));
+    }),
+  );
+});
+
+test('an ordinary lease is not converted', () => {
+  for (const id of [0n, 1n, -1n, -(2n ** 63n), 2n ** 63n - 1n]) assert.equal(leaseForDeadline(id, 0), null);
+});

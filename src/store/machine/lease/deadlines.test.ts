@@ -1,0 +1,242 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bytes, text } from '../../../../test/support/values.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
+import { StoreRequest } from '../../api/command_pb.ts';
+import { CLOCK_ID, deadlineIdAfter, deadlineOf, ttlId } from '../../api/deadline.ts';
+import {
+  LeaseGrantRequest,
+  LeaseKeepAliveRequest,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+} from '../../api/lease_pb.ts';
+import { RESERVED_LEASE } from '../../api/refusal.ts';
+import { StoreMachine } from '../machine.ts';
+import { EVERYTHING, put, range, remove, txn } from '../requests.ts';
+import { hasUsedDeadlines } from './deadlines.ts';
+
+/** A machine that leads, and whose clock the test sets. */
+class Leader {
+  nowMs = 0;
+
+  constructor({ format = 12, ...options } = {}) {
+    this.format = format;
+    this.storage = new MemoryStorage();
+    this.machine = new StoreMachine(this.storage, options);
+    this.machine.lead(0);
+    this.executeDue();
+  }
+
+  apply(command) {
+    for (;;) {
+      const executed = this.machine.apply(command, { slot: 1, timeMs: this.nowMs, principal: '' });
+      if (executed !== null) return executed.outcome;
+    }
+  }
+
+  run(request) {
+    const command = StoreRequest.encode(request);
+    return this.machine.answer(command, this.apply(command));
+  }
+
+  ask(request) {
+    return this.machine.consult(StoreRequest.encode(request), this.nowMs);
+  }
+
+  /** Executes one slot of the machine's own commands, and returns their outcomes. */
+  executeDue() {
+    return this.machine.due(this.nowMs, this.format).map((command) => this.apply(command));
+  }
+
+  advanceTo(timeMs) {
+    this.nowMs = timeMs;
+    do this.executeDue();
+    while (this.machine.hasMoreDue());
+  }
+
+  get kvs() {
+    return this.machine.read(range(EVERYTHING.key, { end: EVERYTHING.end })).kvs;
+  }
+
+  get keys() {
+    return this.kvs.map(({ key }) => text(key));
+  }
+
+  leaseOf(key) {
+    return this.kvs.find((kv) => text(kv.key) === key).lease;
+  }
+}
+
+const set = (key, options) => put(bytes(key), bytes('v'), options);
+const expiring = (key, ttlMs) => set(key, { lease: ttlId(ttlMs) });
+const grant = (id) => LeaseGrantRequest.of({ id, ttlSeconds: 100 });
+const timeToLive = (id) => LeaseTimeToLiveRequest.of({ id });
+
+for (const ttlMs of [1, 1_000, 86_400_000, 30 * 86_400_000]) {
+  test(`a key with a TTL of ${ttlMs} ms ends within 250 ms after it, and uses no lease`, () => {
+    const store = new Leader();
+    store.advanceTo(1_234);
+    store.run(expiring('a', ttlMs));
+    assert.equal(store.machine.leases.size, 0);
+    store.advanceTo(1_234 + ttlMs);
+    assert.deepEqual(store.keys, ['a']);
+    store.advanceTo(1_234 + ttlMs + 250);
+    assert.deepEqual(store.keys, []);
+  });
+}
+
+test('below format 12, no id is special', () => {
+  const store = new Leader({ format: 11 });
+  const id = deadlineIdAfter(1_000);
+  assert.equal(store.run(expiring('a', 1_000)).code, 'leaseNotFound');
+  assert.equal(store.run(set('a', { lease: id })).code, 'leaseNotFound');
+  assert.equal(store.ask(timeToLive(CLOCK_ID)).clock, null);
+  assert.equal(store.run(grant(id)).type, 'leaseGrant');
+  store.run(set('a', { lease: id }));
+  store.advanceTo(50_000);
+  assert.deepEqual(store.keys, ['a']);
+  assert.equal(store.run(LeaseRevokeRequest.of({ id })).type, 'leaseRevoke');
+  assert.deepEqual(store.keys, []);
+});
+
+test('a lease with a reserved id stays a lease at format 12, and deadlines begin once it has ended', () => {
+  const store = new Leader({ format: 11 });
+  const id = deadlineIdAfter(1_000);
+  store.run(grant(id));
+  store.run(set('a', { lease: id }));
+  store.format = 12;
+  store.advanceTo(50_000);
+  assert.deepEqual(store.keys, ['a']);
+  assert.equal(store.run(expiring('b', 1_000)).code, 'leaseNotFound');
+  store.advanceTo(200_000);
+  store.advanceTo(200_050);
+  assert.deepEqual(store.keys, []);
+  assert.equal(store.run(expiring('b', 1_000)).type, 'put');
+});
+
+test('a reserved id that is granted while the command that enables deadlines is in flight stays a lease', () => {
+  const store = new Leader({ format: 11 });
+  const [enable] = store.machine.due(0, 12);
+  store.run(grant(deadlineIdAfter(0)));
+  store.apply(enable);
+  assert.equal(store.ask(timeToLive(CLOCK_ID)).clock, null);
+});
+
+test('a leader that avoids deadlines grants reserved ids at format 12', () => {
+  const store = new Leader({ avoidsDeadlines: true });
+  for (const id of [deadlineIdAfter(0), ttlId(5), CLOCK_ID]) assert.equal(store.run(grant(id)).type, 'leaseGrant');
+});
+
+test('a query for the clock waits until deadlines are enabled', () => {
+  const store = new Leader({ format: 11 });
+  const query = StoreRequest.encode(timeToLive(CLOCK_ID));
+  assert.equal(store.machine.prepareConsult(query, 0, 11), true);
+  assert.equal(store.machine.prepareConsult(query, 0, 12), false);
+  store.format = 12;
+  store.advanceTo(700);
+  assert.equal(store.machine.prepareConsult(query, 700, 12), true);
+  assert.deepEqual(store.ask(timeToLive(CLOCK_ID)).clock, { timeMs: 700, takesTtls: true });
+});
+
+test('a deadline cannot be granted, renewed or revoked', () => {
+  const store = new Leader();
+  store.run(expiring('a', 5_000));
+  const id = store.leaseOf('a');
+  for (const request of [grant(id), grant(id + 1n), grant(ttlId(5)), LeaseRevokeRequest.of({ id })])
+    assert.deepEqual(store.run(request), RESERVED_LEASE);
+  store.advanceTo(4_000);
+  assert.equal(store.ask(LeaseKeepAliveRequest.of({ id })).ttlSeconds, 0);
+  assert.deepEqual(store.keys, ['a']);
+  store.advanceTo(5_250);
+  assert.deepEqual(store.keys, []);
+  assert.equal(store.run(LeaseRevokeRequest.of({ id })).code, 'leaseNotFound');
+});
+
+test('a deadline reports its remaining time, and is gone only with its keys', () => {
+  const store = new Leader();
+  store.run(expiring('a', 60_000));
+  const id = store.leaseOf('a');
+  store.advanceTo(20_000);
+  const { ttlSeconds, grantedTtlSeconds, keys } = store.ask({ ...timeToLive(id), keys: true });
+  assert.deepEqual([ttlSeconds, grantedTtlSeconds, keys.map(text)], [40, 41, ['a']]);
+  store.nowMs = 70_000;
+  assert.equal(store.ask(timeToLive(id)).ttlSeconds, 0);
+  assert.equal(store.run(set('b', { lease: id })).type, 'put');
+  store.executeDue();
+  assert.deepEqual(store.keys, []);
+  assert.equal(store.ask(timeToLive(id)).ttlSeconds, -1);
+  assert.equal(store.run(set('b', { lease: id })).code, 'leaseNotFound');
+});
+
+test('a put keeps a deadline with ignoreLease, and otherwise replaces it', () => {
+  const store = new Leader();
+  for (const key of ['kept', 'cleared', 'longer']) store.run(expiring(key, 1_000));
+  store.run(set('kept', { ignoreLease: true }));
+  store.run(set('cleared'));
+  store.run(expiring('longer', 9_000));
+  store.advanceTo(2_000);
+  assert.deepEqual(store.keys, ['cleared', 'longer']);
+});
+
+test('a batch is bounded, but never separates the keys of one transaction', () => {
+  const store = new Leader({ limits: { keysPerStep: 10 } });
+  for (let write = 0; write < 50; write += 1) {
+    const puts = Array.from({ length: 3 }, (_, index) => expiring(`${index}/${write}`, 1_000));
+    store.run(txn([], puts));
+  }
+  store.executeDue();
+  store.nowMs = 2_000;
+  const deleted = store.executeDue().map(([, writes = 0]) => writes);
+  assert.deepEqual(deleted, [0, 12, 12]);
+  assert.equal(store.machine.hasMoreDue(), true);
+  assert.deepEqual(
+    new Set(
+      Map.groupBy(store.kvs, ({ lease }) => lease)
+        .values()
+        .map(({ length }) => length),
+    ),
+    new Set([3]),
+  );
+  store.advanceTo(2_000);
+  assert.deepEqual(store.keys, []);
+});
+
+test('expiry overtakes any rate of writes', () => {
+  const store = new Leader({ limits: { keysPerStep: 10 } });
+  for (let slot = 0; slot < 20; slot += 1) {
+    for (let index = 0; index < 100; index += 1) store.run(expiring(`${slot}/${index}`, 1));
+    store.nowMs += 250;
+    store.executeDue();
+  }
+  assert.deepEqual(store.keys, []);
+});
+
+test('an expiry that is executed in an earlier slot deletes no key early', () => {
+  const store = new Leader();
+  store.run(expiring('a', 1_000));
+  for (const command of store.machine.due(5_000, 12)) store.apply(command);
+  assert.deepEqual(store.keys, ['a']);
+});
+
+test('deadlines survive a reload', () => {
+  const store = new Leader();
+  assert.equal(hasUsedDeadlines(store.storage), false);
+  store.run(expiring('a', 10_000));
+  assert.equal(hasUsedDeadlines(store.storage), true);
+  store.machine = new StoreMachine(store.storage);
+  while (!store.machine.reload());
+  store.machine.lead(0);
+  store.advanceTo(10_000);
+  assert.equal(store.machine.leases.deadlines.earliestMs, deadlineOf(store.leaseOf('a')));
+  store.advanceTo(10_250);
+  assert.deepEqual(store.keys, []);
+});
+
+test('an idle store logs its clock only while a key has a deadline', () => {
+  const store = new Leader();
+  store.run(expiring('a', 86_400_000));
+  assert.equal(store.machine.nextDueMs(12), 1_000);
+  store.run(remove(bytes('a')));
+  store.advanceTo(1_000);
+  assert.equal(store.machine.nextDueMs(12), Number.POSITIVE_INFINITY);
+});
