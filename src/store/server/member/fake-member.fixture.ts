@@ -156,6 +156,10 @@ export class FakeMember implements Member {
 
   async waitForDiskSpace(): Promise<void> {}
 
+  async raiseFormat(): Promise<never> {
+    throw new Error('a fake member cannot raise its format');
+  }
+
   async purge(): Promise<never> {
     throw new Error('a fake member cannot purge');
   }

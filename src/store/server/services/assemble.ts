@@ -15,6 +15,7 @@ import { CallCounts, metricsInterceptor } from './call-counts.ts';
 import { serveCluster } from './cluster.ts';
 import { serveElection } from './election.ts';
 import { refusalFailure } from './failure.ts';
+import { serveFormat } from './format.ts';
 import { foundingInterceptor } from './header.ts';
 import { HealthService } from './health.ts';
 import { serveKv } from './kv.ts';
@@ -81,6 +82,7 @@ export function createServices(
   serveShards(registry, member);
   serveAdminSteps(registry, member);
   servePurge(registry, member);
+  serveFormat(registry, member);
   serveCluster(registry, member, { client: scheme, peer: peerScheme });
   serveAuth(registry, member, authenticator);
   serveLargeResponses(registry, member);

@@ -32,6 +32,7 @@ const BY_SERVICE: Readonly<Record<string, Partial<Record<AccessRule, string>>>> 
   '/coterie.Native/': { user: 'Tell Increment NumericTxn' },
   '/coterie.Shards/': { root: 'Show Recover', confirmedRoot: 'Change Restore' },
   '/coterie.Purge/': { root: 'Poll', confirmedRoot: 'Start' },
+  '/coterie.Format/': { confirmedRoot: 'Raise' },
   'native ': { anybody: 'logIn', user: 'open execute read echo cancel' },
   // Datagrams are not encrypted, so request-reply accepts no passwords or tokens: all its callers are anonymous.
   'coterie.KeyValue/': { anybody: 'Ping', user: 'Get Put Remove CompareAndSet Increment Wipe Status' },
