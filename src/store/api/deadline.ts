@@ -28,7 +28,7 @@ export const CLOCK_ID: bigint = FIRST_TTL;
 /** Leases that replace deadlines have positive ids, because etcd 3.4 forgets negative leases when it starts. */
 const FIRST_REPLACEMENT = 0x7ff0n << 48n;
 /** Deadlines of about the same time are spread over this many leases. */
-const REPLACEMENTS_PER_TTL = 16n;
+export const REPLACEMENTS_PER_TTL = 16n;
 /** etcd's minimum TTL. */
 const REPLACEMENT_TTL_SECONDS_MIN = 2;
 
