@@ -61,6 +61,7 @@ const coreStateV6 = record<CoreMachine['state']>({
   compactedBy: ['compactedBy', optional(list(text))],
   restore: ['restore', optional(pendingRestoreV7)],
   recovery: ['recovery', optional(number)],
+  convertedAtMs: ['convertedAtMs', optional(number)],
 });
 
 const groupStateV6 = record<GroupMachine['state']>({
