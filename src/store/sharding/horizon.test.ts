@@ -124,6 +124,7 @@ describe('after its record has expired', () => {
           if (order === 'before') expireRecords(store);
           change(store);
           store.settle();
+          store.keys(); // waits for the groups' leaders and the commit, from which a record's time counts
           if (order === 'after') expireRecords(store);
           assert.equal(store.outcome(begin(store, setAll(keys, 'old'), requestId, 'b')).type, 'unknownOutcome');
           store.wait(200);

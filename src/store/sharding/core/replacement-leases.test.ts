@@ -6,6 +6,8 @@ import { membershipOf } from '../../../exports/protocols.ts';
 import { CLOCK_ID, deadlineIdAfter, isReservedId, leaseForDeadline, ttlId } from '../../api/deadline.ts';
 import { LeaseGrantRequest, LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
 import { LEASES } from '../../api/shard.ts';
+import { DEADLINES_USED_ROW } from '../../machine/lease/deadlines.ts';
+import { corePages } from '../../machine/portable-state.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { EVERYTHING, put, range, txn } from '../../machine/requests.ts';
 import { ByHand } from '../by-hand.fixture.ts';
@@ -174,6 +176,19 @@ test('the store gives no deadlines during the transfer, and has no clock after i
   store.settle();
   assert.equal(store.timeToLive(CLOCK_ID).clock, null);
   for (const lease of [ttlId(1_000), deadline]) assert.equal(putWith(lease).code, 'leaseNotFound');
+});
+
+test('a backup of the sharded store does not claim to have deadlines', () => {
+  const store = new Store();
+  store.write('a', ttlId(60_000));
+  const isMarked = () =>
+    corePages(store.core.versions.storage)
+      .flat()
+      .some(([key]) => key === DEADLINES_USED_ROW);
+  assert.equal(isMarked(), true);
+  store.shard();
+  assert.equal(isMarked(), false);
+  assert.equal(store.core.mayRest(), true);
 });
 
 test('a store without deadlines keeps its leases with reserved ids, and stores no time of conversion', () => {

@@ -142,6 +142,18 @@ test('commands with a stamp or a horizon keep the bytes of format 12', () => {
   assert.deepEqual(decodeBatch(encodeBatch([write])), [write]);
 });
 
+test('the time at which deadlines become leases keeps its stored name, and a snapshot without it removes it', () => {
+  const [rowOf11] = samplesOf('core:gparts');
+  const machine = reloaded('core', rowOf11);
+  machine.state.convertedAtMs = 5;
+  const row = savedBy(machine);
+  assert.equal(decode(row)[0].convertedAtMs, 5);
+  assert.deepEqual(reloaded('core', row).state, machine.state);
+  machine.versions.storage.set(STATE_ROW, rowOf11);
+  while (!machine.reload());
+  assert.equal(hex(savedBy(machine)), hex(rowOf11));
+});
+
 test('a retention setting and its command keep the bytes of format 12', () => {
   for (const [policy, golden] of [
     ['all', '83616c6c'],
@@ -175,8 +187,8 @@ test('below format 12, this version stores and sends the field names that 0.10 d
       }),
     );
   const current = pathsIn(await capture(join(import.meta.dirname, '../../../..')));
-  // These appear only if a replica happens to catch up, or an election finds votes.
-  const isIncidental = (path) => /^paxos (votes\.|values\.membership)/.test(path);
+  // These appear only if a replica happens to catch up, an election finds votes, or a narrowing keeps a reference.
+  const isIncidental = (path) => /^(paxos (votes\.|values\.membership)|order sets\.references\.)/.test(path);
   const added = [...current.difference(pathsIn(linesOf('golden-0.10.txt')))];
   assert.deepEqual(
     added.filter((path) => !isIncidental(path)),
