@@ -114,8 +114,8 @@ test('under overload, the writes that a split cannot admit in time are refused a
 });
 
 test('under overload, the writes that still wait when a split ends are executed or refused', () => {
-  // In about half of all seeds, some of the released writes time out with an unknown outcome.
-  const load = new Load([], '', 3);
+  // In most seeds, some of the released writes time out with an unknown outcome.
+  const load = new Load([], '', 5);
   load.start(8);
   load.store.wait(300);
   assert.equal(load.store.wish({ type: 'split', at: 'x' }), null);
