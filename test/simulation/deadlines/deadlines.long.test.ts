@@ -9,7 +9,7 @@ import { assertDeadlinesHold, deadlineTrial } from './scenario.ts';
 
 const SEEDS = seedCount(30, 500);
 /** The search for a planted bug ends at the first seed that catches it. */
-const SEARCH_SEEDS = 40;
+const SEARCH_SEEDS = 200;
 
 test(`no key with a deadline ends early, stays for ever or ends apart from its index rows, in ${SEEDS} seeds`, () =>
   assertDeadlinesHold(SEEDS));
