@@ -1,85 +1,112 @@
-/** The writes that the console offers. Each is a POST with its arguments in the URL, so its body is not read. */
+/**
+ * The writes that the console offers. Each is a POST with its arguments in the URL. Its question, its notice and its
+ * failure all take the name of its object from those arguments, so they cannot name another object.
+ */
 
 import { type Content, html } from '../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../api/console.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
-import type { Namespace } from '../facade/store.ts';
-import { requiredParameter, type Viewer } from './context.ts';
-import { type Parameters, url } from './html.ts';
+import { keyPrefix } from '../recipes/names.ts';
+import { mayWrite, requiredParameter, type Viewer } from './context.ts';
+import { type Parameters, toQuery, url } from './html.ts';
+import { prefixSpan } from './key-scan.ts';
+import { shortText, unescapeBytes } from './text.ts';
+
+export type ActionObject = 'key' | 'lease' | 'cron' | 'job' | 'queue';
+export type JobAction = 'retry' | 'discard' | 'cancel' | 'run-now' | 'change-delay';
+export type BulkAction = 'drain' | 'retry-failed' | 'discard-failed';
+export type ActionName =
+  'save' | 'delete' | 'revoke' | 'trigger' | 'remove' | 'pause' | 'resume' | JobAction | BulkAction;
 
 interface Action {
+  readonly object: ActionObject;
   readonly label: string;
-  /** Asked before an action that cannot be undone. */
+  /** Completes "Not …" and "may have been …". */
+  readonly done: string;
+  /** Asked before the action. `@` stands for its object. A key and a lease have a page that asks instead. */
   readonly question?: string;
-  readonly page: 'crons';
-  readonly notice: string;
-  /** Resolves with false or 0 if there was nothing to do. */
-  run(store: Namespace, name: string): Promise<unknown>;
+  /** Whether it takes many writes, so that a failure can leave it partly done. Default: false. */
+  readonly isBulk?: boolean;
 }
 
-type ActionName = 'trigger' | 'remove';
-
-const ACTIONS: Readonly<Record<ActionName, Action>> = {
-  trigger: {
-    label: 'Run now',
-    question: 'Run this cron now?',
-    page: 'crons',
-    notice: 'The cron was triggered.',
-    run: (store, name) => store.triggerCron(name),
+export const ACTIONS: Readonly<Record<ActionName, Action>> = {
+  save: { object: 'key', label: 'Save', done: 'saved' },
+  delete: { object: 'key', label: 'Delete', done: 'deleted' },
+  revoke: { object: 'lease', label: 'Revoke', done: 'revoked' },
+  trigger: { object: 'cron', label: 'Run now', done: 'triggered', question: 'Run @ now?' },
+  remove: { object: 'cron', label: 'Remove', done: 'removed', question: 'Remove @?' },
+  retry: { object: 'job', label: 'Retry', done: 'queued again', question: 'Retry @?' },
+  discard: { object: 'job', label: 'Discard', done: 'deleted', question: 'Delete @? This cannot be undone.' },
+  cancel: { object: 'job', label: 'Cancel', done: 'cancelled', question: 'Cancel @?' },
+  'run-now': { object: 'job', label: 'Run now', done: 'rescheduled', question: 'Run @ now?' },
+  'change-delay': { object: 'job', label: 'Change delay', done: 'rescheduled' },
+  pause: { object: 'queue', label: 'Pause', done: 'paused' },
+  resume: { object: 'queue', label: 'Resume', done: 'resumed' },
+  drain: {
+    object: 'queue',
+    label: 'Drain',
+    done: 'removed',
+    question: 'Remove @ without running them? This cannot be undone.',
+    isBulk: true,
   },
-  remove: {
-    label: 'Remove',
-    question: 'Remove this cron?',
-    page: 'crons',
-    notice: 'The cron was removed.',
-    run: (store, name) => store.removeCron(name),
+  'retry-failed': { object: 'queue', label: 'Retry', done: 'queued again', question: 'Retry @?', isBulk: true },
+  'discard-failed': {
+    object: 'queue',
+    label: 'Discard',
+    done: 'deleted',
+    question: 'Delete @? This cannot be undone.',
+    isBulk: true,
   },
 };
 
-const UNCHANGED = 'unchanged';
-const UNCHECKED =
-  'The console could not check all indexes. If this key is in an indexed collection, run coterie collection repair.';
-
-const NOTICES: ReadonlyMap<string, string> = new Map([
-  ['saved', 'The value was saved.'],
-  ['saved-unchecked', `The value was saved. ${UNCHECKED}`],
-  ['deleted', 'The key was deleted.'],
-  ['deleted-unchecked', `The key was deleted. ${UNCHECKED}`],
-  ['revoked', 'The lease was revoked, and its keys were deleted.'],
-  [UNCHANGED, 'Nothing was changed: it no longer exists, or is in another state.'],
-  ['not-retried', 'No job was queued again. If its debounce key has a newer value, a failed job is deleted instead.'],
-]);
+export function parseAction(query: URLSearchParams): ActionName {
+  const name = requiredParameter(query, 'do');
+  if (isActionName(name)) return name;
+  throw new InvalidArgumentError(`"do" must be one of ${Object.keys(ACTIONS).join(', ')}: got "${name.slice(0, 40)}"`);
+}
 
 function isActionName(name: string): name is ActionName {
   return Object.hasOwn(ACTIONS, name);
 }
 
-/** Renders nothing in a read-only console. */
-export function actionButton({ allowWrites }: Viewer, name: ActionName, parameters: Parameters): Content {
-  const { label, question } = ACTIONS[name];
-  const confirmation = question !== undefined && html` data-confirm="${question}"`;
-  return (
-    allowWrites &&
-    html`<form method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, { do: name, ...parameters })}"${confirmation}><button>${label}</button></form> `
-  );
+/** Returns the name of the object that an action's URL selects. A URL holds only the beginning of a very long name. */
+export function subjectOf(query: URLSearchParams): string {
+  const { object } = ACTIONS[parseAction(query)];
+  if (object === 'cron' || object === 'queue') return shortText(query.get('name') ?? '');
+  const name = object === 'key' ? unescapeBytes(query.get('key') ?? '') : (query.get('id') ?? '');
+  return shortText(name) + (query.has('digest') ? '…' : '');
 }
 
-/** Resolves with the URL of the page to show next. */
-export async function runAction(store: Namespace, query: URLSearchParams): Promise<string> {
-  const action = requiredParameter(query, 'do');
-  if (!isActionName(action))
-    throw new InvalidArgumentError(
-      `"do" must be an action on a queue, or one of save, delete, revoke, ${Object.keys(ACTIONS).join(', ')}: got "${action.slice(0, 40)}"`,
-    );
-  const { page, run } = ACTIONS[action];
-  const name = requiredParameter(query, 'name');
-  const result = await run(store, name);
-  const notice = result === false || result === 0 ? UNCHANGED : action;
-  return url(page, { notice });
+/** Names the object of an action in a sentence, such as `the job "7" in the queue "mail"`. */
+export function describeObject(query: URLSearchParams): string {
+  const { object } = ACTIONS[parseAction(query)];
+  const queue = object === 'job' ? ` in the queue "${shortText(query.get('name') ?? '')}"` : '';
+  return `the ${object} "${subjectOf(query)}"${queue}`;
 }
 
-/** A URL selects one of the fixed notices, so a link cannot put its own words on a page. */
-export function noticeFor(query: URLSearchParams): string | null {
-  const notice = query.get('notice') ?? '';
-  return isActionName(notice) ? ACTIONS[notice].notice : (NOTICES.get(notice) ?? null);
+interface ButtonOptions {
+  readonly label?: string;
+  /** The jobs to which a bulk action applies, such as "17 failed jobs". */
+  readonly jobs?: string;
+  /** Follows the question. */
+  readonly details?: string;
+  /** The form's field `value`. */
+  readonly input?: Content;
+}
+
+/** Returns the button for an action on a cron, a queue or a job, if the viewer may change it. */
+export function actionButton(
+  viewer: Viewer,
+  action: ActionName,
+  parameters: Parameters,
+  { label = ACTIONS[action].label, jobs, details, input = null }: ButtonOptions = {},
+): Content {
+  const { object, question } = ACTIONS[action];
+  const target = { do: action, ...parameters };
+  const query = toQuery(target);
+  const keys = keyPrefix(object === 'cron' ? 'cron' : 'queue', requiredParameter(query, 'name'));
+  if (!mayWrite(viewer, prefixSpan(keys))) return null;
+  const what = (jobs === undefined ? '' : `${jobs} in `) + describeObject(query);
+  const asked = question?.replace('@', () => what).concat(details === undefined ? '' : `\n\n${details}`);
+  return html`<form method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, target)}"${asked !== undefined && html` data-confirm="${asked}"`}>${input}<button>${label}</button></form> `;
 }

@@ -28,6 +28,15 @@ export function consoleTests(getStore: () => Store): void {
     await store.delete({ prefix: 'shown/' });
   });
 
+  it('the console finds the history of a key that existed for one revision, long ago', async () => {
+    const store = getStore();
+    await store.put('brief/key', 'short-lived');
+    await store.delete('brief/key');
+    for (let at = 0; at < 70; at += 1) await store.put('brief/other', '');
+    assert.match((await visit('key?key=brief/key')).text, /History.* deleted .* 1 short-lived /);
+    await store.delete({ prefix: 'brief/' });
+  });
+
   it("the console starts with the cluster, and in a namespace with that namespace's overview alone", async () => {
     const [cluster, overview] = [/ Members .* leader /, /only the keys of this namespace/];
     const isNamespace = prefixOf(getStore()).length > 0;

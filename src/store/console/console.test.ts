@@ -178,6 +178,20 @@ test('history is paged, and ends at the compaction', async (t) => {
   assert.equal((await send(`${base}key?key=key&revision=3`)).status, 410);
 });
 
+test('history says where it has only sampled revisions, and searches there on request', async (t) => {
+  const [store, base] = await openWithConsole(t);
+  for (let at = 0; at < 40; at += 1) await store.put('other', '');
+  await store.put('key', 'first');
+  await store.delete('key');
+  await Promise.all(Array.from({ length: 1_777 }, () => store.put('other', '')));
+  await store.put('key', 'second');
+  await store.compact(20);
+  const sampled = await send(`${base}key?key=key`);
+  assert.match(sampled.text, /second .* Versions before revision \d+ may be missing/);
+  const searched = await send(base + linkTo(sampled, 'Search for them'));
+  assert.match(searched.text, /deleted 42 1 first 5 B Older history has been compacted/);
+});
+
 test('a request for the keys of a lease can be limited', async () => {
   await using store = (await open(':memory:')) as BackedStore;
   await using lease = await store.lease(600);

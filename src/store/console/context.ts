@@ -57,10 +57,10 @@ export function requiredParameter(query: URLSearchParams, name: string): string 
   return value;
 }
 
-/** Returns 0 if the parameter is missing. */
+/** Returns 0 if the parameter is missing. It may have thousands separators, as numbers on the pages do. */
 export function numberParameter(query: URLSearchParams, name: string): number {
   const value = query.get(name)?.trim() ?? '';
-  if (/^\d{0,15}$/.test(value)) return Number(value);
+  if (/^(?:\d{0,15}|\d{1,3}(?:,\d{3}){1,4})$/.test(value)) return Number(value.replaceAll(',', ''));
   throw new InvalidArgumentError(`"${name}" must be a whole number: got "${value.slice(0, 40)}"`);
 }
 

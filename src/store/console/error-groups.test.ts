@@ -9,7 +9,7 @@ test('messages that differ only in ids and numbers have one pattern', () => {
     ['no order abcdefab-cdef-4abc-abcd-efabcdefabcd', 'no order deadbeef'],
     ['customer cus_NffrFeUfNVHib is blocked', 'customer cus_9s6XKzkNRiz8i3 is blocked'],
     ['no job order-item-12', 'no job order-item-345'],
-    ['connect ECONNREFUSED 10.0.0.1:5432', 'connect ECONNREFUSED 10.0.12.7:6432'],
+    ['connect ECONNREFUSED 10.0.0.1:5432', 'connect ECONNREFUSED 10.0.12.7:5432'],
     ['balance is -3.50 at 2026-01-02T03:04:05.678Z', 'balance is 12 at 2027-11-12T13:14:15Z'],
     ['no mailbox ada@example.com', 'no mailbox bob.b@mail.example.org'],
     ['missing items 1, 2, 3', 'missing items 4'],
@@ -17,7 +17,12 @@ test('messages that differ only in ids and numbers have one pattern', () => {
     ['error: 250 ms passed', 'error: 300 ms passed'],
     ['no status for order 404', 'no status for order 500'],
     ['unknown zip code 10115', 'unknown zip code 90210'],
-    ['GET http://10.0.0.1:443/200 failed', 'GET http://127.0.0.1:444/300 failed'],
+    ['GET http://10.0.0.1:443/200 failed', 'GET http://127.0.0.1:443/300 failed'],
+    ['ORA-00001: order 17 exists', 'ORA-00001: order 18 exists'],
+    ['order ORD-1001 has no invoice: INV-17', 'order ORD-1002 has no invoice: INV-18'],
+    ['no lock for user:123', 'no lock for user:456'],
+    ['read tcp 10.0.0.1:50001->10.0.0.2:5432: reset', 'read tcp 10.0.0.1:50002->10.0.0.2:5432: reset'],
+    ['late at 2026-01-02T03:04Z, or 10:15', 'late at 2026-01-02T05:16Z, or 11:30'],
     ['注文12が見つかりません', '注文345が見つかりません'],
   ])
     assert.equal(errorPattern(a), errorPattern(b));
@@ -53,4 +58,29 @@ test('messages that differ in a status or error code have different patterns', (
   assert.notEqual(errorPattern('exit code 1'), errorPattern('exit code 2'));
   assert.notEqual(errorPattern('SQLSTATE 23505'), errorPattern('SQLSTATE 40P01'));
   assert.equal(errorPattern('HTTP 404 for order 17'), 'HTTP 404 for order #');
+});
+
+test('messages that differ in the code of a product, or in a port, have different patterns', () => {
+  for (const [a = '', b = ''] of [
+    ['ORA-00001', 'ORA-12541'],
+    ['insert raised ORA-00001: see the log', 'insert raised ORA-12541: see the log'],
+    ['E11000 in orders', 'E11001 in orders'],
+    ['Prisma: P2002', 'Prisma: P2025'],
+    ['SQL0803N', 'SQL0911N'],
+    ['ERR_42', 'ERR_43'],
+    ['ERROR 1062 (23000)', 'ERROR 1213 (23000)'],
+    ['Msg 2627, Level 14', 'Msg 1205, Level 14'],
+    ['{"code":11000}', '{"code":11600}'],
+    ['failed with 0x80070005', 'failed with 0x80070002'],
+    ['550 5.1.1 rejected', '550 5.7.1 rejected'],
+    ['killed by signal 9', 'killed by signal 15'],
+    ['23505', '40001'],
+    ['connect ECONNREFUSED 127.0.0.1:5432', 'connect ECONNREFUSED 127.0.0.1:6379'],
+    ['connect ECONNREFUSED ::1:5432', 'connect ECONNREFUSED ::1:6379'],
+    ['dial tcp [fe80::2]:5432: refused', 'dial tcp [fe80::2]:6379: refused'],
+    ['cannot reach db-1:5432', 'cannot reach db-1:6379'],
+    ['GET https://api.example.com:8443/a', 'GET https://api.example.com:9443/a'],
+    ['no answer on port 5432', 'no answer on port 6379'],
+  ])
+    assert.notEqual(errorPattern(a), errorPattern(b), a);
 });

@@ -1,4 +1,7 @@
-/** Groups errors whose messages differ only in ids and numbers. Different status or error codes make different groups. */
+/**
+ * Groups errors whose messages differ only in ids and numbers. Different codes or ports make different groups. A group
+ * can be discarded as a whole, so a number that could be either an id or a code counts as a code.
+ */
 import { hash } from 'node:crypto';
 import type { StateKey } from '../recipes/queue/records/job-keys.ts';
 
@@ -15,9 +18,20 @@ const PLACEHOLDERS = /(?:(?<![\w#])-)?#(?:(?:[.:/+-]|, ?| )#)*/g;
 /** A status of HTTP or SMTP, at the start of a message or after a word that announces it. */
 const STATUS =
   /(?<=^|(?:http(?:\/[\d.]{1,3})?|smtp|status|code|error|response|returned|responded|failed)(?: with)?[ :="'([]{1,4})[1-5]\d\d/;
-const ERROR_CODE = /(?<=\b(?:(?:exit|error|with)[ _]?(?:code|status)|errno|sqlstate)[ :="'([]{1,4})-?\d[\dA-Z]{0,4}/;
+/** A number after a word that announces it, or one that is the whole message or its label. */
+const NUMERIC_CODE =
+  /(?<=\b(?:(?<!(?:zip|postal) )code|(?:exit|error|with)[ _]?(?:code|status)|errno|err|error|sqlstate|msg|signal|port)[ :="'([]{1,4})-?\d[\dA-Z]{0,5}|^-?\d+(?=$|:)/;
+/** Codes that are known by their form: `ORA-00001`, `E11000`, `SQL0803N`, `0x80070005`, and SMTP's `5.1.1`. */
+const NAMED_CODE =
+  /(?<![\w-])(?:[A-Z]{2,8}[-_]\d{2,6}|[A-Z]{1,5}\d{3,5}[A-Z]?|0x[\dA-Fa-f]{8}|(?<!\.)[45]\.\d\.\d{1,3})/;
+/** The port of a host name or an IP address. In `A:1->B:2`, the first is a client's, which differs each time. */
+const PORT = /(?<=(?:(?<![\w-])[a-z][\w.-]{0,80}|\d\.\d{1,3}\.\d{1,3}|\]|::1):)\d{2,5}(?!->)/;
+/** What follows one of these words is an id, even if it has the form of a code or a port. */
+const AFTER_RECORD = /(?<!\b(?:id|key|job|order|invoice|user|customer|account|item|product|sku|ticket)[ :="'#]{1,3})/;
 /** Matches a code that is neither the start of a longer number or id, nor a quantity. */
-const CODE = new RegExp(`(${STATUS.source}|${ERROR_CODE.source})(?![\\w-]|[.,:]\\d| (?:ms|bytes)\\b)`, 'i');
+const CODE = new RegExp(
+  `(?=[\\w-])(?i:${AFTER_RECORD.source})((?i:${STATUS.source}|${NUMERIC_CODE.source}|${PORT.source})|${NAMED_CODE.source})(?![\\w-]|[.,:]\\d| (?:ms|bytes)\\b)`,
+);
 
 /** Returns null if no attempt has failed. Workers of 0.2 may store an error that is not a string. */
 export function errorOf({ progress: { error } }: StateKey): string | null {
@@ -25,7 +39,7 @@ export function errorOf({ progress: { error } }: StateKey): string | null {
   return typeof error === 'string' ? error : JSON.stringify(error);
 }
 
-/** Replaces ids, email addresses and numbers other than codes with `#`. */
+/** Replaces ids, email addresses and numbers other than codes and ports with `#`. */
 export function errorPattern(message: string): string {
   const parts = message.slice(0, COMPARED_CHARACTERS_MAX).split(CODE);
   // The codes are at the odd indexes.

@@ -9,6 +9,8 @@ import { CONSOLE_BODY_BYTES_MAX } from '../api/console.ts';
 import { toText } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 
+export const TOO_LARGE: string = `the text must be at most ${formatBytes(CONSOLE_BODY_BYTES_MAX)}`;
+
 export interface Form {
   /** The `Content-Type` header. */
   readonly type: string | undefined;
@@ -21,7 +23,7 @@ export async function readForm(request: IncomingMessage): Promise<Form> {
   if (request.readableDidRead || request.readableEnded) {
     if ('body' in request) return { type, body: request.body };
     throw new InvalidArgumentError(
-      'the application has already read this form, so nothing was saved: set it as "body" on the request that is passed to the console',
+      'the application has already read this form: set it as "body" on the request that is passed to the console',
     );
   }
   const chunks: Buffer[] = [];
@@ -36,10 +38,7 @@ export async function readForm(request: IncomingMessage): Promise<Form> {
 
 /** Returns the field `value`, with `\n` for the line breaks that a browser sends as `\r\n`. */
 export function valueIn({ type = '', body }: Form): string {
-  if (body === null)
-    throw new InvalidArgumentError(
-      `the text must be at most ${formatBytes(CONSOLE_BODY_BYTES_MAX)}, so nothing was saved`,
-    );
+  if (body === null) throw new InvalidArgumentError(`${TOO_LARGE}: go back to the form, and shorten it`);
   const parsed = body instanceof Uint8Array && isUtf8(body) ? toText(body) : body;
   let value: unknown;
   if (typeof parsed === 'object' && parsed !== null && 'value' in parsed) value = parsed.value;

@@ -1,11 +1,15 @@
-/** The document around every page: navigation, style, the script for live updates, and the security headers. */
+/** The document around every page: navigation, style, scripts, and the security headers. */
+
 import { hash } from 'node:crypto';
 import { renderPage } from '../../kernel/html/page.ts';
 import { type Content, Html, html } from '../../kernel/html/template.ts';
-import { type ConsoleSection, NAVIGATION_STYLE, renderNavigation } from '../api/console.ts';
+import { CONSOLE_BODY_BYTES_MAX, type ConsoleSection, NAVIGATION_STYLE, renderNavigation } from '../api/console.ts';
 import { CLUSTER_STYLE } from '../pages/cluster.ts';
 import { TABLE_STYLE } from '../pages/elements.ts';
+import { LIVE_STYLE, liveScript, liveStatus } from '../pages/live-updates.ts';
+import { TOO_LARGE } from './form.ts';
 import { link } from './html.ts';
+import { NOTICE_PARAMETERS } from './notices.ts';
 import { QUEUE_STYLE } from './queue-style.ts';
 import { escapeBytes, inline } from './text.ts';
 
@@ -25,7 +29,8 @@ export interface Frame {
   readonly section: ConsoleSection;
   /** Says who is looking, and whether they may write. */
   readonly mode: Content;
-  readonly notice: string | null;
+  /** What the previous action did, or false. */
+  readonly notice: Content;
   /** Whether the first page is an overview, and not the cluster page. */
   readonly hasOverview: boolean;
   /** Null outside a namespace. `leaveUrl` is null if the console is mounted on this one. */
@@ -47,8 +52,8 @@ a { text-decoration: none; }
 main a:hover, header a:hover { text-decoration: underline; }
 .namespace { display: flex; gap: 16px; justify-content: space-between; max-width: none; margin: 0 0 8px; padding: 8px 16px; border-left: 3px solid var(--blue); border-radius: 6px; background: var(--new); }
 .namespace a { white-space: nowrap; }
-.mode { display: flex; flex-wrap: wrap; gap: 0 8px; max-width: none; }
-.mode label { margin-left: auto; }
+.mode { display: flex; gap: 0 16px; max-width: none; }
+.mode label { margin-left: auto; white-space: nowrap; }
 .mode input { margin: 0; vertical-align: -2px; }
 .data { font: 13px/1.5 ui-monospace, monospace; white-space: pre-wrap; overflow-wrap: anywhere; }
 pre.data { max-height: 480px; padding: 10px 12px; border-radius: 6px; background: var(--raised); }
@@ -64,7 +69,7 @@ tr:has(+ tr > [colspan]), tr:has(+ tr > [colspan]) td { border: 0; padding-botto
 form { display: inline-block; }
 form[role=search] { display: flex; flex-wrap: wrap; gap: 8px; margin-bottom: 12px; }
 [role=search] input { flex: 1 1 200px; min-width: 0; font-family: ui-monospace, monospace; }
-[role=search] input, .actions input, button { padding: 5px 10px; border: 1px solid var(--line); border-radius: 6px; background: var(--paper); color: inherit; font-size: 13px; line-height: 1.5; }
+input:not([type]), button { padding: 5px 10px; border: 1px solid var(--line); border-radius: 6px; background: var(--paper); color: inherit; font-size: 13px; line-height: 1.5; }
 button { background: var(--raised); font-family: inherit; cursor: pointer; }
 button:hover { border-color: var(--blue); }
 .chips { display: flex; flex-wrap: wrap; gap: 6px; align-items: baseline; max-width: none; }
@@ -100,61 +105,51 @@ body:has(.entries .clipped) { max-width: 1400px; }
   .clipped { display: grid; grid-template-columns: minmax(90px, max-content); }
   .clipped > span { overflow: clip; text-overflow: ellipsis; }
 }
-${QUEUE_STYLE}
-#lost:not([hidden]) ~ main { opacity: .45; }`;
+${QUEUE_STYLE}${LIVE_STYLE}`;
 
 /**
- * Live updates fetch the page again, so their cost is that of one page however fast the store changes, and the server
- * keeps nothing for a tab. A slow page is fetched less often. Nothing moves under a selection, the keyboard's focus or
- * a pointer that is about to click a button. The page then says how old it is. An answer that is not a page of the console,
- * such as an application's login page, counts as no answer.
+ * Sends each action once. The second click of a double click may land on the next page, whose button undoes the first.
+ * A text that is too large is not sent, because the server could not return it.
  */
-const SCRIPT = `
-addEventListener('submit', (event) => {
-  const question = event.target.dataset.confirm;
-  if (question !== undefined && !confirm(question)) event.preventDefault();
+const FORM_SCRIPT = `
+let sentAtMs = 0;
+addEventListener('pageshow', () => (sentAtMs = 0));
+addEventListener('click', (event) => {
+  if (event.detail > 1 && event.target.form?.method === 'post') event.preventDefault();
 });
-const address = new URL(location.pathname + location.search, location.origin);
-address.searchParams.delete('notice');
-if (address.search !== location.search) history.replaceState(null, '', address.search || location.pathname);
-const main = document.querySelector('main');
-const lost = document.getElementById('lost');
-const isPaused = () => document.hidden || !document.getElementById('live').checked || !getSelection().isCollapsed ||
-  main.querySelector(':focus-visible, :active, button:hover') !== null;
-let shown = main.innerHTML;
-let shownAtMs = Date.now();
-setInterval(() => {
-  const seconds = Math.round((Date.now() - shownAtMs) / 1000);
-  const age = seconds < 120 ? seconds + ' s' : Math.round(seconds / 60) + ' min';
-  document.getElementById('age').textContent = seconds < 5 ? '' : 'Shown as of ' + age + ' ago';
-}, 1000);
-for (let tookMs = 0; ; ) {
-  await new Promise((resolve) => setTimeout(resolve, Math.min(10000, Math.max(1000, 10 * tookMs))));
-  if (isPaused()) continue;
-  const startMs = performance.now();
-  const text = await fetch(address, { signal: AbortSignal.timeout(15000) }).then((got) => got.text()).catch(() => '');
-  tookMs = performance.now() - startMs;
-  const next = new DOMParser().parseFromString(text, 'text/html').querySelector('#lost ~ main');
-  lost.hidden = next !== null;
-  if (next === null || (next.innerHTML !== shown && isPaused())) continue;
-  shownAtMs = Date.now();
-  if (next.innerHTML === shown) continue;
-  shown = next.innerHTML;
-  const opened = new Map([...main.querySelectorAll('details')].map((each) => [each.dataset.id, each.open]));
-  for (const each of next.querySelectorAll('details')) each.open = opened.get(each.dataset.id) ?? each.open;
-  const scrolled = [...main.querySelectorAll('pre, .entries')].map((each) => ({ top: each.scrollTop, left: each.scrollLeft }));
-  main.replaceChildren(...next.childNodes);
-  main.querySelectorAll('pre, .entries').forEach((each, at) => each.scrollTo(scrolled[at]));
-}`;
+function maySend(form) {
+  if (Date.now() - sentAtMs < 10000) return false;
+  const text = form.elements.value?.value ?? '';
+  if (new Blob(['value=', (text + '\\n').replaceAll('\\n', '\\r\\n')]).size <= ${CONSOLE_BODY_BYTES_MAX})
+    return form.dataset.confirm === undefined || confirm(form.dataset.confirm);
+  document.querySelector('main > [role=alert]')?.remove();
+  const warning = { className: 'warning', role: 'alert', textContent: 'Not saved: ${TOO_LARGE}.' };
+  document.querySelector('main').prepend(Object.assign(document.createElement('p'), warning));
+  scrollTo(0, 0);
+  return false;
+}
+addEventListener('submit', (event) => {
+  if (event.target.method !== 'post') return;
+  if (maySend(event.target)) sentAtMs = Date.now();
+  else event.preventDefault();
+});`;
 
-/** Only the response to a POST has this script, so a link cannot start an action. */
-const CONTINUE_SCRIPT = `document.querySelector('form[data-continue]')?.submit();`;
+const LIVE_SCRIPT = `${FORM_SCRIPT}
+const query = new URLSearchParams(location.search);
+if (query.has('notice')) {
+  for (const name of ${JSON.stringify(NOTICE_PARAMETERS)}) query.delete(name);
+  history.replaceState(null, '', query.size === 0 ? location.pathname : '?' + query);
+}${liveScript({ intervalMsMin: 1_000, intervalMsMax: 10_000, timeoutMs: 15_000 })}`;
+
+/** Only the response to a POST has a form that continues, so a link cannot start an action. */
+const STATIC_SCRIPT = `${FORM_SCRIPT}
+document.querySelector('form[data-continue]')?.requestSubmit();`;
 
 const [, FULL_STYLE = ''] = /<style>(.*)<\/style>/s.exec(renderPage({ title: '', style: STYLE, body: '' })) ?? [];
 const allow = (source: string): string => `'sha256-${hash('sha256', source, 'base64')}'`;
 
 export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
-  'content-security-policy': `default-src 'none'; style-src ${allow(FULL_STYLE)}; script-src ${allow(SCRIPT)} ${allow(CONTINUE_SCRIPT)}; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'`,
+  'content-security-policy': `default-src 'none'; style-src ${allow(FULL_STYLE)}; script-src ${allow(LIVE_SCRIPT)} ${allow(STATIC_SCRIPT)}; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'`,
   'x-frame-options': 'DENY',
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
@@ -169,12 +164,12 @@ export function renderView(view: View, { section, mode, notice, namespace, hasOv
     html`<p class="namespace"><span>Namespace <b>${inline(namespace.prefix)}</b></span> ${namespace.leaveUrl !== null && link(namespace.leaveUrl, 'Leave')}</p>`;
   const title = [view.title, ...(namespace === null ? [] : [escapeBytes(namespace.prefix)]), 'Coterie'].join(' · ');
   const { markup } = html`${banner}${new Html(renderNavigation(section, hasOverview))}
-<p class="quiet mode"><span>${mode}</span> ${isLive && html`<span id="age" class="wrong"></span> <label><input type="checkbox" id="live" checked> Live updates</label>`}</p>
-<p id="lost" class="wrong" role="alert" hidden>✕ The server is not responding, so this page is out of date.</p>
-${notice !== null && html`<p class="notice" role="status">${notice}</p>`}
+<p class="quiet mode"><span>${mode}</span> ${isLive && html`<label><input type="checkbox" id="live" checked> Live updates</label>`}</p>
+${isLive && liveStatus('The server is not responding, so this page is out of date.')}
+${notice !== false && html`<p id="notice" class="notice" role="status">${notice}</p>`}
 <header>${view.header}</header>
 <main>${view.main}</main>`;
-  const body = `${markup}\n<script type="module">${isLive ? SCRIPT : CONTINUE_SCRIPT}</script>`;
+  const body = `${markup}\n<script type="module">${isLive ? LIVE_SCRIPT : STATIC_SCRIPT}</script>`;
   return {
     status: view.status ?? 200,
     headers: { ...SECURITY_HEADERS, 'content-type': 'text/html; charset=utf-8' },

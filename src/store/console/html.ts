@@ -5,9 +5,23 @@ export type Parameters = Readonly<Record<string, string | number | undefined>>;
 
 /** Returns a relative URL. Empty parameters are left out. */
 export function url(path: string, parameters: Parameters = {}): string {
+  const query = toQuery(parameters);
+  return query.size === 0 ? path : `${path}?${query}`;
+}
+
+export function toQuery(parameters: Parameters): URLSearchParams {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '');
-  const query = new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]));
-  return given.length === 0 ? path : `${path}?${query}`;
+  return new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]));
+}
+
+/** Returns some parameters of a request, to pass them on. */
+export function pick(query: URLSearchParams, ...names: readonly string[]): Parameters {
+  return Object.fromEntries(names.map((name) => [name, query.get(name) ?? undefined]));
+}
+
+/** Says why an action has not happened. */
+export function alert(message: Content): Html {
+  return html`<p class="warning" role="alert">${message}</p>`;
 }
 
 export function link(href: string, content: Content): Html {

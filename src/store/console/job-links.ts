@@ -45,6 +45,6 @@ export async function resolveJobId(context: PageContext, keys: JobKeys): Promise
 }
 
 /** @param name  the queue to search, or '' for all */
-export function jobSearch(name: string): Html {
-  return html`<form role="search" action="job">${name !== '' && html`<input type="hidden" name="name" value="${name}">`}<input name="id" aria-label="Job id" placeholder="Job id" required> <button>Find job</button></form>`;
+export function jobSearch(name: string, typed = ''): Html {
+  return html`<form role="search" action="job">${name !== '' && html`<input type="hidden" name="name" value="${name}">`}<input name="id" aria-label="Job id" placeholder="Job id" value="${typed}" required> <button>Find job</button></form>`;
 }

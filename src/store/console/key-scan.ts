@@ -1,4 +1,5 @@
 /** Bounded reads of the keys that a viewer may see. Keys are byte strings here, as in `Span`. */
+
 import { MAX_KEY } from '../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../api/byte-string.ts';
 import { justAfter, type Span, spanOf } from '../api/span.ts';
@@ -6,6 +7,7 @@ import type { KeyValue } from '../client/kv/key-value.ts';
 import { scan } from '../client/kv/scan.ts';
 import { type Selection, toKeyRange } from '../client/kv/selection.ts';
 import type { Viewer } from './context.ts';
+import { readingsOf } from './text.ts';
 import { yieldIfDue } from './time-slice.ts';
 
 /** A scan ends after this many bytes of keys, because a key can be as large as a value. */
@@ -37,6 +39,24 @@ export async function countKeys(viewer: Viewer, prefix: string): Promise<number>
   let count = 0;
   for (const part of readableParts(viewer, prefix)) count += await viewer.store.count(part);
   return count;
+}
+
+/**
+ * Returns the first reading of a typed text under which the viewer finds keys, or else the first of all.
+ * @param toPrefix  returns the prefix of the keys of a reading
+ */
+export async function resolveTyped(
+  viewer: Viewer,
+  typed: string,
+  toPrefix: (reading: Uint8Array) => string = toByteString,
+): Promise<Uint8Array> {
+  const readings = readingsOf(typed);
+  if (readings.length > 1) for (const reading of readings) if (await hasKeys(viewer, toPrefix(reading))) return reading;
+  return readings[0];
+}
+
+export async function hasKeys(viewer: Viewer, prefix: string): Promise<boolean> {
+  return (await scanKeys(viewer, { prefix, foundMax: 1 })).found.length > 0;
 }
 
 export interface Scan {

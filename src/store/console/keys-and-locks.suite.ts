@@ -20,6 +20,8 @@ export function consoleKeyTests(getStore: () => Store): void {
     assert.match(conflict.markup, /<textarea[^>]*>\n\{&quot;a&quot;:1,&quot;b&quot;:4\}</);
     assert.equal((await store.get('edited'))?.valueText, '{"a":1,"b":3}');
     assert.equal((await visit(actionOf(conflict), 'POST', '{"a":1,"b":4}')).status, 303);
+    const repeated = await visit(actionOf(conflict), 'POST', '{"a":1,"b":4}');
+    assert.match((await visit(String(repeated.headers['location']))).markup, /edited<.* already has this value/);
     const saved = await store.get('edited');
     assert.deepEqual([saved?.valueText, saved?.lease], ['{"a":1,"b":4}', lease.id]);
     assert.match((await visit('key?key=edited')).markup, /<del>.*?b&quot;: 3<.*?<ins>.*?b&quot;: 4</);

@@ -32,6 +32,7 @@ export function memberConsole(mode?: ConsoleMode, isStandalone = false): MemberC
   };
   return {
     allowsAnonymousRemote: mode !== undefined,
+    allowWrites: mode === 'write',
     isStandalone,
     async respond(member, principal, { method, url, header, origin, body = new Uint8Array() }, calls) {
       const { respond } = await import('./respond.ts');

@@ -3,12 +3,13 @@
 import { type Html, html } from '../../kernel/html/template.ts';
 import { INDEXES_PREFIX } from '../api/index-keys.ts';
 import { nameIn } from '../api/queue-keys.ts';
+import { toText } from '../client/kv/bytes.ts';
 import { note } from '../pages/elements.ts';
 import { prefixOfMetadata } from '../recipes/collection/indexes/catalog.ts';
 import { mayRead, orRefusal, type PageContext } from './context.ts';
 import { pager, url } from './html.ts';
 import { URL_KEY_BYTES_MAX } from './key-links.ts';
-import { findSubprefixes, prefixSpan, readableParts } from './key-scan.ts';
+import { findSubprefixes, prefixSpan, readableParts, resolveTyped } from './key-scan.ts';
 import { yieldIfDue } from './time-slice.ts';
 
 const NAMES_PER_PAGE = 50;
@@ -43,7 +44,8 @@ export async function readNamedPage<Status>(
 ): Promise<NamedPage<Status> | null> {
   const [prefix, after] = [context.query.get('prefix') ?? '', context.query.get('after') ?? ''];
   const { root, nameOf, plural } = LAYOUTS[kind];
-  const keys = root + encodeURIComponent(prefix);
+  const toPrefix = (start: Uint8Array): string => root + encodeURIComponent(toText(start));
+  const keys = toPrefix(await resolveTyped(context, prefix, toPrefix));
   if (readableParts(context, keys).length === 0) return null;
   const { prefixes, next } = await findSubprefixes(context, keys, NAMES_PER_PAGE, fromCursor(after));
   const statuses: Status[] = [];

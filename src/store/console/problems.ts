@@ -13,7 +13,7 @@ import { findSubprefixes, prefixSpan } from './key-scan.ts';
 import { namespaceUrl, viewerInside } from './namespace-paths.ts';
 import { type QueueHealth, queueProblems, readQueueHealth } from './queue-health.ts';
 import { QUEUE_HEADINGS, queueCells } from './queue-table.ts';
-import { inline } from './text.ts';
+import { escapeBytes, inline } from './text.ts';
 import { yieldIfDue } from './time-slice.ts';
 
 /** Without a quorum, reads wait much longer than the page may. */
@@ -163,7 +163,7 @@ async function checkCron({ viewer: { store }, baseUrl, suffix }: Scope, name: st
   const { lastRun, nextRun, skipped = [], instances, overrunningSince } = status;
   const nowMs = store.clock.date().getTime();
   const problem = (text: string, detail: Content): Content =>
-    html`${link(baseUrl + url('crons', { prefix: name }), html`Cron ${inline(name)}${suffix} ${text}`)} <span class="quiet">${detail}</span>`;
+    html`${link(baseUrl + url('crons', { prefix: escapeBytes(Buffer.from(name)) }), html`Cron ${inline(name)}${suffix} ${text}`)} <span class="quiet">${detail}</span>`;
   const problems: Content[] = [];
   if (overrunningSince !== undefined) {
     const text = `may be hung: its run has outlasted at least ${OVERRUN_DUE_TIMES} due times`;

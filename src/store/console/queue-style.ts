@@ -20,6 +20,7 @@ rect.unknown { color: var(--line); opacity: .4; }
 .group > b { min-width: 36px; text-align: right; }
 .group > div { flex: 1 1 260px; min-width: 0; }
 .group > .actions { white-space: normal; }
+.messages { margin: 4px 0; padding-left: 20px; }
 .timeline { margin: 8px 0; padding: 0; list-style: none; }
 .timeline li { position: relative; margin-left: 4px; padding: 0 0 10px 18px; border-left: 1px solid var(--line); }
 .timeline li:last-child { border-color: transparent; }

@@ -162,7 +162,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     const add = () => queue.addMany([{ value: 1 }, { value: 2, delayMs: 3_600_000 }, { value: 3, group: 'g' }]);
     await add();
     const page = await visit('queue?name=emptied');
-    assert.match(page.markup, /Remove 2 waiting jobs and 1 delayed job /);
+    assert.match(page.markup, /Remove 2 waiting jobs and 1 delayed job in the queue &quot;emptied&quot; /);
     await add();
     let reply = await visit(formOf(page, 'Drain'), 'POST');
     assert.equal(reply.status, 200);

@@ -4,26 +4,29 @@ import { blameNestedValue } from '../../kernel/data/nesting.ts';
 import { type Content, html } from '../../kernel/html/template.ts';
 import { errorMessage, isError } from '../../kernel/realms.ts';
 import { CONSOLE_ACTION, CONSOLE_PAGES, type ConsolePage, type ConsoleSection } from '../api/console.ts';
-import { noticeFor, runAction } from './actions.ts';
+import { ALLOW_WRITES } from '../pages/elements.ts';
+import { type ActionName, parseAction } from './actions.ts';
 import { isInNamespace, type PageContext, type Viewer } from './context.ts';
+import { MESSAGE_LENGTH_MAX, statusOf } from './error-status.ts';
 import type { Form } from './form.ts';
 import { type ConsoleResponse, type Frame, renderView, SECURITY_HEADERS, type View } from './frame.ts';
 import { link } from './html.ts';
 import { OUTSIDE_URL, parsePath, viewerInside } from './namespace-paths.ts';
+import { noticeIn } from './notices.ts';
 import { clusterPage } from './pages/cluster.ts';
 import { collectionPage } from './pages/collection.ts';
 import { collectionsHeader, collectionsPage } from './pages/collections.ts';
 import { cronsHeader, cronsPage } from './pages/crons.ts';
-import { deleteKey, deletePage } from './pages/delete.ts';
-import { editPage, saveKey } from './pages/edit.ts';
+import { deletePage } from './pages/delete.ts';
+import { editPage } from './pages/edit.ts';
 import { jobHeader, jobPage } from './pages/job.ts';
-import { downloadValue, keyPage } from './pages/key.ts';
+import { downloadValue, keyHeader, keyPage } from './pages/key.ts';
 import { keysHeader, keysPage } from './pages/keys.ts';
-import { leasePage, leasesHeader, leasesPage, revokeLease, revokePage } from './pages/leases.ts';
+import { leasePage, leasesHeader, leasesPage, revokePage } from './pages/leases.ts';
 import { locksHeader, locksPage } from './pages/locks.ts';
 import { namespacesHeader, namespacesPage } from './pages/namespaces.ts';
-import { queuePage, queuesHeader, queuesPage } from './pages/queues.ts';
-import { isQueueAction, queueNotice, runQueueAction } from './queue-actions.ts';
+import { queueHeader, queuePage, queuesHeader, queuesPage } from './pages/queues.ts';
+import { runAction, sectionOf } from './run-action.ts';
 import { inline } from './text.ts';
 
 interface Route {
@@ -44,8 +47,8 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
     header: keysHeader,
     denied: 'reading all of these keys. Enter a prefix that you may read',
   },
-  key: { section: 'Keys', render: keyPage, denied: 'reading this key' },
-  value: { section: 'Keys', render: downloadValue, denied: 'reading this key' },
+  key: { section: 'Keys', render: keyPage, header: keyHeader, denied: 'reading this key' },
+  value: { section: 'Keys', render: downloadValue, header: keyHeader, denied: 'reading this key' },
   edit: { section: 'Keys', render: editPage, denied: 'reading this key' },
   delete: { section: 'Keys', render: deletePage, denied: 'reading this key' },
   collections: {
@@ -61,7 +64,7 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
     denied: 'reading these entries, or this index',
   },
   queues: { section: 'Queues', render: queuesPage, header: queuesHeader, denied: 'listing these queues' },
-  queue: { section: 'Queues', render: queuePage, denied: 'reading this queue' },
+  queue: { section: 'Queues', render: queuePage, header: queueHeader, denied: 'reading this queue' },
   job: { section: 'Queues', render: jobPage, header: jobHeader, denied: 'reading this queue' },
   crons: { section: 'Crons', render: cronsPage, header: cronsHeader, denied: 'listing these crons' },
   locks: {
@@ -76,22 +79,9 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
     header: leasesHeader,
     denied: 'listing leases, because some have keys that you may not read',
   },
-  lease: { section: 'Leases', render: leasePage, denied: 'reading all keys of this lease' },
+  lease: { section: 'Leases', render: leasePage, header: leasesHeader, denied: 'reading all keys of this lease' },
   revoke: { section: 'Leases', render: revokePage, denied: 'reading all keys of this lease' },
   namespaces: { section: 'Namespaces', render: namespacesPage, header: namespacesHeader, denied: 'this page' },
-};
-
-const READ_ONLY = 'this console is read-only: enable writes with --console write, or with the option allowWrites\n';
-
-const STATUS_BY_CODE: Readonly<Record<string, number>> = {
-  invalidArgument: 400,
-  invalidValue: 400,
-  futureRevision: 400,
-  permissionDenied: 403,
-  compacted: 410,
-  cronNotFound: 404,
-  cronNoInstance: 409,
-  cronInUse: 409,
 };
 
 /** @param path  below the console's own path, without a leading slash */
@@ -117,52 +107,46 @@ export async function respond(
   const route = ROUTES[page];
   const result = await route.render(context).catch((error: unknown) => errorView(context, route, error));
   if (typeof result === 'string') return plain(303, '', { location: result });
-  const notice = queueNotice(query) ?? noticeFor(query);
-  return 'body' in result ? result : renderView(result, frameOf(context, route.section, notice));
+  return 'body' in result ? result : renderView(result, frameOf(context, route.section, noticeIn(query)));
 }
 
 async function act(context: PageContext, readForm: () => Promise<Form>): Promise<ConsoleResponse> {
-  if (!context.allowWrites) return plain(403, READ_ONLY);
-  const action = context.query.get('do');
-  const choose = (): [ConsoleSection, () => Promise<string | View>] => {
-    if (isQueueAction(action)) return ['Queues', () => runQueueAction(context, action, readForm)];
-    if (action === 'save') return ['Keys', async () => saveKey(context, await readForm())];
-    if (action === 'delete') return ['Keys', () => deleteKey(context)];
-    if (action === 'revoke') return ['Leases', () => revokeLease(context)];
-    return ['Crons', () => runAction(context.store, context.query)];
-  };
-  const [section, run] = choose();
+  let action: ActionName;
   try {
-    const next = await run();
-    return typeof next === 'string'
-      ? plain(303, '', { location: next })
-      : renderView({ ...next, isLive: false }, frameOf(context, section));
+    action = parseAction(context.query);
   } catch (error) {
-    const view = errorView(context, { section, denied: 'this change' }, error);
-    return renderView({ ...view, isLive: false }, frameOf(context, section));
+    return plain(400, `${errorMessage(error)}\n`);
   }
+  const next = await runAction(context, action, readForm);
+  if (typeof next === 'string') return plain(303, '', { location: next });
+  return renderView({ ...next, isLive: false }, frameOf(context, sectionOf(action), false));
 }
 
-function errorView(context: PageContext, { section, header, denied }: Omit<Route, 'render'>, thrown: unknown): View {
+function errorView(context: PageContext, { section, header, denied }: Route, thrown: unknown): View {
   const error = blameNestedValue(thrown);
   const code = isError(error) && 'code' in error ? String(error.code) : '';
   const message =
-    code === 'permissionDenied' ? `Your roles do not allow ${denied}.` : errorMessage(error).slice(0, 2_000);
+    code === 'permissionDenied'
+      ? `Your roles do not allow ${denied}.`
+      : errorMessage(error).slice(0, MESSAGE_LENGTH_MAX);
   return {
     title: section,
-    status: STATUS_BY_CODE[code] ?? 503,
+    status: statusOf(error),
     header: header?.(context) ?? html`<h1>${section}</h1>`,
     main: html`<p class="empty" role="alert">${code === 'unavailable' && html`<b class="wrong">The store is unavailable.</b> ${!isInNamespace(context) && link('./', context.isStandalone ? 'Show the overview' : 'Show the cluster')}<br>`}${message}</p>`,
   };
 }
 
-function frameOf(context: PageContext, section: ConsoleSection, notice: string | null = null): Frame {
+function frameOf(context: PageContext, section: ConsoleSection, notice: Content): Frame {
   const { store, user, allowWrites, entered } = context;
   return {
     section,
     notice,
     hasOverview: isInNamespace(context) || context.isStandalone === true,
-    mode: [user !== null && html`User ${inline(user)} · `, allowWrites ? 'Writes enabled' : 'Read-only'],
+    mode: [
+      user !== null && html`User ${inline(user)} · `,
+      allowWrites ? 'Writes enabled' : `Read-only. ${ALLOW_WRITES}`,
+    ],
     namespace: isInNamespace(context) ? { prefix: store.prefix, leaveUrl: entered && OUTSIDE_URL } : null,
   };
 }

@@ -18,6 +18,8 @@ const HIDDEN = /((?:(?!(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}]\ufe0f?)
 const ESCAPE = /\\(?:x[\da-f]{2}|u[\da-f]{4}|[\\nrt])/gi;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '\\': '\\' };
 const NAME_BYTES_MAX = 200;
+/** What `shortText` keeps of each end. */
+const END_CHARACTERS = 80;
 /** A string, an empty object or array, a punctuation mark, or a number or literal. Only valid JSON is matched against it. */
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s"[\]{},:]+/g;
 const JSON_BYTES_MAX = 256 << 10;
@@ -71,6 +73,24 @@ export function unescapeBytes(escaped: string): Uint8Array {
     } else text += kind === 'u' ? String.fromCharCode(code) : (SHORT_ESCAPES[kind] ?? found);
   }
   return Buffer.concat([...chunks, Buffer.from(text + escaped.slice(end))]);
+}
+
+/**
+ * Returns the bytes that a typed text may stand for: first with its escapes, as in a link, and then literally. Pages show
+ * a backslash as it is, so `C:\temp` on a page may have a tab or a backslash.
+ */
+export function readingsOf(typed: string): readonly [Uint8Array, ...Uint8Array[]] {
+  const [unescaped, literal] = [unescapeBytes(typed), Buffer.from(typed)];
+  return literal.equals(unescaped) ? [unescaped] : [unescaped, literal];
+}
+
+/** Returns what `inline` shows, as plain text. A long text keeps its end too, because ids often differ only there. */
+export function shortText(content: Bytes): string {
+  const parts = split(typeof content === 'string' ? Buffer.from(content) : content);
+  const characters = [...parts.map(({ text }) => text).join('')];
+  if (characters.length > 2 * END_CHARACTERS)
+    characters.splice(END_CHARACTERS, characters.length - 2 * END_CHARACTERS, '…');
+  return characters.join('');
 }
 
 /** Renders a key, name or short value on one line, isolated from the direction of the text around it. */

@@ -1,7 +1,6 @@
 /** What the pages that edit and delete a key share. */
 import { type Content, html } from '../../kernel/html/template.ts';
-import { errorMessage } from '../../kernel/realms.ts';
-import { IndexError, InvalidArgumentError, InvalidValueError, RefusedError } from '../client/kv/errors.ts';
+import { InvalidArgumentError } from '../client/kv/errors.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
 import { note } from '../pages/elements.ts';
 import { mayWrite, numberParameter, type PageContext } from './context.ts';
@@ -12,15 +11,6 @@ import { inline } from './text.ts';
 
 type Target =
   { readonly kv: KeyValue; readonly indexes: KeyIndexes } | { readonly status: number; readonly refusal: string };
-
-interface Failure {
-  readonly status: number;
-  /** False if the write may have happened. */
-  readonly isRefused: boolean;
-  readonly why: string;
-}
-
-const MESSAGE_LENGTH_MAX = 2_000;
 
 /** Reads the key that the viewer wants to change, or says why there is no form for it. */
 export async function readTarget(context: PageContext, key: Uint8Array): Promise<Target> {
@@ -55,12 +45,4 @@ export function shownRevision({ query }: PageContext): number {
   const revision = numberParameter(query, 'revision');
   if (revision === 0) throw new InvalidArgumentError('the address must have the parameter "revision"');
   return revision;
-}
-
-export function describeFailure(error: unknown): Failure {
-  const why = errorMessage(error).slice(0, MESSAGE_LENGTH_MAX);
-  if (error instanceof RefusedError && error.code === 'permissionDenied') return { status: 403, isRefused: true, why };
-  if (error instanceof IndexError) return { status: 409, isRefused: true, why };
-  const isRefused = [RefusedError, InvalidArgumentError, InvalidValueError].some((type) => error instanceof type);
-  return { status: isRefused ? 400 : 503, isRefused, why };
 }

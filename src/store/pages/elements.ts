@@ -17,6 +17,10 @@ td:has(.data) { min-width: 130px; }
   td + td:not([data-label=""])::before { content: attr(data-label) " "; color: var(--quiet); font-size: 13px; }
 }`;
 
+/** Follows the statement that a console is read-only. */
+export const ALLOW_WRITES =
+  'To allow writes, pass --console write, COTERIE_CONSOLE=write for coterie etcd, or the option allowWrites: true.';
+
 export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

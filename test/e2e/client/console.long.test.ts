@@ -2,14 +2,12 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer, type RequestListener } from 'node:http';
-import { type AddressInfo, connect as connectTcp } from 'node:net';
+import { connect as connectTcp } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { chromium, type Page } from 'playwright-core';
 import { open } from '../../../src/exports/coterie.ts';
 import { rowsOf, usersOf } from '../../../src/store/console/collections.suite.ts';
 import { consoleForAll, failJob, send } from '../../../src/store/console/console.fixture.ts';
@@ -17,28 +15,13 @@ import { FAILED_LIMITS } from '../../../src/store/console/failed-jobs.ts';
 import { CronKeys } from '../../../src/store/recipes/cron/cron-keys.ts';
 import { MAIN } from '../../support/paths.ts';
 import { freePorts } from '../../support/ports.ts';
-import { CHROMIUM, skip } from '../../support/servers/studio-process.ts';
 import { SHOW_STDERR, Subprocess } from '../../support/subprocess.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS, until } from '../../support/until.ts';
+import { answer, leave, listen, newPage, skip } from './console-browser.ts';
 
 const MARKUP = `</pre></bdi>"'><img src=x onerror="document.title='ran'"><script>document.title='ran'</script>`;
 const INDEX = new URL('../../../src/exports/coterie.ts', import.meta.url);
-
-async function newPage(t: TestContext): Promise<Page> {
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-  t.after(() => browser.close());
-  const page = await browser.newPage({ viewport: { width: 360, height: 800 } });
-  page.setDefaultTimeout(PATIENCE_MS);
-  return page;
-}
-
-async function listen(t: TestContext, handler: RequestListener): Promise<string> {
-  const server = createServer(handler).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  t.after(() => server.close().closeAllConnections());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-}
 
 for (const way of ['the option of open()', 'a mounted handler']) {
   test(`through ${way}, a browser shows data as text, follows changes and retries a job`, { skip }, async (t) => {
@@ -77,19 +60,21 @@ for (const way of ['the option of open()', 'a mounted handler']) {
     await page.getByRole('link', { name: /^text\/.*\\u202e$/ }).click();
     await page.getByRole('heading', { name: 'History' }).waitFor();
     await showsText();
+    await leave(page);
     await store.put(`text/${MARKUP}\u202e`, 'changed');
     await page.locator('pre').getByText('changed').waitFor();
 
     await section('Queues');
     await page.getByRole('link', { name: MARKUP }).click();
     await page.getByText('Stack trace').click();
+    await leave(page);
     await store.queue(MARKUP).add('another');
     await page.getByRole('link', { name: 'waiting 1' }).waitFor();
     assert.ok(await page.locator('details pre').isVisible(), 'a live update keeps the stack trace open');
     await showsText();
     page.once('dialog', (dialog) => dialog.accept());
     await page.getByRole('button', { name: 'Retry', exact: true }).click();
-    await page.getByText('The job was queued again.').waitFor();
+    await page.getByText(`The job ${MARKUP} was queued again.`).waitFor();
     assert.equal((await store.queue(MARKUP).get(MARKUP))?.state, 'waiting');
     assert.deepEqual(problems, []);
   });
@@ -117,11 +102,11 @@ test('an operator looks up an entry, corrects it after a refusal, and deletes it
   await page.getByText('is unique').waitFor();
   await page.getByLabel('Value').fill((await page.getByLabel('Value').inputValue()).replace('eve', 'ada'));
   await page.getByRole('button', { name: 'Save' }).click();
-  await page.getByText('The value was saved.').waitFor();
+  await page.getByText('The value of users/ada was saved.').waitFor();
   assert.equal((await users.index('email').get('ada@example.com'))?.key, 'ada');
   await choose('Delete the key…');
   await page.getByRole('button', { name: 'Delete the key' }).click();
-  await page.getByText('The key was deleted.').waitFor();
+  await page.getByText('The key users/ada was deleted.').waitFor();
   assert.deepEqual(await rowsOf(store.namespace('t1/'), 'users/'), ['eve']);
 });
 
@@ -176,11 +161,8 @@ test('an operator finds the errors of a queue, retries one group and discards th
   );
   await failing.close();
   const page = await newPage(t);
-  const click = async (name: string, answer: 'accept' | 'dismiss'): Promise<string> => {
-    const asked = page.waitForEvent('dialog').then((dialog) => dialog[answer]().then(() => dialog.message()));
-    await page.getByRole('button', { name }).first().click();
-    return asked;
-  };
+  const click = (name: string, choice: 'accept' | 'dismiss') =>
+    answer(page.getByRole('button', { name }).first(), choice);
 
   await page.goto(`${base}queues`);
   await page.getByRole('link', { name: 'payments' }).click();
@@ -188,18 +170,19 @@ test('an operator finds the errors of a queue, retries one group and discards th
   assert.deepEqual(await page.locator('.group > b').allTextContents(), ['100', '17']);
   assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'));
   assert.match(await click('Discard all', 'dismiss'), /^Delete all 117 failed jobs/);
-  assert.equal(
+  assert.match(
     await click('Retry jobs with this error', 'accept'),
-    'Retry 100 failed jobs with the error "timed out after # ms"?',
+    /^Retry 100 failed jobs with the error "timed out after # ms" in the queue "payments"\?\n\n(1 × timed out after \d+ ms\n){5}Other messages: 95\.$/,
   );
-  await page.getByText('Queued 100 jobs again.').waitFor();
+  await page.getByText('Queued 100 jobs again in the queue payments.').waitFor();
   await page.getByText('This queue has 100 unfinished jobs and no worker.').waitFor();
   await click('Discard all 17', 'accept');
-  await page.getByText('Deleted 17 jobs.').waitFor();
+  await page.getByText('Deleted 17 jobs from the queue payments.').waitFor();
 
   await page.getByLabel('Job id').fill('order/7');
   await page.getByRole('button', { name: 'Find job' }).click();
   await page.getByText('timed out after 7 ms').first().waitFor();
+  await leave(page);
   await using _worker = queue.work(async ({ value }) => ({ charged: value }));
   await page.getByText('"charged": 7').waitFor();
 });
@@ -250,7 +233,7 @@ test('a browser follows a problem, edits values without losing a byte or its tex
     await store.put('key', value);
     await startEditing();
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByText('The value was saved.').waitFor();
+    await page.getByText('The value of key was saved.').waitFor();
     assert.deepEqual(Buffer.from((await store.get('key'))?.value ?? []), Buffer.concat([value, Buffer.from('!')]));
   }
   await store.put('key', 'mine');
@@ -270,7 +253,7 @@ test('a browser follows a problem, edits values without losing a byte or its tex
   await page.getByRole('link', { name: 'Revoke this lease' }).click();
   await page.getByText('deletes the key below').waitFor();
   await page.getByRole('button', { name: 'Revoke the lease' }).click();
-  await page.getByText('The lease was revoked').waitFor();
+  await page.getByText(/The lease [\da-f]{16} was revoked/).waitFor();
   assert.equal(await store.count({ prefix: 'stuck/' }), 0);
 });
 
@@ -284,7 +267,7 @@ test('a page says how old it is, and does not take a login page for an update', 
   const page = await newPage(t);
   await page.goto(`${base}keys`);
   isLoggedIn = false;
-  await page.getByText('this page is out of date').waitFor();
+  await page.getByText('asks for a login, so this page is out of date').waitFor();
   await page.getByText(/Shown as of \d+ \w+ ago/).waitFor();
   assert.equal(await page.getByText('Log in').count(), 0);
 });

@@ -13,12 +13,12 @@ import { link, type Parameters, pager, table, url } from '../html.ts';
 import { ENTRIES_PER_PAGE, type EntryPage, lookUp, lookupForm, lookupValues, typedValues } from '../index-lookup.ts';
 import { indexCells } from '../index-state.ts';
 import { keyParameters, resolveStart } from '../key-links.ts';
-import { countKeys, prefixSpan, readableParts, readValues, scanKeys } from '../key-scan.ts';
-import { inline, unescapeBytes } from '../text.ts';
+import { countKeys, prefixSpan, readableParts, readValues, resolveTyped, scanKeys } from '../key-scan.ts';
+import { inline } from '../text.ts';
 
 export async function collectionPage(context: PageContext): Promise<View> {
   const { query, store } = context;
-  const prefix = unescapeBytes(requiredParameter(query, 'prefix'));
+  const prefix = await resolveTyped(context, requiredParameter(query, 'prefix'));
   const frame = { title: 'Collection', header: html`<h1>Collection ${inline(prefix)}</h1>` };
   if (readableParts(context, toByteString(prefix)).length === 0)
     return { ...frame, status: 403, main: html`<p class="empty">Your roles do not allow reading these entries.</p>` };

@@ -1,16 +1,15 @@
-/** Lists crons with their next and last runs. */
+/** Lists crons with their next and last runs, and triggers or removes them. */
 
 import { type Content, type Html, html } from '../../../kernel/html/template.ts';
 import { formatTime } from '../../pages/elements.ts';
 import { type CronStatus, readCronStatus } from '../../recipes/cron/cron-admin.ts';
 import { describeSkipped } from '../../recipes/cron/skipped-runs.ts';
-import { keyPrefix } from '../../recipes/names.ts';
-import { actionButton } from '../actions.ts';
-import { mayWrite, type PageContext } from '../context.ts';
+import { actionButton, subjectOf } from '../actions.ts';
+import { type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
-import { table } from '../html.ts';
-import { prefixSpan } from '../key-scan.ts';
+import { table, url } from '../html.ts';
 import { nameSearch, readNamedPage } from '../named.ts';
+import { noticeParameters } from '../notices.ts';
 import { isOverdue } from '../problems.ts';
 import { inline } from '../text.ts';
 
@@ -45,8 +44,7 @@ export async function cronsPage(context: PageContext): Promise<View> {
       describeRun(lastRun),
       describeLatestSkipped(skipped),
       instances === 0 ? html`<span class="wrong">none</span>` : instances,
-      mayWrite(context, prefixSpan(keyPrefix('cron', name))) &&
-        actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
+      actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
     ];
     return lastRun?.error == null ? [row] : [row, [html`<span class="wrong">${inline(lastRun.error, 1_000)}</span>`]];
   });
@@ -57,6 +55,16 @@ export async function cronsPage(context: PageContext): Promise<View> {
       page.pager,
     ],
   };
+}
+
+export async function triggerCron({ store, query }: PageContext): Promise<string> {
+  await store.triggerCron(requiredParameter(query, 'name'));
+  return url('crons', noticeParameters('trigger', subjectOf(query)));
+}
+
+export async function removeCron({ store, query }: PageContext): Promise<string> {
+  const isRemoved = await store.removeCron(requiredParameter(query, 'name'));
+  return url('crons', noticeParameters(isRemoved ? 'remove' : 'no-cron', subjectOf(query)));
 }
 
 function describeLatestSkipped([latest]: CronStatus['skipped'] = []): Content {

@@ -1,13 +1,16 @@
 /** Deletes a key after a confirmation, if the key has not changed since it was shown. */
+
 import { type Content, html } from '../../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../../api/console.ts';
+import { subjectOf } from '../actions.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
-import { link, url } from '../html.ts';
+import { alert, link, url } from '../html.ts';
 import { keyParameters, requireKey } from '../key-links.ts';
 import { writeKey } from '../key-write.ts';
+import { noticeParameters } from '../notices.ts';
 import { inline, valueBlock } from '../text.ts';
-import { describeFailure, describeIndexes, readTarget, shownRevision } from '../write-forms.ts';
+import { describeIndexes, readTarget, shownRevision } from '../write-forms.ts';
 
 const VALUE_BYTES_SHOWN = 8 << 10;
 
@@ -28,24 +31,16 @@ ${valueBlock(kv.value, VALUE_BYTES_SHOWN)}
 export async function deleteKey(context: PageContext): Promise<string | View> {
   const revision = shownRevision(context);
   const key = await requireKey(context);
-  const outcome = await writeKey(context, key, null, revision).catch(describeFailure);
-  if ('why' in outcome) {
-    const result = outcome.isRefused ? 'Not deleted' : 'The key may not have been deleted';
-    return view(key, outcome.status, alert(`${result}: ${outcome.why}.`));
-  }
+  const outcome = await writeKey(context, key, null, revision);
   if (outcome.type === 'written') {
-    const notice = outcome.isChecked ? 'deleted' : 'deleted-unchecked';
+    const notice = noticeParameters(outcome.isChecked ? 'deleted' : 'deleted-unchecked', subjectOf(context.query));
     const own = keyParameters('key', key);
     // A long key is named by its digest, which no longer finds it.
-    return own['digest'] === undefined ? url('key', { ...own, notice }) : url('keys', { notice });
+    return own['digest'] === undefined ? url('key', { ...own, ...notice }) : url('keys', notice);
   }
   if (outcome.current === null) return view(key, 404, alert('This key no longer exists.'));
   const { main } = await deletePage(context);
   return view(key, 409, [alert('Not deleted: the key has changed since it was shown.'), main]);
-}
-
-function alert(message: string): Content {
-  return html`<p class="warning" role="alert">${message}</p>`;
 }
 
 function view(key: Uint8Array, status: number, main: Content): View {

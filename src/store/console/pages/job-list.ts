@@ -9,13 +9,13 @@ import { chosenGroup } from '../../recipes/queue/records/debounce-keys.ts';
 import { isBlank } from '../../recipes/queue/records/job-body.ts';
 import { type StateKey, timeMs } from '../../recipes/queue/records/job-keys.ts';
 import { parseWorkerName } from '../../recipes/queue/worker/worker-name.ts';
+import { actionButton } from '../actions.ts';
 import type { PageContext } from '../context.ts';
 import { errorOf } from '../error-groups.ts';
 import { link, type Parameters } from '../html.ts';
 import { jobParameters, jobUrl, queueKeys } from '../job-links.ts';
 import { keyLink } from '../key-links.ts';
 import { toCursor } from '../named.ts';
-import { queueButton } from '../queue-actions.ts';
 import { block, inline } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 
@@ -25,6 +25,7 @@ export const STACK_BYTES_SHOWN = 12_000;
 export const JOB_BYTES_MAX: number = 4 << 20;
 export const VALUE_BYTES_SHOWN = 400;
 const ERROR_BYTES_SHOWN = 1_000;
+const WHITE_SPACE = Buffer.from(' \t\n');
 
 /**
  * Renders the first jobs that fit on a page, and resolves with how many of `listed` that covers.
@@ -91,17 +92,11 @@ ${stack !== undefined && html`<details data-id="${id.slice(0, 200)}"><summary>St
 }
 
 export function jobButtons(context: PageContext, name: string, job: StateKey, list: Parameters = {}): Content {
-  const target = { ...list, ...jobParameters(name, job.id), name };
+  const target = { ...list, ...jobParameters(name, job.id) };
   if (job.state !== 'failed') {
-    return [
-      hasDelay(job) && queueButton(context, 'run-now', target, { question: 'Run this job now?' }),
-      queueButton(context, 'cancel', target, { question: 'Cancel this job?' }),
-    ];
+    return [hasDelay(job) && actionButton(context, 'run-now', target), actionButton(context, 'cancel', target)];
   }
-  return [
-    queueButton(context, 'retry', target, { question: 'Retry this job?' }),
-    queueButton(context, 'discard', target, { question: 'Delete this failed job?' }),
-  ];
+  return [actionButton(context, 'retry', target), actionButton(context, 'discard', target)];
 }
 
 /** Names what a blocked job waits for. */
@@ -121,8 +116,7 @@ export function workerLabel(name: string): Html {
     : html`${inline(worker.host)} pid ${String(worker.pid)}`;
 }
 
-/** The JSON text has no line breaks. What follows the first one is the queue's own. */
+/** Returns the JSON text of a job, without the white space in which the queue keeps the job's position. */
 export function valueIn({ value }: KeyValue): Uint8Array {
-  const lineEnd = value.indexOf(0x0a);
-  return lineEnd < 0 ? value : value.subarray(0, lineEnd);
+  return value.subarray(0, value.findLastIndex((byte) => !WHITE_SPACE.includes(byte)) + 1);
 }

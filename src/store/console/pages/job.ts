@@ -15,15 +15,15 @@ import { type FoundJob, findJob } from '../../recipes/queue/admin/find-job.ts';
 import { chosenGroup } from '../../recipes/queue/records/debounce-keys.ts';
 import { firstPosition, isBlank } from '../../recipes/queue/records/job-body.ts';
 import { type JobKeys, JobState, type StateKey, timeMs } from '../../recipes/queue/records/job-keys.ts';
+import { actionButton } from '../actions.ts';
 import { orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import { errorGroupOf, errorOf } from '../error-groups.ts';
 import type { View } from '../frame.ts';
-import { link, table, url } from '../html.ts';
+import { link, type Parameters, table, url } from '../html.ts';
 import { jobParameters, jobSearch, jobUrl, queueKeys, resolveJobId } from '../job-links.ts';
 import { keyParameters } from '../key-links.ts';
 import { findSubprefixes, readableParts, scanKeys } from '../key-scan.ts';
 import { fromCursor, toCursor } from '../named.ts';
-import { queueButton } from '../queue-actions.ts';
 import { block, inline, unescapeBytes, valueBlock } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 import { blockerOf, holder, jobButtons, STACK_BYTES_SHOWN, valueIn, workerLabel } from './job-list.ts';
@@ -34,8 +34,8 @@ const KEYS_SEARCHED_MAX = 10_000;
 const EXPIRY = 'A job that has left its queue is kept for keepResultsMs, by default one hour.';
 
 export function jobHeader({ query }: PageContext): Html {
-  const name = query.get('name') ?? '';
-  return html`<h1>Job ${inline(query.get('id') ?? '')}${query.has('digest') && '…'}</h1>${jobSearch(name)}`;
+  const [name, id, isCut] = [query.get('name') ?? '', query.get('id') ?? '', query.has('digest')];
+  return html`<h1>Job ${inline(id)}${isCut && '…'}</h1>${jobSearch(name, isCut ? '' : id)}`;
 }
 
 export async function jobPage(context: PageContext): Promise<View> {
@@ -152,7 +152,7 @@ async function queuedJob(context: PageContext, name: string, job: StateKey, body
     'dead letter of':
       deadLetterOf !== undefined && link(jobUrl(deadLetterOf.queue, deadLetterOf.id), inline(deadLetterOf.id)),
   })}
-<div class="heading">${similar}<span class="actions">${hasDelay(job) && delayForm(context, name, job.id)}${jobButtons(context, name, job)}</span></div>
+<div class="heading">${similar}<span class="actions">${hasDelay(job) && delayForm(context, jobParameters(name, job.id))}${jobButtons(context, name, job)}</span></div>
 ${error !== null && errorSection(state === 'failed' ? 'Error' : 'Error of an earlier attempt', error)}
 ${deadLetterOf !== undefined && errorSection('Error of the original job', deadLetterOf.error)}
 ${timeline(events, progress)}
@@ -161,9 +161,9 @@ ${jsonSection('Progress', reported)}
 ${stack !== undefined && html`<h2>Stack trace</h2>${block(stack, STACK_BYTES_SHOWN)}`}`;
 }
 
-function delayForm(context: PageContext, name: string, id: string): Content {
-  const input = html`<input name="value" size="18" aria-label="New delay, from now" placeholder="From now, such as 2h" required> `;
-  return queueButton(context, 'change-delay', { ...jobParameters(name, id), name }, { input });
+export function delayForm(context: PageContext, job: Parameters, typed = ''): Content {
+  const input = html`<input name="value" size="18" aria-label="New delay, from now" placeholder="From now, such as 2h" value="${typed}" required> `;
+  return actionButton(context, 'change-delay', job, { input });
 }
 
 /** A job's value is deleted together with the write of its outcome, so it is read from history. */

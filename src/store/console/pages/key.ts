@@ -1,6 +1,6 @@
 /** Shows one key: its value, its lease and its history. */
 
-import { type Content, html } from '../../../kernel/html/template.ts';
+import { type Content, type Html, html } from '../../../kernel/html/template.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import { op } from '../../client/kv/operations.ts';
@@ -11,67 +11,86 @@ import { mayWrite, numberParameter, orRefusal, type PageContext } from '../conte
 import { renderDiff } from '../diff.ts';
 import { toEditable } from '../editable.ts';
 import { type ConsoleResponse, SECURITY_HEADERS, type View } from '../frame.ts';
-import { link, pager, table, url } from '../html.ts';
+import { link, type Parameters, pager, pick, table, url } from '../html.ts';
+import { type History, readHistory } from '../key-history.ts';
 import { isIndexKey } from '../key-indexes.ts';
-import { keyParameters, leaseLink, requireKey } from '../key-links.ts';
+import { keyParameters, leaseLink, requireKey, URL_KEY_BYTES_MAX } from '../key-links.ts';
 import { keySpan } from '../key-scan.ts';
-import { inline, valueBlock } from '../text.ts';
+import { inline, unescapeBytes, valueBlock } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 
 const VALUE_BYTES_SHOWN = 32 << 10;
-const KEY_BYTES_SHOWN = 600;
 const PREVIEW_BYTES = 160;
-const VERSIONS_PER_PAGE = 20;
-/** A page of history ends once it has read this many bytes. */
-const HISTORY_BYTES_MAX = 4 << 20;
-/** Searches for a deletion on one page. Each takes a number of reads that is logarithmic in the store's revision. */
-const SEARCHES_MAX = 4;
+
+export function keyHeader({ query }: PageContext): Html {
+  const hidden = Object.entries(pick(query, 'key', 'digest')).map(
+    ([name, value]) => value !== undefined && html`<input type="hidden" name="${name}" value="${value}">`,
+  );
+  return html`<h1>${inline(unescapeBytes(query.get('key') ?? ''), URL_KEY_BYTES_MAX)}${query.has('digest') && '…'}</h1>
+<form role="search" action="key">${hidden}<input name="revision" inputmode="numeric" aria-label="Revision" placeholder="Revision (default: the latest)" value="${query.get('revision') ?? ''}"> <button>Show</button></form>`;
+}
 
 export async function keyPage(context: PageContext): Promise<View> {
   const { store, query } = context;
   const key = await requireKey(context);
   const asked = numberParameter(query, 'revision');
-  const { revision: current, results } = await store.commit({ success: [op.get(key, { revision: asked })] });
-  const [kv = null] = keysRead(results[0]);
   const own = keyParameters('key', key);
-  const at = (revision: number): string => url('key', { ...own, revision });
-  const { changes, next, isCompacted, older = null } = await readHistory(store, key, kv, asked || current);
-  const diffs: Content[] = [];
-  for (const [index, { kv: version }] of changes.entries()) {
-    await yieldIfDue(store);
-    const previous = index + 1 < changes.length ? changes[index + 1]?.kv : older;
-    diffs.push(version && previous ? renderDiff(previous.value, version.value) : null);
+  const frame = { title: 'Key', header: keyHeader(context) };
+  const latest = link(url('key', own), 'Show the latest');
+  const { revision: current, results } = await store.commit({ success: [op.get(key)] });
+  if (asked > current) {
+    const main = html`<p class="empty" role="alert">Revision ${asked} does not exist yet: the store is at revision ${current}. ${latest}</p>`;
+    return { ...frame, main, status: 400 };
   }
-  const rows = changes.map(({ revision, kv: version }, index): Content[] =>
-    version === null
-      ? [revision, null, html`<span class="wrong">deleted</span>`, null]
-      : [
-          link(at(revision), revision),
-          version.version,
-          [inline(version.value, PREVIEW_BYTES), diffs[index] ?? null],
-          formatBytes(version.value.length),
-        ],
-  );
+  const kv =
+    asked === 0 ? (keysRead(results[0])[0] ?? null) : await orRefusal('compacted', store.get(key, { revision: asked }));
+  if (kv === 'compacted') {
+    const main = html`<p class="empty" role="alert">Revision ${asked} has been compacted. ${latest}</p>`;
+    return { ...frame, main, status: 410 };
+  }
   const writeLinks = ({ value }: KeyValue): Content => [
     ' · ',
     toEditable(value) === null ? 'The value is too large to edit here.' : link(url('edit', own), 'Edit the value'),
     ' · ',
     link(url('delete', own), 'Delete the key…'),
   ];
-  const hidden = Object.entries(own).map(
-    ([name, value]) => value !== undefined && html`<input type="hidden" name="${name}" value="${String(value)}">`,
-  );
-  const header = html`<h1>${inline(key, KEY_BYTES_SHOWN)}</h1>
-<form role="search" action="key">${hidden}<input name="revision" inputmode="numeric" aria-label="Revision" placeholder="Revision (default: the latest)" value="${asked === 0 ? '' : String(asked)}"> <button>Show</button></form>`;
-  const main = html`${asked > 0 && html`<p class="notice">As of revision ${asked}. ${link(url('key', own), 'Show the latest')}</p>`}
+  const main = html`${asked > 0 && html`<p class="notice">As of revision ${asked}. ${latest}</p>`}
 ${kv === null ? html`<p class="empty">This key does not exist${asked > 0 && ' at that revision'}.</p>` : describeValue(kv)}
 ${kv !== null && note([link(url('value', { ...own, revision: asked || undefined }), 'Download the value'), asked === 0 && mayWrite(context, keySpan(key)) && !isIndexKey(context, key) && writeLinks(kv)])}
 <h2>History</h2>
-${table(['Revision', 'Version', 'Value', 'Size'], rows, 'No earlier version was found.')}
+${await describeHistory(store, own, await readHistory(store, key, kv, asked || current))}`;
+  return { ...frame, main };
+}
+
+/** @param key  the key's parameters */
+async function describeHistory(store: Namespace, key: Parameters, history: History): Promise<Html> {
+  const { entries, next, isCompacted, older = null } = history;
+  const at = (revision: number): string => url('key', { ...key, revision });
+  const rows: Content[][] = [];
+  for (const [index, entry] of entries.entries()) {
+    await yieldIfDue(store);
+    const { revision } = entry;
+    if (entry.type === 'delete') rows.push([revision, null, html`<span class="wrong">deleted</span>`, null]);
+    else if (entry.type === 'gap')
+      rows.push([
+        html`<span class="quiet">Versions before revision ${revision + 1} may be missing.</span> ${link(at(revision), 'Search for them →')}`,
+      ]);
+    else {
+      const { version, value } = entry.kv;
+      const before = entries[index + 1];
+      const previous = before === undefined ? older : before.type === 'put' && before.kv;
+      const diff = previous ? renderDiff(previous.value, value) : null;
+      rows.push([
+        link(at(revision), revision),
+        version,
+        [inline(value, PREVIEW_BYTES), diff],
+        formatBytes(value.length),
+      ]);
+    }
+  }
+  return html`${table(['Revision', 'Version', 'Value', 'Size'], rows, 'The history has no earlier version of this key.')}
 ${isCompacted && note('Older history has been compacted.')}
-${!isCompacted && next === null && note('Versions from before a deletion may be missing here. Enter a revision to read one.')}
 ${pager(null, next === null ? null : at(next), 'Older versions')}`;
-  return { title: 'Key', header, main };
 }
 
 export async function downloadValue(context: PageContext): Promise<ConsoleResponse> {
@@ -95,76 +114,4 @@ function describeValue({ value, version, createRevision, modRevision, lease }: K
     lease: lease === 0n ? 'none' : leaseLink(lease),
   });
   return [facts, value.length === 0 ? note('The value is empty.') : valueBlock(value, VALUE_BYTES_SHOWN)];
-}
-
-interface History {
-  /** Newest first. `kv` is null for a deletion. */
-  readonly changes: readonly { readonly revision: number; readonly kv: KeyValue | null }[];
-  /** The revision at which the next page begins, or null if this is the last. */
-  readonly next: number | null;
-  readonly isCompacted: boolean;
-  /** The key at `next`. */
-  readonly older?: KeyValue | null;
-}
-
-/**
- * Walks back from `newest`, the key at `revision`, with one read per version. A watch from the oldest revision would be
- * exact across deletions, but it would scan the history of the whole store.
- */
-async function readHistory(
-  store: Namespace,
-  key: Uint8Array,
-  newest: KeyValue | null,
-  revision: number,
-): Promise<History> {
-  const changes: History['changes'][number][] = [];
-  let [at, bytes, searches] = [revision, 0, 0];
-  let kv: KeyValue | null | 'compacted' = newest;
-  while (kv !== 'compacted') {
-    if (changes.length >= VERSIONS_PER_PAGE || bytes > HISTORY_BYTES_MAX || (kv === null && searches >= SEARCHES_MAX))
-      return { changes, next: at, isCompacted: false, older: kv };
-    if (kv === null) {
-      searches += 1;
-      const deletedAt = await findDeletion(store, key, at);
-      if (typeof deletedAt !== 'number') return { changes, next: null, isCompacted: deletedAt === 'compacted' };
-      changes.push({ revision: deletedAt, kv: null });
-      at = deletedAt - 1;
-    } else {
-      changes.push({ revision: kv.modRevision, kv });
-      bytes += kv.key.length + kv.value.length;
-      at = kv.modRevision - 1;
-    }
-    if (at < 1) return { changes, next: null, isCompacted: false };
-    await yieldIfDue(store);
-    kv = await orRefusal('compacted', store.get(key, { revision: at }));
-  }
-  return { changes, next: null, isCompacted: true };
-}
-
-/**
- * Looks for a revision that deleted the key, which does not exist at `absentAt`. Probes backwards in growing steps until
- * the key exists or history ends, and then bisects. It can step over a key that existed only briefly.
- */
-async function findDeletion(store: Namespace, key: Uint8Array, absentAt: number): Promise<number | null | 'compacted'> {
-  const probe = async (revision: number): Promise<'present' | 'absent' | 'compacted'> => {
-    await yieldIfDue(store);
-    const read = await orRefusal('compacted', store.commit({ success: [op.get(key, { revision, keysOnly: true })] }));
-    if (read === 'compacted') return read;
-    return keysRead(read.results[0]).length > 0 ? 'present' : 'absent';
-  };
-  let [low, high] = [absentAt, absentAt];
-  let atLow: Awaited<ReturnType<typeof probe>> = 'absent';
-  while (atLow === 'absent') {
-    if (low <= 1) return null;
-    high = low;
-    low = Math.max(1, low - Math.max(1, Math.floor((absentAt - low) / 2)));
-    atLow = await probe(low);
-  }
-  while (high - low > 1) {
-    const middle = Math.floor((low + high) / 2);
-    const atMiddle = await probe(middle);
-    if (atMiddle === 'absent') high = middle;
-    else [low, atLow] = [middle, atMiddle];
-  }
-  return atLow === 'present' ? high : 'compacted';
 }

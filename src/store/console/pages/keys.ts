@@ -8,9 +8,9 @@ import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { link, pager, table, url } from '../html.ts';
 import { keyLink, keyParameters, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
-import { countKeys, findSubprefixes, readableParts, readValues, scanKeys } from '../key-scan.ts';
+import { countKeys, findSubprefixes, hasKeys, readableParts, readValues, resolveTyped, scanKeys } from '../key-scan.ts';
 import { canEnter, enterUrl } from '../namespace-paths.ts';
-import { escapeBytes, inline, unescapeBytes } from '../text.ts';
+import { escapeBytes, inline, readingsOf } from '../text.ts';
 
 const KEYS_PER_PAGE = 50;
 /** Keys that one request of a search examines. */
@@ -27,22 +27,22 @@ export function keysHeader({ query }: PageContext): Html {
 export async function keysPage(context: PageContext): Promise<View> {
   const { query, readable } = context;
   const search = { prefix: query.get('prefix') ?? '', contains: query.get('contains') ?? '' };
-  const prefixBytes = unescapeBytes(search.prefix);
+  const prefixBytes = await resolveTyped(context, search.prefix);
   const prefix = toByteString(prefixBytes);
-  const contains = Buffer.from(unescapeBytes(search.contains));
+  const contains = readingsOf(search.contains);
   const frame = { title: 'Keys', header: keysHeader(context) };
   if (readableParts(context, prefix).length === 0) {
     const main = html`<p class="empty">Your roles do not allow reading ${prefix === '' ? 'any keys' : html`keys with this prefix. ${link('keys', 'Show your keys')}`}.</p>`;
     return { ...frame, main, status: 403 };
   }
-  const isSearch = contains.length > 0;
+  const isSearch = search.contains !== '';
   const start = await resolveStart(context);
   const { found, last, examined } = await scanKeys(context, {
     prefix,
     start,
     foundMax: KEYS_PER_PAGE,
     examinedMax: isSearch ? SEARCHED_MAX : KEYS_PER_PAGE,
-    matches: ({ key }) => Buffer.from(key.buffer, key.byteOffset, key.length).includes(contains),
+    matches: ({ key }) => contains.some((part) => Buffer.from(key.buffer, key.byteOffset, key.length).includes(part)),
   });
   const count = await countKeys(context, prefix);
   const values = await readValues(
@@ -63,7 +63,10 @@ export async function keysPage(context: PageContext): Promise<View> {
   const ifEmpty = isSearch
     ? html`No match in ${last === null ? 'the' : 'these'} ${examined} keys searched.`
     : `No ${start === '' ? '' : 'more '}keys${readable === null ? '' : ' that your roles may read'}.`;
-  const main = html`${!isSearch && (await prefixLinks(context, prefix))}
+  const literal = Buffer.from(search.prefix);
+  const isAmbiguous = !literal.equals(prefixBytes) && (await hasKeys(context, toByteString(literal)));
+  const main = html`${isAmbiguous && note(html`The backslashes in this prefix were read as escapes. ${link(url('keys', { ...search, prefix: escapeBytes(literal) }), 'Show the keys that have backslashes there')}`)}
+${!isSearch && (await prefixLinks(context, prefix))}
 ${note([
   html`${count} ${count === 1 ? 'key' : 'keys'}${prefix !== '' && ' with this prefix'}.`,
   isSearch && html` This page searched ${examined} of them.`,

@@ -8,22 +8,24 @@ import { LeaseRevokeRequest } from '../../api/lease_pb.ts';
 import { isWaiter } from '../../api/lock-keys.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import { figures, note } from '../../pages/elements.ts';
+import { subjectOf } from '../actions.ts';
 import { isInNamespace, mayWrite, orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
 import { waiterReader } from '../holders.ts';
-import { link, pager, table, url } from '../html.ts';
+import { alert, link, pager, table, url } from '../html.ts';
 import { keyLink, leaseLink } from '../key-links.ts';
 import { keySpan } from '../key-scan.ts';
 import { type ShownLease as Lease, parseLeaseId, readLeasePage, readShownLease } from '../lease-reads.ts';
+import { noticeParameters } from '../notices.ts';
 
 const LEASES_PER_PAGE = 50;
 const KEYS_IN_LIST = 3;
 const KEYS_OF_LEASE = 200;
 const SHARED = 'This lease may have keys outside this namespace, so it cannot be revoked here.';
 
-export function leasesHeader(): Html {
+export function leasesHeader({ query }: PageContext): Html {
   return html`<h1>Leases</h1>
-<form role="search" action="lease"><input name="id" aria-label="Lease id" placeholder="Lease id, in hexadecimal" required> <button>Show</button></form>`;
+<form role="search" action="lease"><input name="id" aria-label="Lease id" placeholder="Lease id, in hexadecimal" value="${query.get('id') ?? ''}" required> <button>Show</button></form>`;
 }
 
 export async function leasesPage(context: PageContext): Promise<View> {
@@ -46,7 +48,7 @@ export async function leasesPage(context: PageContext): Promise<View> {
   const main = html`${note(summary)}
 ${table(['Lease', 'Expires in', 'TTL', 'Keys'], rows, total === 0 ? 'No leases.' : 'No live lease is on this page.')}
 ${pager(context.query.has('after') ? 'leases' : null, next && url('leases', next))}`;
-  return { title: 'Leases', header: leasesHeader(), main };
+  return { title: 'Leases', header: leasesHeader(context), main };
 }
 
 export async function leasePage(context: PageContext): Promise<View> {
@@ -75,11 +77,13 @@ export async function revokeLease(context: PageContext): Promise<string | View> 
   if (lease.mayBeShared) return confirmation(context, lease);
   if (confirmed !== digestOfKeys(lease)) {
     const view = await confirmation(context, lease);
-    const changed = html`<p class="notice" role="alert">Not revoked: the keys of this lease have changed since they were shown.</p>`;
+    const changed = alert('Not revoked: the keys of this lease have changed since they were shown.');
     return { ...view, status: view.status ?? 409, main: [changed, view.main] };
   }
   const revoked = await orRefusal('leaseNotFound', context.store.queryLeases(LeaseRevokeRequest.of({ id: lease.id })));
-  return revoked === 'leaseNotFound' ? goneView(context, lease) : url('leases', { notice: 'revoked' });
+  return revoked === 'leaseNotFound'
+    ? goneView(context, lease)
+    : url('leases', noticeParameters('revoked', subjectOf(context.query)));
 }
 
 async function confirmation(context: PageContext, lease: Lease): Promise<View> {

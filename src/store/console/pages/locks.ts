@@ -11,13 +11,16 @@ import { CANDIDATES } from '../../recipes/lock/holder.ts';
 import { isInNamespace, orRefusal, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { waiterReader } from '../holders.ts';
-import { link, pager, table, url } from '../html.ts';
+import { link, type Parameters, pager, table, toQuery, url } from '../html.ts';
 import { keyParameters, leaseLink, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
-import { type Scan, scanKeys } from '../key-scan.ts';
+import { resolveTyped, type Scan, scanKeys } from '../key-scan.ts';
 import { readLeasePage } from '../lease-reads.ts';
-import { escapeBytes, inline, unescapeBytes } from '../text.ts';
+import { escapeBytes, inline } from '../text.ts';
 
-const LEASES_PER_PAGE = 200;
+const LOCKS_PER_PAGE = 50;
+/** A page that is not full searches on for this long. */
+const SEARCH_MS_MAX = 3_000;
+const LEASES_PER_SCAN = 200;
 /** An etcd client may take several locks with one lease. */
 const KEYS_PER_LEASE = 32;
 /** Keys below a lock's name that are examined for its row in the list, and for its own page. */
@@ -37,20 +40,17 @@ export function locksHeader({ query }: PageContext): Html {
 }
 
 export async function locksPage(context: PageContext): Promise<View> {
-  const name = unescapeBytes(context.query.get('name') ?? '');
+  const name = await resolveTyped(context, context.query.get('name') ?? '', (each) => toByteString(waiterPrefix(each)));
   const main = name.length === 0 ? await listLocks(context) : await describeLock(context, name);
   return { title: 'Locks', header: locksHeader(context), main };
 }
 
 async function listLocks(context: PageContext): Promise<Content> {
-  const { waiterKeys, next, isCut } =
-    context.readable === null && !isInNamespace(context) ? await findInLeases(context) : await findInKeys(context);
-  const names = new Set(waiterKeys.map((key) => toByteString(key.subarray(0, key.lastIndexOf(SLASH)))));
+  const { names, next, isCut } = await findLocks(context);
   const readWaiter = waiterReader(context.store);
   const rows: Content[][] = [];
   let isRestricted = context.readable !== null;
   for (const text of [...names].sort()) {
-    if (NOT_LOCKS.test(text)) continue;
     const name = fromByteString(text);
     const scan = await orRefusal('permissionDenied', readWaiters(context, name, KEYS_IN_LIST));
     if (scan === 'permissionDenied') {
@@ -72,11 +72,9 @@ async function listLocks(context: PageContext): Promise<Content> {
     }
   }
   const isWhole = next === null && !context.query.has('after') && !isCut;
-  const ifEmpty = isRestricted
-    ? 'No lock was found among the keys that your roles may read.'
-    : isWhole
-      ? 'No lock is held.'
-      : 'No lock was found on this page.';
+  let ifEmpty = isWhole ? 'No lock is held.' : 'No lock was found on this page.';
+  if (isRestricted && isWhole) ifEmpty = 'No lock was found among the keys that your roles may read.';
+  if (next !== null) ifEmpty = 'The search for locks has not finished.';
   return [
     isRestricted && note('Only the locks that your roles may read are shown. Others may be held.'),
     isCut &&
@@ -84,24 +82,46 @@ async function listLocks(context: PageContext): Promise<Content> {
         `Only ${KEYS_PER_LEASE} keys of each lease were examined, so locks may be missing. Enter a name to see its lock.`,
       ),
     table(['Lock', "Holder's lease", 'Fencing token', 'Waiters', 'Holder'], rows, ifEmpty),
-    pager(context.query.has('after') ? 'locks' : null, next, 'Look for more locks'),
+    pager(context.query.has('after') ? 'locks' : null, next && url('locks', next), 'Look for more locks'),
     note(SEMAPHORES),
   ];
 }
 
 interface FoundWaiters {
   readonly waiterKeys: readonly Uint8Array[];
-  /** The URL at which the search continues. */
-  readonly next: string | null;
+  /** The parameters with which the search continues. */
+  readonly next: Parameters | null;
   /** Whether a lease has more keys than were examined. */
   readonly isCut: boolean;
 }
 
+/** Searches until it has a page of locks, has seen everything, or is out of time. The names are byte strings. */
+async function findLocks(
+  context: PageContext,
+): Promise<Omit<FoundWaiters, 'waiterKeys'> & { readonly names: ReadonlySet<string> }> {
+  const { clock } = context.store;
+  const find = context.readable === null && !isInNamespace(context) ? findInLeases : findInKeys;
+  const endMs = clock.now() + SEARCH_MS_MAX;
+  const names = new Set<string>();
+  let [query, isCut] = [context.query, false];
+  for (;;) {
+    const found = await find({ ...context, query });
+    for (const key of found.waiterKeys) {
+      const name = toByteString(key.subarray(0, key.lastIndexOf(SLASH)));
+      if (!NOT_LOCKS.test(name)) names.add(name);
+    }
+    isCut ||= found.isCut;
+    if (found.next === null || names.size >= LOCKS_PER_PAGE || clock.now() > endMs)
+      return { names, next: found.next, isCut };
+    query = toQuery(found.next);
+  }
+}
+
 async function findInLeases(context: PageContext): Promise<FoundWaiters> {
-  const { leases, next } = await readLeasePage(context, LEASES_PER_PAGE, KEYS_PER_LEASE);
+  const { leases, next } = await readLeasePage(context, LEASES_PER_SCAN, KEYS_PER_LEASE);
   return {
     waiterKeys: leases.flatMap(({ id, keys }) => keys.filter((key) => isWaiter({ key, lease: id }))),
-    next: next && url('locks', next),
+    next,
     isCut: leases.some(({ keys }) => keys.length > KEYS_PER_LEASE),
   };
 }
@@ -117,7 +137,7 @@ async function findInKeys(context: PageContext): Promise<FoundWaiters> {
   });
   return {
     waiterKeys: found.map(({ key }) => key),
-    next: last && url('locks', keyParameters('after', last.key)),
+    next: last && keyParameters('after', last.key),
     isCut: false,
   };
 }

@@ -11,6 +11,7 @@ import { op } from '../../client/kv/operations.ts';
 import { figures, note } from '../../pages/elements.ts';
 import { JobState } from '../../recipes/queue/records/job-keys.ts';
 import { MINUTES_KEPT, readThroughput, STRIPES } from '../../recipes/queue/records/throughput.ts';
+import { actionButton } from '../actions.ts';
 import { type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
 import { pager, table, url } from '../html.ts';
@@ -18,7 +19,6 @@ import { jobSearch, queueKeys } from '../job-links.ts';
 import { keyParameters, resolveStart } from '../key-links.ts';
 import { scanKeys } from '../key-scan.ts';
 import { nameSearch, readNamedPage } from '../named.ts';
-import { queueButton } from '../queue-actions.ts';
 import { countJobs, type QueueHealth, queueProblems, readQueueHealth } from '../queue-health.ts';
 import { QUEUE_HEADINGS, queueCells, stateLabel } from '../queue-table.ts';
 import { inline } from '../text.ts';
@@ -64,10 +64,15 @@ export async function queuesPage(context: PageContext): Promise<View> {
   return { ...frame, main: [table(headings, rows, page.ifEmpty), page.pager] };
 }
 
+export function queueHeader({ query }: PageContext): Html {
+  const name = query.get('name') ?? '';
+  return html`<h1>Queue ${inline(name)}</h1>${jobSearch(name)}`;
+}
+
 export async function queuePage(context: PageContext): Promise<View> {
   const { store, query } = context;
   const name = requiredParameter(query, 'name');
-  const frame = { title: 'Queue', header: html`<h1>Queue ${inline(name)}</h1>${jobSearch(name)}` };
+  const frame = { title: 'Queue', header: queueHeader(context) };
   // Read before the counts, so that a drain removes no job that was added after them.
   const { revision } = await store.commit({ success: [op.count(queueKeys(name).paused)] });
   const health = await readQueueHealth(store, name);
@@ -80,8 +85,8 @@ export async function queuePage(context: PageContext): Promise<View> {
   );
   const problem = queueProblems(health).find(({ kind }) => kind === 'noWorker');
   const named = workerNames.slice(0, WORKERS_SHOWN).map((each, at) => [at > 0 && ', ', workerLabel(each)]);
-  const question = `Remove ${countJobs(counts.waiting, 'waiting')} and ${countJobs(counts.delayed, 'delayed')} without running them? This cannot be undone.`;
-  const drain = counts.waiting + counts.delayed > 0 && queueButton(context, 'drain', { name, revision }, { question });
+  const jobs = `${countJobs(counts.waiting, 'waiting')} and ${countJobs(counts.delayed, 'delayed')}`;
+  const drain = counts.waiting + counts.delayed > 0 && actionButton(context, 'drain', { name, revision }, { jobs });
   const main = html`${problem !== undefined && html`<p class="problem">This queue ${problem.text}.</p>`}
 ${figures({
   state: stateLabel(health),
@@ -92,7 +97,7 @@ ${figures({
 ${health.state === 'unknown' && note('Its worker keys have no lease, so they do not show whether a worker is alive.')}
 ${named.length > 0 && note(html`Workers: ${named}${workers > named.length && html` and ${workers - named.length} more`}`)}
 ${throughputChart(await readThroughput(store, queueKeys(name), MINUTES_KEPT, CHART_KEYS_MAX))}
-<div class="chips">${tabs}<span class="actions">${queueButton(context, isPaused ? 'resume' : 'pause', { name, state })}${drain}</span></div>
+<div class="chips">${tabs}<span class="actions">${actionButton(context, isPaused ? 'resume' : 'pause', { name, state })}${drain}</span></div>
 ${await jobsIn(context, health, state)}`;
   return { ...frame, main };
 }

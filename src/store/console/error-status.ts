@@ -1,0 +1,13 @@
+/** How the console reports an error of the store over HTTP. */
+import { CronError, IndexError, InvalidArgumentError, InvalidValueError, RefusedError } from '../client/kv/errors.ts';
+
+export const MESSAGE_LENGTH_MAX = 2_000;
+
+/** A status below 500 means that the request was refused, and has changed nothing. */
+export function statusOf(error: unknown): number {
+  if (error instanceof RefusedError)
+    return error.code === 'permissionDenied' ? 403 : error.code === 'compacted' ? 410 : 400;
+  if (error instanceof CronError) return error.code === 'cronNotFound' ? 404 : 409;
+  if (error instanceof IndexError) return 409;
+  return error instanceof InvalidArgumentError || error instanceof InvalidValueError ? 400 : 503;
+}
