@@ -3,13 +3,15 @@
  * The cluster page draws each member as a timeline. The line is thick while the member is the leader. A cross marks
  * where it became unreachable, and the line is dotted from there.
  */
+
 import { hash } from 'node:crypto';
 import { renderPage } from '../../../kernel/html/page.ts';
 import { Html, html } from '../../../kernel/html/template.ts';
 import { NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import { CLUSTER_STYLE, renderCluster } from '../../pages/cluster.ts';
-import { formatTime, TABLE_STYLE } from '../../pages/elements.ts';
+import { ALLOW_WRITES, formatTime, note, TABLE_STYLE } from '../../pages/elements.ts';
+import { LIVE_STYLE, liveScript, liveStatus } from '../../pages/live-updates.ts';
 import { type Activity, renderOverview } from '../../pages/overview.ts';
 import type { DataProblems, FirstPage } from '../../pages/problems.ts';
 import type { MemberConsole } from '../services/http/site.ts';
@@ -34,8 +36,7 @@ main > dl { grid-template-columns: repeat(auto-fit, minmax(96px, 1fr)); margin-t
 .lane text { fill: var(--wrong); font-weight: 700; text-anchor: middle; dominant-baseline: central; }
 .lane path { fill: var(--blue); opacity: .45; }
 .election { display: flex; flex-wrap: wrap; gap: 0 16px; justify-content: space-between; align-items: baseline; }
-#lost:not([hidden]) + main { opacity: .45; }
-${CLUSTER_STYLE}${SHARDS_STYLE}${NAVIGATION_STYLE}`;
+${LIVE_STYLE}${CLUSTER_STYLE}${SHARDS_STYLE}${NAVIGATION_STYLE}`;
 
 /** The overview looks as it does in a mounted console. */
 const OVERVIEW_STYLE = `${TABLE_STYLE}
@@ -48,21 +49,7 @@ th { color: var(--quiet); font-size: 13px; font-weight: 400; }
 .escape { color: var(--purple); }
 .empty { max-width: none; padding: 14px 16px; border-radius: 6px; background: var(--raised); }`;
 
-/**
- * Refreshes the page every two seconds, unless it is hidden or text is selected. Shows a warning when the member stops
- * responding.
- */
-const SCRIPT = `
-for (;;) {
-  await new Promise((resolve) => setTimeout(resolve, 2000));
-  if (document.hidden || !getSelection().isCollapsed) continue;
-  const text = await fetch(location.origin + location.pathname, { signal: AbortSignal.timeout(6000) }).then((got) => got.text()).catch(() => '');
-  const next = new DOMParser().parseFromString(text, 'text/html');
-  const main = next.querySelector('#lost + main');
-  document.getElementById('lost').hidden = main !== null;
-  document.title = main === null ? 'Unreachable · Coterie' : next.title;
-  if (main !== null) document.querySelector('main').replaceWith(main);
-}`;
+const SCRIPT = liveScript({ intervalMsMin: 2_000, intervalMsMax: 2_000, timeoutMs: 6_000 });
 
 const HEADERS = {
   'content-type': 'text/html; charset=utf-8',
@@ -92,7 +79,8 @@ export function renderStatusPage(
     ? 'The store is not responding, so this page is out of date.'
     : `${status.name} is not responding, so this page is out of date. Open another member's page.`;
   const { markup: body } = html`${console !== undefined && new Html(renderNavigation('Cluster', isStandalone))}
-<p id="lost" class="wrong" role="alert" hidden>✕ ${lost}</p>
+${console?.allowWrites === false && note(`Read-only. ${ALLOW_WRITES}`)}
+${liveStatus(lost)}
 <main>
 ${content}
 </main>

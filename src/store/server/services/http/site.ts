@@ -32,6 +32,7 @@ export interface Monitoring {
 export interface MemberConsole {
   /** Whether to serve requests from other machines that have neither a user nor a client certificate. */
   readonly allowsAnonymousRemote: boolean;
+  readonly allowWrites: boolean;
   /** Whether `open()` runs the member without a cluster, so that the first page is an overview. */
   readonly isStandalone: boolean;
   /** Answers an authenticated request, with the permissions of `principal`. */
@@ -89,7 +90,8 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
     const principal = await httpPrincipal(member, request, monitor?.calls);
     if (principal !== null) return serve(principal);
     countRefusal('http', 'unauthenticated');
-    return UNAUTHORIZED;
+    // A challenge would make the browser hold back a page's update behind a password dialog. The page asks instead.
+    return request.header('x-requested-with') === undefined ? UNAUTHORIZED : { ...UNAUTHORIZED, headers: {} };
   };
   // A page's own GET requests have no `Origin`, so the host is always checked as that of a web page.
   const checkBrowser = (request: HttpRequest): string | null =>
