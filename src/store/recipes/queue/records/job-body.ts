@@ -22,8 +22,8 @@ export function toBody(id: string, json: string, { micros, priority }: FirstPosi
   return `${json}\n${toWhitespace(micros)}${priority === 0 ? '' : `\n${toWhitespace(priority + PRIORITY_MAX)}`}`;
 }
 
-export function firstPosition(id: string, body: Pick<KeyValue, 'valueText'>): FirstPosition | null {
-  const [, time, shiftedPriority] = body.valueText.split('\n');
+export function firstPosition(id: string, { valueText }: Pick<KeyValue, 'valueText'>): FirstPosition | null {
+  const [, time, shiftedPriority] = valueText.slice(jsonIn(valueText).length).split('\n');
   const micros = time === undefined ? microsInId(id) : fromWhitespace(time);
   const priority = shiftedPriority === undefined ? 0 : fromWhitespace(shiftedPriority) - PRIORITY_MAX;
   return Number.isInteger(micros) && micros >= 0 ? { micros, priority } : null;

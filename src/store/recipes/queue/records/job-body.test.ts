@@ -1,0 +1,10 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { firstPosition, toBody } from './job-body.ts';
+
+test("a job's position is read after its JSON text, which an editor may have spread over several lines", () => {
+  const position = { micros: 1_700_000_000_000_000, priority: 3 };
+  for (const json of ['{"to":"ada"}', '{\n  "to": "ada"\n}'])
+    assert.deepEqual(firstPosition('a', { valueText: toBody('a', json, position) }), position);
+  assert.equal(firstPosition('a', { valueText: '{\n  "to": "ada"\n}' }), null);
+});
