@@ -29,6 +29,7 @@ dl { display: grid; grid-template-columns: repeat(4, 1fr); gap: 12px 8px; margin
 dt { color: var(--quiet); font-size: 13px; }
 dd { margin: 0; white-space: nowrap; }
 main > dl { grid-template-columns: repeat(auto-fit, minmax(96px, 1fr)); margin-top: 20px; padding: 12px 16px; border-radius: 6px; background: var(--raised); font-size: 18px; }
+main > dl dd { white-space: normal; }
 .lane { grid-column: 1 / -1; overflow: visible; }
 .lane line { stroke: var(--line); stroke-width: 2; }
 .lane .leader { stroke: var(--ink); stroke-width: 7; opacity: .4; }
