@@ -19,7 +19,7 @@ test('messages that differ only in ids and numbers have one pattern', () => {
     ['unknown zip code 10115', 'unknown zip code 90210'],
     ['GET http://10.0.0.1:443/200 failed', 'GET http://127.0.0.1:443/300 failed'],
     ['ORA-00001: order 17 exists', 'ORA-00001: order 18 exists'],
-    ['order ORD-1001 has no invoice: INV-17', 'order ORD-1002 has no invoice: INV-18'],
+    ['order ORD-1001 has no invoice INV-17', 'order ORD-1002 has no invoice INV-18'],
     ['no lock for user:123', 'no lock for user:456'],
     ['read tcp 10.0.0.1:50001->10.0.0.2:5432: reset', 'read tcp 10.0.0.1:50002->10.0.0.2:5432: reset'],
     ['late at 2026-01-02T03:04Z, or 10:15', 'late at 2026-01-02T05:16Z, or 11:30'],
@@ -64,6 +64,7 @@ test('messages that differ in the code of a product, or in a port, have differen
   for (const [a = '', b = ''] of [
     ['ORA-00001', 'ORA-12541'],
     ['insert raised ORA-00001: see the log', 'insert raised ORA-12541: see the log'],
+    ['cannot save order: ORA-00001', 'cannot save order: ORA-12541'],
     ['E11000 in orders', 'E11001 in orders'],
     ['Prisma: P2002', 'Prisma: P2025'],
     ['SQL0803N', 'SQL0911N'],

@@ -26,11 +26,11 @@ const NAMED_CODE =
   /(?<![\w-])(?:[A-Z]{2,8}[-_]\d{2,6}|[A-Z]{1,5}\d{3,5}[A-Z]?|0x[\dA-Fa-f]{8}|(?<!\.)[45]\.\d\.\d{1,3})/;
 /** The port of a host name or an IP address. In `A:1->B:2`, the first is a client's, which differs each time. */
 const PORT = /(?<=(?:(?<![\w-])[a-z][\w.-]{0,80}|\d\.\d{1,3}\.\d{1,3}|\]|::1):)\d{2,5}(?!->)/;
-/** What follows one of these words is an id, even if it has the form of a code or a port. */
-const AFTER_RECORD = /(?<!\b(?:id|key|job|order|invoice|user|customer|account|item|product|sku|ticket)[ :="'#]{1,3})/;
+/** `order ORD-17` and `user:17` are ids, despite their form. In `cannot save order: ORA-00001`, a cause follows. */
+const AFTER_RECORD = /(?<!\b(?:id|key|job|order|invoice|user|customer|account|item|product|sku|ticket)(?:[:=]| ["'#]?))/;
 /** Matches a code that is neither the start of a longer number or id, nor a quantity. */
 const CODE = new RegExp(
-  `(?=[\\w-])(?i:${AFTER_RECORD.source})((?i:${STATUS.source}|${NUMERIC_CODE.source}|${PORT.source})|${NAMED_CODE.source})(?![\\w-]|[.,:]\\d| (?:ms|bytes)\\b)`,
+  `(?=[\\dA-Z-])(?i:${AFTER_RECORD.source})((?i:${STATUS.source}|${NUMERIC_CODE.source}|${PORT.source})|${NAMED_CODE.source})(?![\\w-]|[.,:]\\d| (?:ms|bytes)\\b)`,
 );
 
 /** Returns null if no attempt has failed. Workers of 0.2 may store an error that is not a string. */

@@ -52,8 +52,8 @@ a { text-decoration: none; }
 main a:hover, header a:hover { text-decoration: underline; }
 .namespace { display: flex; gap: 16px; justify-content: space-between; max-width: none; margin: 0 0 8px; padding: 8px 16px; border-left: 3px solid var(--blue); border-radius: 6px; background: var(--new); }
 .namespace a { white-space: nowrap; }
-.mode { display: flex; gap: 0 16px; max-width: none; }
-.mode label { margin-left: auto; white-space: nowrap; }
+.mode { display: flex; flex-wrap: wrap; gap: 0 8px; max-width: none; }
+.mode label { margin-left: auto; }
 .mode input { margin: 0; vertical-align: -2px; }
 .data { font: 13px/1.5 ui-monospace, monospace; white-space: pre-wrap; overflow-wrap: anywhere; }
 pre.data { max-height: 480px; padding: 10px 12px; border-radius: 6px; background: var(--raised); }

@@ -19,7 +19,7 @@ rect.unknown { color: var(--line); opacity: .4; }
 .group { display: flex; flex-wrap: wrap; gap: 4px 14px; align-items: baseline; padding: 8px 0; border-top: 1px solid var(--line); }
 .group > b { min-width: 36px; text-align: right; }
 .group > div { flex: 1 1 260px; min-width: 0; }
-.group > .actions { white-space: normal; }
+.group > .actions { display: flex; flex-wrap: wrap; gap: 4px; }
 .messages { margin: 4px 0; padding-left: 20px; }
 .timeline { margin: 8px 0; padding: 0; list-style: none; }
 .timeline li { position: relative; margin-left: 4px; padding: 0 0 10px 18px; border-left: 1px solid var(--line); }

@@ -15,8 +15,9 @@ interface Pace {
   readonly timeoutMs: number;
 }
 
-/** The status floats, so that showing it moves nothing. */
+/** The status floats, so that showing it moves nothing. The end of a page can be scrolled clear of it. */
 export const LIVE_STYLE = `
+body { padding-bottom: 80px; }
 #updates { position: fixed; z-index: 1; inset: auto 16px 8px; pointer-events: none; }
 #updates p { width: fit-content; margin: 0 auto 8px; padding: 6px 14px; border: 1px solid; border-radius: 6px; background: var(--paper); color: var(--wrong); }
 #updates p:empty { display: none; }
