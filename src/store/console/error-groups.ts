@@ -27,7 +27,8 @@ const NAMED_CODE =
 /** The port of a host name or an IP address. In `A:1->B:2`, the first is a client's, which differs each time. */
 const PORT = /(?<=(?:(?<![\w-])[a-z][\w.-]{0,80}|\d\.\d{1,3}\.\d{1,3}|\]|::1):)\d{2,5}(?!->)/;
 /** `order ORD-17` and `user:17` are ids, despite their form. In `cannot save order: ORA-00001`, a cause follows. */
-const AFTER_RECORD = /(?<!\b(?:id|key|job|order|invoice|user|customer|account|item|product|sku|ticket)(?:[:=]| ["'#]?))/;
+const AFTER_RECORD =
+  /(?<!\b(?:id|key|job|order|invoice|user|customer|account|item|product|sku|ticket)(?:[:=]| ["'#]?))/;
 /** Matches a code that is neither the start of a longer number or id, nor a quantity. */
 const CODE = new RegExp(
   `(?=[\\dA-Z-])(?i:${AFTER_RECORD.source})((?i:${STATUS.source}|${NUMERIC_CODE.source}|${PORT.source})|${NAMED_CODE.source})(?![\\w-]|[.,:]\\d| (?:ms|bytes)\\b)`,

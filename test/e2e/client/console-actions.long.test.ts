@@ -110,18 +110,13 @@ testBoth('a Discard button covers one code or port, and lists its messages', asy
 test('a double click acts once, on a slow server and on a fast one', { skip }, async (t) => {
   await using store = await open(':memory:');
   const handler = consoleForAll(store, { allowWrites: true });
-  let [posts, delayMs] = [0, 500];
+  let [posts, delayMs] = [0, 2_000];
   const base = await listen(t, (request, response) => {
-    if (request.method === 'POST') posts += 1;
-    setTimeout(() => handler(request, response), delayMs);
+    if (request.method !== 'POST') return handler(request, response);
+    posts += 1;
+    return setTimeout(() => handler(request, response), delayMs);
   });
   const page = await newPage(t);
-  const clickTwice = async (name: string, between: () => Promise<unknown>, clickCount: number): Promise<void> => {
-    await button(page, name).hover();
-    await page.mouse.down().then(() => page.mouse.up());
-    await between();
-    await page.mouse.down({ clickCount }).then(() => page.mouse.up({ clickCount }));
-  };
   await using lease = await store.lease(600);
   await store.put('key', 'old', { lease });
   const id = BigInt.asUintN(64, lease.id).toString(16);
@@ -131,7 +126,12 @@ test('a double click acts once, on a slow server and on a fast one', { skip }, a
     [`revoke?id=${id}`, 'Revoke the lease', `${id} was revoked`],
   ] as const) {
     await page.goto(base + path);
-    await clickTwice(name, () => new Promise((resolve) => setTimeout(resolve, 100)), 1);
+    await button(page, name).hover();
+    for (let clicks = 0; clicks < 2; clicks += 1) {
+      await page.mouse.down();
+      await page.mouse.up();
+      await page.waitForTimeout(100);
+    }
     await sees(page, notice);
   }
   assert.equal(posts, 3);
@@ -139,7 +139,9 @@ test('a double click acts once, on a slow server and on a fast one', { skip }, a
   delayMs = 0;
   await store.queue('mail').add(1);
   await page.goto(`${base}queue?name=mail`);
-  await clickTwice('Pause', () => button(page, 'Resume').hover(), 2);
+  await button(page, 'Pause').click();
+  // The second click lands on the next page. A driver cannot be relied on to count it as the second.
+  await button(page, 'Resume').dispatchEvent('click', { detail: 2 });
   await twoUpdates(page);
   assert.equal(await store.queue('mail').isPaused(), true);
 });

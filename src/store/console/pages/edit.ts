@@ -76,6 +76,6 @@ export function editForm(target: Parameters, text: string, label: string | null 
   // The parser drops a newline that directly follows <textarea>.
   return html`<form class="edit" method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, { do: 'save', ...target })}">
 <textarea class="data" name="value" aria-label="Value" rows="16" spellcheck="false" autocapitalize="off">\n${text}</textarea>
-${label !== null && note(`The value is saved only if the key is still at revision ${revision}.${HINTS[style] ?? ''}`)}
+${revision !== undefined && note(`The value is saved only if the key is still at revision ${revision}.${HINTS[style] ?? ''}`)}
 <p>${label !== null && html`<button>${label}</button>`} ${link(url('key', { key, digest }), 'Cancel')}</p></form>`;
 }
