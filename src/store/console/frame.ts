@@ -5,7 +5,7 @@ import { renderPage } from '../../kernel/html/page.ts';
 import { type Content, Html, html } from '../../kernel/html/template.ts';
 import { CONSOLE_BODY_BYTES_MAX, type ConsoleSection, NAVIGATION_STYLE, renderNavigation } from '../api/console.ts';
 import { CLUSTER_STYLE } from '../pages/cluster.ts';
-import { TABLE_STYLE } from '../pages/elements.ts';
+import { NO_ICON, TABLE_STYLE } from '../pages/elements.ts';
 import { LIVE_STYLE, liveScript, liveStatus } from '../pages/live-updates.ts';
 import { TOO_LARGE } from './form.ts';
 import { link } from './html.ts';
@@ -149,7 +149,7 @@ const [, FULL_STYLE = ''] = /<style>(.*)<\/style>/s.exec(renderPage({ title: '',
 const allow = (source: string): string => `'sha256-${hash('sha256', source, 'base64')}'`;
 
 export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
-  'content-security-policy': `default-src 'none'; style-src ${allow(FULL_STYLE)}; script-src ${allow(LIVE_SCRIPT)} ${allow(STATIC_SCRIPT)}; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'`,
+  'content-security-policy': `default-src 'none'; style-src ${allow(FULL_STYLE)}; script-src ${allow(LIVE_SCRIPT)} ${allow(STATIC_SCRIPT)}; img-src data:; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'`,
   'x-frame-options': 'DENY',
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
@@ -169,7 +169,7 @@ ${isLive && liveStatus('The server is not responding, so this page is out of dat
 ${notice !== false && html`<p id="notice" class="notice" role="status">${notice}</p>`}
 <header>${view.header}</header>
 <main>${view.main}</main>`;
-  const body = `${markup}\n<script type="module">${isLive ? LIVE_SCRIPT : STATIC_SCRIPT}</script>`;
+  const body = `${NO_ICON}${markup}\n<script type="module">${isLive ? LIVE_SCRIPT : STATIC_SCRIPT}</script>`;
   return {
     status: view.status ?? 200,
     headers: { ...SECURITY_HEADERS, 'content-type': 'text/html; charset=utf-8' },

@@ -17,6 +17,9 @@ td:has(.data) { min-width: 130px; }
   td + td:not([data-label=""])::before { content: attr(data-label) " "; color: var(--quiet); font-size: 13px; }
 }`;
 
+/** Keeps Firefox from asking for /favicon.ico, which violates the pages' security policy. It needs `img-src data:`. */
+export const NO_ICON = '<link rel="icon" href="data:,">\n';
+
 /** Follows the statement that a console is read-only. */
 export const ALLOW_WRITES =
   'To allow writes, pass --console write, COTERIE_CONSOLE=write for coterie etcd, or the option allowWrites: true.';
