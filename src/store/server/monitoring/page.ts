@@ -10,7 +10,7 @@ import { Html, html } from '../../../kernel/html/template.ts';
 import { NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import { CLUSTER_STYLE, renderCluster } from '../../pages/cluster.ts';
-import { ALLOW_WRITES, formatTime, note, TABLE_STYLE } from '../../pages/elements.ts';
+import { ALLOW_WRITES, formatTime, NO_ICON, note, TABLE_STYLE } from '../../pages/elements.ts';
 import { LIVE_STYLE, liveScript, liveStatus } from '../../pages/live-updates.ts';
 import { type Activity, renderOverview } from '../../pages/overview.ts';
 import type { DataProblems, FirstPage } from '../../pages/problems.ts';
@@ -54,7 +54,7 @@ const SCRIPT = liveScript({ intervalMsMin: 2_000, intervalMsMax: 2_000, timeoutM
 
 const HEADERS = {
   'content-type': 'text/html; charset=utf-8',
-  'content-security-policy': `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', SCRIPT, 'base64')}'; connect-src 'self'; frame-ancestors 'none'`,
+  'content-security-policy': `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', SCRIPT, 'base64')}'; img-src data:; connect-src 'self'; frame-ancestors 'none'`,
 };
 
 const LOSS_REASONS: Readonly<Record<NonNullable<Election['loss']>['why'], string>> = {
@@ -79,7 +79,7 @@ export function renderStatusPage(
   const lost = isStandalone
     ? 'The store is not responding, so this page is out of date.'
     : `${status.name} is not responding, so this page is out of date. Open another member's page.`;
-  const { markup: body } = html`${console !== undefined && new Html(renderNavigation('Cluster', isStandalone))}
+  const { markup } = html`${console !== undefined && new Html(renderNavigation('Cluster', isStandalone))}
 ${console?.allowWrites === false && note(`Read-only. ${ALLOW_WRITES}`)}
 ${liveStatus(lost)}
 <main>
@@ -87,6 +87,7 @@ ${content}
 </main>
 <p class="quiet"><a href="metrics">metrics</a> · <a href="readyz?verbose">readiness</a> · <a href="version">version</a></p>
 <script type="module">${new Html(SCRIPT)}</script>`;
+  const body = NO_ICON + markup;
   const style = isStandalone ? STYLE + OVERVIEW_STYLE : STYLE;
   return { status: 200, headers: HEADERS, body: renderPage({ title: `${headline} · Coterie`, style, body }) };
 }
