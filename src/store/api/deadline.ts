@@ -11,6 +11,8 @@
  * one id end in one revision. The bits of the revision keep that group small, however many keys have the same deadline.
  */
 
+import { LeaseTimeToLiveRequest, type LeaseTimeToLiveResponse } from './lease_pb.ts';
+
 const FIRST_DEADLINE = BigInt.asIntN(64, 0x8020n << 48n);
 const FIRST_TTL = BigInt.asIntN(64, 0x8021n << 48n);
 /** The longest TTL is 139 years. */
@@ -27,6 +29,7 @@ export const CLOCK_ID: bigint = FIRST_TTL;
 
 /** Leases that replace deadlines have positive ids, because etcd 3.4 forgets negative leases when it starts. */
 const FIRST_REPLACEMENT = 0x7ff0n << 48n;
+const REPLACEMENT_IDS_END = FIRST_REPLACEMENT + (1n << 40n);
 /** Deadlines of about the same time are spread over this many leases. */
 export const REPLACEMENTS_PER_TTL = 16n;
 /** etcd's minimum TTL. */
@@ -44,6 +47,19 @@ export interface ReplacementLease {
 
 export function isReservedId(id: bigint): boolean {
   return id < RESERVED_IDS.to && id >= RESERVED_IDS.from;
+}
+
+/** Returns whether an id is in the range of `leaseForDeadline`. Nobody renews such a lease. */
+export function isReplacementId(id: bigint): boolean {
+  return id >= FIRST_REPLACEMENT && id < REPLACEMENT_IDS_END;
+}
+
+/** Returns whether an id is a deadline. It asks the store only about a reserved id, which may be a lease in an older store. */
+export async function isDeadlineIn(
+  id: bigint,
+  query: (request: LeaseTimeToLiveRequest) => Promise<LeaseTimeToLiveResponse>,
+): Promise<boolean> {
+  return isReservedId(id) && (await query(LeaseTimeToLiveRequest.of({ id: CLOCK_ID }))).clock !== null;
 }
 
 /** Returns the id with which a put asks for a deadline. */
