@@ -19,9 +19,10 @@ import {
 } from '../../api/calls/wait-queue.ts';
 import type { Method } from '../../api/codec.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
+import { isDeadlineIn } from '../../api/deadline.ts';
 import type { ResponseHeader } from '../../api/header_pb.ts';
 import { DeleteRequest, PutRequest, TxnRequest } from '../../api/kv_pb.ts';
-import { LeaseGrantRequest } from '../../api/lease_pb.ts';
+import { LeaseGrantRequest, type LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import { status } from '../../api/status-codes.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
@@ -100,6 +101,7 @@ export async function acquireEntry(
   caller: CallContext,
 ): Promise<AcquiredEntry> {
   const store = queueStore(member, caller);
+  await refuseDeadline(member, given, caller);
   const lease = given === 0n ? await grantLease(member, caller) : given;
   const entry = await enqueue(store, name, lease, value);
   const { key, createRevision } = entry;
@@ -128,6 +130,19 @@ interface AcquiredEntry extends WaitQueueEntry {
 export function deleteEntry(member: Member, entry: WaitQueueEntry, caller: CallContext): Promise<WaitQueueResult> {
   const success = [DeleteRequest.of({ key: entry.key })];
   return queueStore(member, caller).commit(TxnRequest.of({ compares: [entryExists(entry)], success }));
+}
+
+/** A waiter's key is named after its lease, but a deadline cannot be renewed, and its id can change. */
+async function refuseDeadline(member: Member, lease: bigint, caller: CallContext): Promise<void> {
+  const query = async (request: LeaseTimeToLiveRequest) => {
+    const response = await member.call(request, caller);
+    if (isRefused(response)) throw new CoordinationError(response.message, response);
+    return response;
+  };
+  if (await isDeadlineIn(lease, query))
+    throw new CoordinationError(
+      'coterie: a lock or election needs a granted lease: got the deadline of a key with a TTL',
+    );
 }
 
 async function grantLease(member: Member, caller: CallContext): Promise<bigint> {
