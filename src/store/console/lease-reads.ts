@@ -1,4 +1,5 @@
 /** Reads leases a page at a time. */
+import { CLOCK_ID, isDeadlineIn, isReservedId } from '../api/deadline.ts';
 import { LeasesRequest, LeaseTimeToLiveRequest, type LeaseTimeToLiveResponse } from '../api/lease_pb.ts';
 import { keysInside } from '../api/namespace-prefix.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
@@ -17,6 +18,8 @@ const KEYS_EXAMINED_MAX = 10_000;
 export interface ShownLease extends LeaseTimeToLiveResponse {
   /** Whether revoking it could delete keys outside the namespace. */
   readonly mayBeShared: boolean;
+  /** Whether it is the deadline of keys with a TTL, which cannot be revoked. */
+  readonly isDeadline: boolean;
 }
 
 export function parseLeaseId(digits: string): bigint {
@@ -27,11 +30,12 @@ export function parseLeaseId(digits: string): bigint {
 /** In a namespace, a lease that has none of its keys looks like one that has expired. */
 export async function readShownLease(context: PageContext, id: bigint, keysMax: number): Promise<ShownLease> {
   const { store } = context;
-  if (!isInNamespace(context)) return { ...(await readLease(store, id, keysMax)), id, mayBeShared: false };
+  const isDeadline = await isDeadlineIn(id, (query) => store.queryLeases(query));
+  if (!isInNamespace(context)) return { ...(await readLease(store, id, keysMax)), id, isDeadline, mayBeShared: false };
   const whole = await readLease(store.root, id, KEYS_EXAMINED_MAX);
   const keys = keysInside(store.prefix, whole.keys);
   const mayBeShared = keys.length < whole.keys.length || keys.length > KEYS_EXAMINED_MAX;
-  return { ...whole, id, keys, mayBeShared, ttlSeconds: keys.length === 0 ? -1 : whole.ttlSeconds };
+  return { ...whole, id, isDeadline, keys, mayBeShared, ttlSeconds: keys.length === 0 ? -1 : whole.ttlSeconds };
 }
 
 /** Asks for one key more than `keysMax`, which shows whether there are more. etcd returns all keys anyway. */
@@ -68,13 +72,14 @@ async function readLeasesOfStore({ store, query }: PageContext, size: number, ke
 async function readLeasesOfKeys(context: PageContext, size: number): Promise<LeasePage> {
   const { store, query } = context;
   const keysByLease = new Map<bigint, Uint8Array[]>();
+  const hasDeadlines = await isDeadlineIn(CLOCK_ID, (request) => store.queryLeases(request));
   const { last } = await scanKeys(context, {
     prefix: '',
     start: await resolveStart(context),
     foundMax: size,
     examinedMax: KEYS_EXAMINED_MAX,
     matches({ key, lease }) {
-      if (lease === 0n) return false;
+      if (lease === 0n || (hasDeadlines && isReservedId(lease))) return false;
       const keys = keysByLease.get(lease) ?? [];
       keysByLease.set(lease, keys);
       return keys.push(key) === 1;

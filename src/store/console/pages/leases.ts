@@ -22,6 +22,7 @@ const LEASES_PER_PAGE = 50;
 const KEYS_IN_LIST = 3;
 const KEYS_OF_LEASE = 200;
 const SHARED = 'This lease may have keys outside this namespace, so it cannot be revoked here.';
+const DEADLINE = 'This is the deadline of keys with a TTL. It cannot be revoked: delete the keys instead.';
 
 export function leasesHeader({ query }: PageContext): Html {
   return html`<h1>Leases</h1>
@@ -56,10 +57,11 @@ export async function leasePage(context: PageContext): Promise<View> {
   if (lease.ttlSeconds < 0) return goneView(context, lease);
   const revoke =
     mayRevoke(context, lease) && note(link(url('revoke', { id: leaseDigits(lease.id) }), 'Revoke this lease…'));
+  const [title, whyNot] = [lease.isDeadline ? 'Deadline' : 'Lease', whyIrrevocable(lease)];
   return {
-    title: 'Lease',
-    header: heading('Lease', lease),
-    main: [await describeLease(context, lease), revoke, context.allowWrites && lease.mayBeShared && note(SHARED)],
+    title,
+    header: heading(title, lease),
+    main: [await describeLease(context, lease), revoke, context.allowWrites && whyNot !== null && note(whyNot)],
   };
 }
 
@@ -74,7 +76,7 @@ export async function revokeLease(context: PageContext): Promise<string | View> 
   const confirmed = requiredParameter(context.query, 'keys');
   const lease = await readRequested(context);
   if (lease.ttlSeconds < 0) return goneView(context, lease);
-  if (lease.mayBeShared) return confirmation(context, lease);
+  if (whyIrrevocable(lease) !== null) return confirmation(context, lease);
   if (confirmed !== digestOfKeys(lease)) {
     const view = await confirmation(context, lease);
     const changed = alert('Not revoked: the keys of this lease have changed since they were shown.');
@@ -89,7 +91,7 @@ export async function revokeLease(context: PageContext): Promise<string | View> 
 async function confirmation(context: PageContext, lease: Lease): Promise<View> {
   const frame = { title: 'Revoke lease', header: heading('Revoke lease', lease), isLive: false };
   if (!mayRevoke(context, lease)) {
-    const forbidden = lease.mayBeShared ? SHARED : 'Your roles do not allow deleting all keys of this lease.';
+    const forbidden = whyIrrevocable(lease) ?? 'Your roles do not allow deleting all keys of this lease.';
     const why = context.allowWrites ? forbidden : 'This console is read-only.';
     return { ...frame, status: 403, main: html`<p class="empty">${why}</p>` };
   }
@@ -110,8 +112,15 @@ function readRequested(context: PageContext): Promise<Lease> {
   return readShownLease(context, parseLeaseId(requiredParameter(context.query, 'id').trim()), KEYS_OF_LEASE);
 }
 
-function mayRevoke(viewer: PageContext, { keys, mayBeShared }: Lease): boolean {
-  return viewer.allowWrites && !mayBeShared && keys.every((key) => mayWrite(viewer, keySpan(key)));
+function whyIrrevocable({ isDeadline, mayBeShared }: Lease): string | null {
+  if (isDeadline) return DEADLINE;
+  return mayBeShared ? SHARED : null;
+}
+
+function mayRevoke(viewer: PageContext, lease: Lease): boolean {
+  return (
+    viewer.allowWrites && whyIrrevocable(lease) === null && lease.keys.every((key) => mayWrite(viewer, keySpan(key)))
+  );
 }
 
 /** Of a lease with many keys, a store returns any of them, so only their number counts. */
@@ -135,7 +144,7 @@ function goneView(context: PageContext, lease: Lease): View {
 
 async function describeLease(
   { store }: PageContext,
-  { id, ttlSeconds, grantedTtlSeconds, keys }: Lease,
+  { id, ttlSeconds, grantedTtlSeconds, keys, isDeadline }: Lease,
 ): Promise<Html> {
   const hasMore = keys.length > KEYS_OF_LEASE;
   const rows = keys.slice(0, KEYS_OF_LEASE).map((key) => [keyLink(key)]);
@@ -144,7 +153,7 @@ async function describeLease(
   return html`${figures({
     process: waiter?.holder ? waiter.process : null,
     'expires in': formatDuration(1_000 * ttlSeconds, 0),
-    TTL: formatDuration(1_000 * grantedTtlSeconds, 0),
+    TTL: isDeadline ? null : formatDuration(1_000 * grantedTtlSeconds, 0),
     keys: hasMore ? `more than ${KEYS_OF_LEASE}` : keys.length,
   })}
 ${table(['Key'], rows, 'No keys are attached to this lease.')}
