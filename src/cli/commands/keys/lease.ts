@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { printable } from '../../../kernel/text/printable.ts';
+import { isDeadlineIn, isReservedId } from '../../../store/api/deadline.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
@@ -55,7 +56,7 @@ const revoke: Command = {
   flags: DATA_FLAGS,
   notes: `
 The keys are deleted atomically, at one revision. With --namespace, a lease that has keys outside the namespace
-is not revoked.
+is not revoked. The deadline of a key with a TTL cannot be revoked: delete the key instead.
 
 Example:
 
@@ -64,6 +65,7 @@ Example:
   async run(given, terminal) {
     const id = parseLeaseId(given.at(0));
     const namespace = parseNamespace(given);
+    if (await isDeadline(given, terminal, id)) throw notALease(given.at(0), 'revoked: delete the key instead');
     if (namespace !== undefined) {
       // This misses a key that is attached between the check and the revocation.
       const { keys } = await send(given, terminal, LeaseTimeToLiveRequest.of({ id, keys: true }));
@@ -101,6 +103,8 @@ Example:
     void terminal.interrupted().then(() => interrupted.abort(notRenewed));
     const { signal } = interrupted;
     const renew = async (backend: Backend): Promise<void> => {
+      if (await isDeadlineIn(request.id, (query) => call(backend, query)))
+        throw notALease(given.at(0), 'renewed: put the key again with a new TTL');
       while (!signal.aborted) {
         const { ttlSeconds } = await call(backend, request);
         if (ttlSeconds <= 0) throw leaseNotFound(given.at(0));
@@ -126,7 +130,7 @@ const ttl: Command = {
   flags: DATA_FLAGS,
   notes: `
 Prints the remaining and the granted TTL, followed by one line per attached key. With --namespace, prints
-only the keys inside the namespace.
+only the keys inside the namespace. ID may also be the deadline of a key with a TTL, which has no granted TTL.
 
 Example:
 
@@ -135,11 +139,14 @@ Example:
   async run(given, terminal) {
     const request = LeaseTimeToLiveRequest.of({ id: parseLeaseId(given.at(0)), keys: true });
     const { ttlSeconds, grantedTtlSeconds, keys } = await send(given, terminal, request);
-    if (ttlSeconds < 0) throw leaseNotFound(given.at(0));
+    const hasDeadline = await isDeadline(given, terminal, request.id);
+    if (ttlSeconds < 0)
+      throw hasDeadline ? new CommandFailure(`deadline ${given.at(0)} has passed`) : leaseNotFound(given.at(0));
+    const time = hasDeadline ? `${ttlSeconds} s until the deadline` : `${ttlSeconds} s of ${grantedTtlSeconds} s`;
     const names = keysInside(toBytes(parseNamespace(given) ?? '', 'a prefix'), keys).map(toText);
     const pieces = given.has('json')
-      ? toJsonPieces({ ttlSeconds, grantedTtlSeconds, keys: names })
-      : [`${ttlSeconds} s of ${grantedTtlSeconds} s`, ...names].map((line) => `${printable(line)}\n`);
+      ? toJsonPieces({ ttlSeconds, grantedTtlSeconds: hasDeadline ? null : grantedTtlSeconds, keys: names })
+      : [time, ...names].map((line) => `${printable(line)}\n`);
     await writePieces(terminal, pieces);
     return EXIT.ok;
   },
@@ -152,6 +159,7 @@ const list: Command = {
   flags: DATA_FLAGS,
   notes: `
 With --namespace, reads the names of all keys in the namespace, and lists their leases in the order of the keys.
+The deadlines of keys with a TTL are not leases, and are not listed.
 
 Example:
 
@@ -159,7 +167,7 @@ Example:
 `,
   async run(given, terminal) {
     const leases = given.has('namespace')
-      ? await withNamespace(given, terminal, leasesOfKeys)
+      ? await leasesOfNamespace(given, terminal)
       : (await send(given, terminal, LeasesRequest.of())).leases.map(({ id }) => id);
     const ids = leases.map((id) => leaseDigits(id));
     return printResult(given, terminal, { leases: ids }, ids.map((id) => `${id}\n`).join(''));
@@ -172,6 +180,20 @@ async function leasesOfKeys(store: Namespace): Promise<bigint[]> {
   const ids = new Set<bigint>();
   for await (const { lease } of store.range({ prefix: '' }, { keysOnly: true })) if (lease !== 0n) ids.add(lease);
   return [...ids];
+}
+
+async function leasesOfNamespace(given: Arguments, terminal: Terminal): Promise<bigint[]> {
+  const ids = await withNamespace(given, terminal, leasesOfKeys);
+  const hasDeadlines = await isDeadline(given, terminal, ids.find(isReservedId) ?? 0n);
+  return hasDeadlines ? ids.filter((id) => !isReservedId(id)) : ids;
+}
+
+function isDeadline(given: Arguments, terminal: Terminal, id: bigint): Promise<boolean> {
+  return isDeadlineIn(id, (query) => send(given, terminal, query));
+}
+
+function notALease(id: string, refusal: string): CommandFailure {
+  return new CommandFailure(`${id} is the deadline of a key with a TTL, and cannot be ${refusal}`);
 }
 
 function leaseNotFound(id: string): CommandFailure {
