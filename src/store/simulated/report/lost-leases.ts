@@ -2,6 +2,7 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { describeKey } from '../../api/calls/describe-key.ts';
+import { deadlineOf, requestedTtlMs } from '../../api/deadline.ts';
 import type { RunRecord } from '../run-record.ts';
 import { isOfRecipe, writesOf } from './store-keys.ts';
 import type { Transfer } from './transfer.ts';
@@ -13,6 +14,7 @@ export interface LostLease {
   readonly text: string;
 }
 
+/** The deadline of a write counts as a lease that is never renewed. */
 interface Lease {
   readonly id: bigint;
   readonly machine: NodeId;
@@ -61,25 +63,26 @@ function leasesOf({ events }: RunRecord, transfers: readonly Transfer[]): Lease[
     if (request === undefined || reply === undefined || receivedIn === null) continue;
     const atMs = events[receivedIn]?.atMs ?? 0;
     const lease = 'id' in request && typeof request.id === 'bigint' ? byId.get(request.id) : undefined;
-    if (reply.type === 'leaseGrant') {
-      const granted = {
-        id: reply.id,
-        machine: from,
-        ttlSeconds: reply.ttlSeconds,
-        renewedAtMs: atMs,
-        wasRenewed: false,
-        revocation: null,
-        keys: new Map(),
-      };
-      all.push(granted);
-      byId.set(reply.id, granted);
-    }
+    const start = (id: bigint, ttlSeconds: number): void => {
+      const keys = new Map<string, number>();
+      const started = { id, machine: from, ttlSeconds, renewedAtMs: atMs, wasRenewed: false, revocation: null, keys };
+      all.push(started);
+      byId.set(id, started);
+    };
+    if (reply.type === 'leaseGrant') start(reply.id, reply.ttlSeconds);
     if (lease !== undefined && reply.type === 'leaseKeepAlive' && reply.ttlSeconds > 0) {
       lease.renewedAtMs = atMs;
       lease.wasRenewed = true;
     }
     if (lease !== undefined && reply.type === 'leaseRevoke') lease.revocation ??= { by: from, atMs };
-    for (const { key, lease: id } of writesOf(request, reply)) {
+    const writes = writesOf(request, reply);
+    for (const id of new Set(writes.map((write) => write.lease))) {
+      const ttlMs = requestedTtlMs(id);
+      if (ttlMs !== null) start(id, ttlMs / 1_000);
+    }
+    for (const { key, lease: id } of writes) {
+      // A write that keeps a deadline names the id that the store chose, which no response shows.
+      if (deadlineOf(id) !== null && byKey.get(key) !== undefined) continue;
       byKey.get(key)?.keys.set(key, atMs);
       byKey.set(key, byId.get(id));
       byKey.get(key)?.keys.set(key, Number.POSITIVE_INFINITY);

@@ -9,7 +9,7 @@ const RECIPE_KEY = new RegExp(`(?:^|/)(?:${[...RESERVED_PREFIXES.keys()].join('|
 export interface KeyWrite {
   /** As a byte string. */
   readonly key: string;
-  /** The key's lease after the write, or 0. */
+  /** The key's lease after the write, the id with which it asks for a deadline, or 0. */
   readonly lease: bigint;
 }
 
