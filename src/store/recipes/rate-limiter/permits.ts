@@ -5,10 +5,10 @@
  * against the limit until a whole window has passed since its last write. Nobody reads a timestamp to know that:
  *
  * - A client that has seen a bucket unchanged for a window, on its own monotonic clock, ignores and deletes it.
- * - Each bucket has a TTL of one window, so the store deletes it even if no client has been watching.
+ * - Each bucket has a TTL, so the store deletes it even if no client has been watching.
  *
- * Both can only be late, provided that no clock runs more than `driftMax` fast. A bucket is written only by the client
- * that created it.
+ * Both add a margin to the window, so they can only be late, provided that no clock runs more than `driftMax` fast. A
+ * bucket is written only by the client that created it.
  *
  * Limits with different windows must not delete or count each other's buckets, so each window can have its own folder
  * below the prefix. Buckets directly below the prefix, which is where 0.3 stored them, count for every window.
@@ -24,7 +24,7 @@ import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { compare, op, positive } from '../../client/kv/operations.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { keysRead } from '../../client/kv/results.ts';
-import { validTtl } from '../../client/kv/ttl.ts';
+import { TTL_MS_MAX, validTtl } from '../../client/kv/ttl.ts';
 
 /** At most `limit` permits in any period of `windowMs`. */
 export interface RateLimit {
@@ -264,7 +264,7 @@ export class Permits {
   }
 
   #put(key: string, count: number): Operation {
-    return op.put(key, String(count), { ttlMs: this.#rate.windowMs });
+    return op.put(key, String(count), { ttlMs: Math.min(this.#rate.windowMs + this.driftMarginMs, TTL_MS_MAX) });
   }
 
   #live(): Bucket[] {
