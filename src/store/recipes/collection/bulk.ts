@@ -51,7 +51,7 @@ interface BulkCall {
   readonly hasFilter: boolean;
   /** Applies the filter. Without one, every entry matches. */
   readonly test: EntryTest;
-  decide(key: string, kv: KeyValue): Promise<Outcome>;
+  decide(transaction: OpenTransaction, key: string, kv: KeyValue): Promise<Outcome>;
 }
 
 type BulkQuery<Output> = UncheckedQuery & BulkUpdateOptions & BulkFilterOptions<Output>;
@@ -102,7 +102,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     refuseExtraArgument(UPDATE_MANY, extra);
     const parsed = this.#parse(UPDATE_MANY, query);
     const { onInvalid, repair } = parsed.options;
-    const decide: BulkCall['decide'] = async (key, kv) => {
+    const decide: BulkCall['decide'] = async (transaction, key, kv) => {
       let isStoredValueValid = false;
       const changeValue = (value: Output | null): Input | Promise<Input> => {
         isStoredValueValid = true;
@@ -111,7 +111,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
       try {
         const encoded = await this.#codec.updated(key, kv, changeValue, repair);
         if (isSameJsonValue(encoded.text, kv.valueText)) return 'unchanged';
-        return { put: { ...encoded, expiry: { lease: kv.lease } } };
+        return { put: { ...encoded, expiry: await transaction.expiryOf(kv) } };
       } catch (error) {
         if (error instanceof InvalidValueError && !isStoredValueValid && onInvalid !== undefined) return error;
         throw error;
@@ -141,7 +141,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
         const match = await transaction.runFunction(() => this.#match(call, keys, kv));
         if (match === false) continue;
         if (match instanceof InvalidValueError && onInvalid === undefined) throw match;
-        const decide = () => call.decide(keyOfEntry(this.#codec.prefix, kv), kv);
+        const decide = () => call.decide(transaction, keyOfEntry(this.#codec.prefix, kv), kv);
         outcomes.push({ kv, outcome: match === true ? await transaction.runFunction(decide) : match });
       }
       await this.#write(transaction, outcomes);

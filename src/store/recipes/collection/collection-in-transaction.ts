@@ -229,7 +229,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
       const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, checkedChange, repair));
       await inner.last;
       this.#overlaps.checkWrite(key, encoded);
-      await this.#writer.write(transaction, key, { ...encoded, expiry: expiryOf(transaction, kv) });
+      await this.#writer.write(transaction, key, { ...encoded, expiry: await expiryOf(transaction, kv) });
     });
   }
 

@@ -1,12 +1,12 @@
 import type { Bytes } from '../../client/kv/bytes.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
-import type { PutShape } from '../../client/kv/operations.ts';
+import type { Expiry } from '../../client/kv/transact/kept-expiry.ts';
 import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
 import type { EncodedValue, Entry } from './entry-codec.ts';
 import { joinKey } from './entry-key.ts';
 import type { WriteGuard } from './write-guard.ts';
 
-export type EntryPut = EncodedValue & { readonly expiry: Pick<PutShape, 'lease' | 'ttlMs'> };
+export type EntryPut = EncodedValue & { readonly expiry: Expiry };
 
 export interface EntryWrite {
   readonly key: string;

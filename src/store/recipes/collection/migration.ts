@@ -139,7 +139,7 @@ export class Migration {
     await Promise.all(writes.map(({ key, value }) => this.#writer.prefetch(transaction, key, value.json)));
     for (const { kv, key, value } of writes) {
       try {
-        await this.#writer.write(transaction, key, { ...value, expiry: { lease: kv.lease } });
+        await this.#writer.write(transaction, key, { ...value, expiry: await transaction.expiryOf(kv) });
         outcome.changed += 1;
       } catch (error) {
         if (!(error instanceof InvalidValueError || isDuplicate(error))) throw error;

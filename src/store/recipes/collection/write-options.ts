@@ -4,6 +4,7 @@ import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { PutShape } from '../../client/kv/operations.ts';
 import type { CallOptions } from '../../client/kv/options/call-options.ts';
+import type { Expiry } from '../../client/kv/transact/kept-expiry.ts';
 import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
 import type { Entry } from './entry-codec.ts';
 
@@ -40,23 +41,21 @@ export function expectedEntry(options: Omit<EntryPutOptions, 'signal'>): Entry<u
   throw new InvalidArgumentError(`"if" must be an entry of the collection, or null: got ${describe(entry)}`);
 }
 
-type Expiry = Pick<PutShape, 'lease' | 'ttlMs'>;
-
 /**
  * Returns a function that gives the expiry of an updated entry. Keeping a TTL can delete an entry that was meant to stay,
  * and removing it can keep a secret for ever, so the caller must choose.
  */
 export function expiryOfUpdate(
   options: Omit<UpdateOptions, 'signal'>,
-): (transaction: OpenTransaction, kv: KeyValue | null) => Expiry {
+): (transaction: OpenTransaction, kv: KeyValue | null) => Promise<Expiry> {
   const { lease = 0n, ttlMs, keepTtl } = options;
   const hasNewExpiry = lease !== 0n || ttlMs !== undefined;
   if (keepTtl && hasNewExpiry)
     throw new InvalidArgumentError('update() takes either keepTtl: true, or a new ttlMs or lease: got both');
-  return (transaction, kv) => {
+  return async (transaction, kv) => {
     if (kv === null || keepTtl === false || hasNewExpiry) return { lease, ttlMs };
-    const current = { lease: kv.lease, ttlMs: transaction.pendingTtlMs(kv.key) };
-    if (keepTtl || (current.lease === 0n && current.ttlMs === undefined)) return current;
+    const current = await transaction.expiryOf(kv);
+    if (keepTtl || (kv.lease === 0n && current.ttlMs === undefined)) return current;
     throw new InvalidArgumentError(
       `'${kv.keyText}' expires, so update() needs one of: keepTtl: true to keep the expiry, keepTtl: false to remove it, or a new ttlMs or lease`,
     );
