@@ -38,6 +38,9 @@ export function uploadingBeforeExit(backend: Backend, settings: BackupSettings):
     get requestBytesMax() {
       return backend.requestBytesMax;
     },
+    get takesTtls() {
+      return backend.takesTtls;
+    },
     watch: (request, signal, onOpen) => backend.watch(request, signal, onOpen),
     status: (signal) => backend.status(signal),
     ...(backend.purge && { purge: backend.purge.bind(backend) }),

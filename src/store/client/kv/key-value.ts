@@ -11,7 +11,7 @@ export class KeyValue {
   readonly modRevision: number;
   /** Number of writes since the key was created, starting at 1. */
   readonly version: number;
-  /** Id of the lease that the key is attached to, or 0n if it has none. */
+  /** Id of the key's lease, or of its deadline if it has a TTL. 0n if the key does not expire. */
   readonly lease: bigint;
 
   constructor(from: api.KeyValue) {

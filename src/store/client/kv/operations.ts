@@ -54,9 +54,9 @@ export interface PutShape {
    */
   readonly lease?: bigint | Pick<Lease, 'id'> | undefined;
   /**
-   * Deletes the key this many milliseconds after the write takes effect: never earlier, and normally at most a tenth of
-   * the TTL plus 3 seconds later. A later put without `ttlMs` removes the TTL. It cannot be combined with `lease`.
-   * Default: no TTL.
+   * Deletes the key after this many milliseconds on the store's clock: never earlier, and normally at most a second
+   * later. In a store without deadlines, such as one with shards, it can be a tenth of the TTL plus 3 seconds later.
+   * A later put without `ttlMs` removes the TTL. It cannot be combined with `lease`. Default: no TTL.
    */
   readonly ttlMs?: number | undefined;
 }

@@ -4,7 +4,7 @@
  *
  * A message that expired before that revision has left no trace. It took one revision to publish and one to delete, so
  * there was none if all compacted revisions but one published a message that remains. An older message that remains is
- * no proof, because messages expire out of order: publishers have their own leases, and may differ in `keepSeconds`.
+ * no proof, because messages expire out of order: publishers may have their own leases, and differ in `keepSeconds`.
  */
 
 import { isWaiter } from '../../api/lock-keys.ts';

@@ -98,6 +98,10 @@ export class EmbeddedMember implements Backend {
     program.onEnd(() => this.#stop());
   }
 
+  get takesTtls(): true | undefined {
+    return this.member.takesTtls || undefined;
+  }
+
   receive(from: Address, received: PeerMessage): void {
     if (received.type === 'closed') return this.#notify(() => this.member.onDisconnected(nodeOf(from)));
     const process = processOf(received.to);

@@ -1,5 +1,7 @@
 /** Reads the entries of a collection as JSON Lines, without its schema. */
 
+import { deadlineOf } from '../../../api/deadline.ts';
+import type { DeadlineClock } from '../../../api/lease_pb.ts';
 import { isWaiter } from '../../../api/lock-keys.ts';
 import { toBytes, toText } from '../../../client/kv/bytes.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
@@ -19,6 +21,8 @@ const REMEMBERED_LEASES_MAX = 100_000;
 export interface ExportSource extends Pick<KeyValueStore, 'range' | 'clock'> {
   /** Resolves with the whole seconds that a lease has left, or a negative number if it no longer exists. */
   secondsLeft(lease: bigint): Promise<number>;
+  /** Resolves with null if the store has no deadlines. */
+  readClock(): Promise<DeadlineClock | null>;
 }
 
 export interface ExportOptions extends CallOptions {
@@ -47,7 +51,7 @@ export async function exportEntries(
 ): Promise<ExportResult> {
   const result: ExportResult = { exported: 0, withTtl: 0, notJson: 0, reserved: 0, isSnapshot: true };
   const prefixLength = toBytes(prefix, 'a prefix').length;
-  const deadlines = new LeaseDeadlines(store);
+  const expiryTimes = new ExpiryTimes(store);
   const toLine = (kv: KeyValue): string => {
     const key = kv.key.subarray(prefixLength);
     const text = toLineText(kv.value);
@@ -63,13 +67,13 @@ export async function exportEntries(
     }
     result.exported += 1;
     if (kv.lease !== 0n) result.withTtl += 1;
-    return formatEntryLine({ key, text, expiresAtMs: deadlines.of(kv) });
+    return formatEntryLine({ key, text, expiresAtMs: expiryTimes.of(kv) });
   };
   const kvs = scan(store, { prefix }, { pageSize: PAGE_KEYS_MAX, signal: options.signal }, () => {
     result.isSnapshot = false;
   });
   for await (const chunk of inChunks(kvs)) {
-    await deadlines.fetch(chunk);
+    await expiryTimes.fetch(chunk);
     await options.write(chunk.map(toLine).join(''), result);
   }
   return result;
@@ -88,29 +92,38 @@ async function* inChunks(kvs: AsyncIterable<KeyValue>): AsyncGenerator<KeyValue[
   if (chunk.length > 0) yield chunk;
 }
 
-/** The wall-clock times at which leases expire, with one request for each lease. */
-class LeaseDeadlines {
+/** The wall-clock times at which keys expire, with one request for each lease, and one for all deadlines. */
+class ExpiryTimes {
   readonly #store: ExportSource;
-  readonly #deadlinesMs = new Map<bigint, number>();
+  /** Resolves with the wall clock minus the store's clock, or with null if the store has no deadlines. */
+  readonly #clockQuery: Promise<number | null>;
+  #clockOffsetMs: number | null = null;
+  readonly #leaseEndsMs = new Map<bigint, number>();
 
   constructor(store: ExportSource) {
     this.#store = store;
+    // Before the first key is read, because `shards grow` ends the clock.
+    this.#clockQuery = store.readClock().then((clock) => clock && store.clock.date().getTime() - clock.timeMs);
+    this.#clockQuery.catch(() => {}); // only an export of deadlines needs it
   }
 
   async fetch(kvs: readonly KeyValue[]): Promise<void> {
-    if (this.#deadlinesMs.size > REMEMBERED_LEASES_MAX) this.#deadlinesMs.clear();
-    const unknown = new Set(kvs.map(({ lease }) => lease).filter((id) => id !== 0n && !this.#deadlinesMs.has(id)));
+    if (this.#leaseEndsMs.size > REMEMBERED_LEASES_MAX) this.#leaseEndsMs.clear();
+    if (kvs.some(({ lease }) => deadlineOf(lease) !== null)) this.#clockOffsetMs = await this.#clockQuery;
+    const unknown = new Set(kvs.flatMap((kv) => (kv.lease !== 0n && this.of(kv) === null ? kv.lease : [])));
     await Promise.all(
       Array.from(unknown, async (id) => {
         // The store rounds down. For a lease that has ended, this gives the present time.
         const seconds = (await this.#store.secondsLeft(id)) + 1;
-        this.#deadlinesMs.set(id, this.#store.clock.date().getTime() + seconds * 1_000);
+        this.#leaseEndsMs.set(id, this.#store.clock.date().getTime() + seconds * 1_000);
       }),
     );
   }
 
   /** Returns null for a key without a lease. */
   of({ lease }: KeyValue): number | null {
-    return this.#deadlinesMs.get(lease) ?? null;
+    const deadlineMs = deadlineOf(lease);
+    if (deadlineMs !== null && this.#clockOffsetMs !== null) return deadlineMs + this.#clockOffsetMs;
+    return this.#leaseEndsMs.get(lease) ?? null;
   }
 }
