@@ -44,6 +44,17 @@ export function consoleKeyTests(getStore: () => Store): void {
     assert.equal((await visit(actionOf(again), 'POST')).status, 404);
   });
 
+  it('the console offers no revocation of a deadline', async () => {
+    const store = getStore();
+    await store.put('expiring', '', { ttlMs: 600_000 });
+    const { lease } = await store.get('expiring');
+    const query = `?id=${BigInt.asUintN(64, lease).toString(16)}`;
+    const isDeadline = lease < 0n;
+    assert.match((await visit(`lease${query}`)).text, isDeadline ? /expiring This is the deadline/ : /Revoke this/);
+    assert.equal((await visit(`revoke${query}`)).status, isDeadline ? 403 : 200);
+    await store.delete('expiring');
+  });
+
   it("the console names the processes of a semaphore and an election, whose value stays the candidate's", async () => {
     const store = getStore();
     const here = `pid ${process.pid} on ${hostname()}`;
