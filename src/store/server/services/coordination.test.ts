@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
+import { deadlineIdAfter, ttlId } from '../../api/deadline.ts';
 import { LeaseGrantRequest, leaseService } from '../../api/lease_pb.ts';
 import { LockRequest, lockService } from '../../api/lock_pb.ts';
 import { serveEtcd } from '../etcd.ts';
@@ -23,4 +24,19 @@ test('a member that stops fails its lock waiters at once', async (t) => {
   });
   await server.close();
   await refused;
+});
+
+test('a lock takes no deadline as its lease, unless the store has no deadlines', async (t) => {
+  for (const avoidsDeadlines of [false, true]) {
+    const member = await startMember({ name: 'a', directory: null, cluster: null, avoidsDeadlines });
+    const server = await serveEtcd({ member, host: '127.0.0.1', port: 0 });
+    t.after(() => server.close().then(() => member.close()));
+    using client = new TestClient(server.address);
+    for (const lease of [ttlId(60_000), deadlineIdAfter(1e13)]) {
+      const lock = () => client.call(lockService.lock, LockRequest.of({ name: Buffer.from(`${lease}`), lease }));
+      if (avoidsDeadlines)
+        await client.call(leaseService.leaseGrant, LeaseGrantRequest.of({ id: lease, ttlSeconds: 60 }));
+      await (avoidsDeadlines ? lock() : assert.rejects(lock(), { details: /needs a granted lease/ }));
+    }
+  }
 });
