@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { readdirSync, readlinkSync } from 'node:fs';
+import { deadlineOf } from '../../src/store/api/deadline.ts';
 import { LeasesRequest, LeaseTimeToLiveRequest } from '../../src/store/api/lease_pb.ts';
 import { KEPT_KEYS, KEPT_SECONDS } from './by-design.ts';
 import { type Deployment, watchCount } from './deployments.ts';
@@ -33,8 +34,12 @@ export async function readCounts(deployment: Deployment, lasting: AbortSignal): 
   const { leases } = await store.queryLeases(LeasesRequest.of({}));
   const details = await Promise.all(leases.map(({ id }) => store.queryLeases(LeaseTimeToLiveRequest.of({ id }))));
   const kept = new Set(details.filter((lease) => lease.grantedTtlSeconds >= KEPT_SECONDS).map(({ id }) => id));
+  const clock = await store.readClock();
+  // The table takes less than half of that time.
+  const isKept = (lease: bigint): boolean =>
+    kept.has(lease) || (clock !== null && (deadlineOf(lease) ?? 0) > clock.timeMs + (1_000 * KEPT_SECONDS) / 2);
   const keys = (await Array.fromAsync(store.range({ prefix: '' })))
-    .filter(({ keyText, lease }) => !kept.has(lease) && !KEPT_KEYS.some((pattern) => pattern.test(keyText)))
+    .filter(({ keyText, lease }) => !isKept(lease) && !KEPT_KEYS.some((pattern) => pattern.test(keyText)))
     .map(({ keyText }) => keyText);
   return new Map([
     ['watches', await watchCount(deployment)],

@@ -4,6 +4,7 @@ import { describe, it } from 'node:test';
 import type { Store } from '../../exports/coterie.ts';
 import { linksBetween, scheduleFault } from '../../exports/sim.ts';
 import { type SimulatedCluster, simulate } from '../../exports/testing.ts';
+import { withoutDeadlines } from '../client/calm.fixture.ts';
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const CLIENTS = ['ann', 'bob', 'eve'];
@@ -117,6 +118,9 @@ describe('a TTL', () => {
 
   it('does not end early under faults', () => underFaults(check(withTtl)));
 
+  it('does not end early under faults with shared leases', () =>
+    underFaults(check((store, key) => withTtl(withoutDeadlines(store), key))));
+
   it('is caught if keys share a lease without slack', async () => {
     const leases = new Map<string, bigint>();
     const naive: Put = async (store, key) => {
@@ -131,7 +135,7 @@ describe('a TTL', () => {
   it('ends within its bound after the client has closed, with few leases', () =>
     simulate(CALM, async (cluster) => {
       const lifetime = observe(cluster);
-      const store = cluster.connect('ann');
+      const store = withoutDeadlines(cluster.connect('ann'));
       const ttls = Array.from({ length: 400 }, (_, n) => 1 + n * 150);
       await Promise.all(ttls.map((ttlMs) => store.put(`t/${ttlMs}`, '', { ttlMs })));
       const leases = new Set(await Array.fromAsync(store.range({ prefix: 't/' }), (kv) => kv.lease));
@@ -151,11 +155,14 @@ describe('a TTL', () => {
         { type: 'partition', atMs, forMs: delayMs, links: linksBetween(['ann'], ['a', 'b', 'c']) },
         { type: 'driftClock', atMs: atMs - 50, nodes: ['ann'], driftPpm: -999_999 },
       ];
-      for (const fault of faults)
+      for (const [fault, hasDeadlines] of faults.flatMap((each) => [
+        [each, true],
+        [each, false],
+      ]))
         await simulate({ seed: 1, faults: [] }, async (cluster) => {
           const { store: observer, simulation } = cluster;
           const lifetime = observe(cluster);
-          const store = cluster.connect('ann');
+          const store = hasDeadlines ? cluster.connect('ann') : withoutDeadlines(cluster.connect('ann'));
           await store.get('t/first');
           scheduleFault(simulation, fault);
           simulation.at(atMs - 50 + delayMs, () => simulation.driftClock('ann', 0));

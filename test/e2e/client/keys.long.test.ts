@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../../src/exports/coterie.ts';
+import { withoutDeadlines } from '../../../src/store/client/calm.fixture.ts';
 import { connectBackend } from '../../../src/store/client/connection.ts';
 import { BackedStore } from '../../../src/store/facade/backed-store.ts';
 import { ANN, ROOT, writeUsers } from '../../releases/contents.ts';
 import { operatorOf } from '../../releases/operator.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
+import { Etcd, etcdctl, isEtcdMissing } from '../../support/servers/etcd.ts';
 
 const TTL = { ttlMs: 1_000 * 3_600_000 };
 const AS_ANN = { ...ANN, timeoutMs: 60_000 };
@@ -51,8 +53,9 @@ test('keys on a member with authentication', async (t) => {
 
   await t.test('a shared lease is replaced once it is revoked, or has a key that the user may not write', async () => {
     await using root = connect(endpoints, { ...AS_ANN, ...ROOT });
+    await using ann = withoutDeadlines(connect(endpoints, AS_ANN));
     const write = async (): Promise<bigint> => {
-      await native.put('shop/k', '', TTL);
+      await ann.put('shop/k', '', TTL);
       return (await native.get('shop/k'))?.lease ?? assert.fail('the key must exist');
     };
     const first = await write();
@@ -60,7 +63,7 @@ test('keys on a member with authentication', async (t) => {
     const second = await write();
     await operator(`lease revoke ${second.toString(16)}`);
     assert.equal(new Set([0n, first, second, await write()]).size, 4);
-    await assert.rejects(native.put('other', '', TTL), { code: 'permissionDenied' });
+    await assert.rejects(ann.put('other', '', TTL), { code: 'permissionDenied' });
   });
 
   await t.test('two clients share a rate limit', async () => {
@@ -89,4 +92,25 @@ test('keys on a member with authentication', async (t) => {
     const kv = await native.get('shop/code');
     assert.ok(kv?.valueText === '1' && kv.lease !== 0n);
   });
+});
+
+test('a restricted user of etcd writes with a TTL', { skip: isEtcdMissing }, async (t) => {
+  const etcd = await Etcd.start();
+  t.after(() => etcd.close());
+  for (const line of [
+    `user add root:${ROOT.password}`,
+    `user add ann:${ANN.password}`,
+    'user grant-role root root',
+    'role add shop',
+    'role grant-permission shop --prefix readwrite shop/',
+    'user grant-role ann shop',
+    'auth enable',
+  ])
+    await etcdctl(etcd.address, ...line.split(' '));
+  await using store = connect(etcd.address, AS_ANN);
+  await store.put('shop/k', '', TTL);
+  assert.ok((await store.secondsLeft((await store.get('shop/k')).lease)) >= TTL.ttlMs / 1_000);
+  await assert.rejects(store.put('other', '', TTL), { code: 'permissionDenied' });
+  await using stranger = connect(etcd.address, { ...AS_ANN, password: 'wrong' });
+  await assert.rejects(stranger.put('shop/k', '', TTL), { code: 'authFailed' });
 });

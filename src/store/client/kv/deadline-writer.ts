@@ -88,7 +88,7 @@ export class DeadlineWriter {
     this.#askedAtMs = this.#backend.clock.now();
     const takesTtls = (await this.#readClock())?.takesTtls ?? false;
     if (takesTtls !== this.#takesTtls && this.#writesInProgress > 0 && this.#onIdle === null)
-      this.#holdWritesUntil(this.#idle());
+      void this.#holdWritesUntil(this.#idle());
     this.#takesTtls = takesTtls;
   }
 

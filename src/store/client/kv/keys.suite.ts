@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { compare, op, type Store } from '../../../exports/coterie.ts';
+import { isReservedId } from '../../api/deadline.ts';
 
 const HOUR_MS = 3_600_000;
 const INVALID = { code: 'invalidArgument' };
@@ -18,14 +19,16 @@ export function keysSuite(current: () => Store): void {
     assert.ok(leases.size > 1);
   });
 
-  it('gives keys with a TTL a shared lease, in every kind of write, until a put without one', async () => {
+  it('gives keys with a TTL a deadline or a shared lease, in every kind of write, until a put without one', async () => {
     const store = current();
     const ttl = { ttlMs: 1_000 * HOUR_MS };
     await Promise.all(['a', 'b', 'c'].map((key) => store.put(key, '', ttl)));
     await store.commit({ success: [op.txn({ success: [op.put('k1', '', ttl)] })] });
     await store.transact(async (tx) => tx.put('k5', '', ttl));
     const leases = new Set((await store.getMany(['a', 'b', 'c', 'k1', 'k5'])).map((kv) => kv?.lease));
-    assert.ok(leases.size <= 2 && !leases.has(0n) && !leases.has(undefined), [...leases].join());
+    assert.ok(!leases.has(0n) && !leases.has(undefined));
+    const hasDeadlines = (await store.readClock()) !== null;
+    assert.ok(hasDeadlines ? leases.values().every(isReservedId) : leases.size <= 2, [...leases].join());
     await store.put('a', '');
     assert.equal((await store.get('a'))?.lease, 0n);
     await assert.rejects(store.put('a', '', { ...ttl, lease: 7n }), INVALID);

@@ -71,6 +71,15 @@ describe('the time for which a simulated store is closed', () => {
       });
     }
 
+    it(`ends a key with a TTL on time after a ${ending}`, async () => {
+      for (const offsetMs of [-200, 500])
+        await withScripts(async ({ run, hasKey }) => {
+          await run((store) => store.put('key', '', { ttlMs: 60_000 }).then(() => null), signal);
+          await sleep(60_000 + offsetMs - RESTART_MS);
+          assert.equal(await hasKey(), offsetMs < 0);
+        });
+    });
+
     it(`adds up over many short runs that end with a ${ending}, and counts once`, () =>
       withScripts(async ({ run, hasKey }) => {
         const startMs = performance.now();

@@ -153,7 +153,7 @@ describe('a pause at a fault point', () => {
       assert.ok(await store.get('session'));
       await store.close();`);
     const verdict = await verdictOf(t, { members: 0 }, async ({ start }) => (await start('app', path)).exited);
-    assert.match(verdict, /^simulate: survived a pause at all 8 points/);
+    assert.match(verdict, /^simulate: survived a pause at all 6 points/);
   });
 
   it('names the keys whose TTL outlasts it, but not those of recipes or held leases', async (t) => {

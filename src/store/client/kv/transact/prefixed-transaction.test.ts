@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from '../../../../exports/coterie.ts';
+import { EmbeddedBackend } from '../../../embedded/member/embedded.ts';
+import { BackedStore } from '../../../facade/backed-store.ts';
 import { ANY_JSON } from '../../../recipes/collection/indexes/catalog.ts';
+import { serveMember } from '../../../server/served.fixture.ts';
 
 const indexes = { n: { fields: ['n'] } };
 
@@ -36,7 +39,8 @@ test('prefixes that differ only in bytes that are not text keep their jobs apart
 });
 
 test("tenants' first writes do not wait for each other, and take the leases of the view that commits", async () => {
-  await using store = await open(':memory:');
+  await using served = await serveMember({ avoidsDeadlines: true });
+  await using store = new BackedStore(new EmbeddedBackend(served.member, undefined, { close: async () => {} }));
   let runs = 0;
   const signUp = async (prefix) => {
     await store.transact((tx) => {

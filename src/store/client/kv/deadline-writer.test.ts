@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { open } from '../../../exports/coterie.ts';
+import { ttlId } from '../../api/deadline.ts';
+import { DeadlineWriter } from './deadline-writer.ts';
+import { RefusedError, UnavailableError } from './errors.ts';
+import { op } from './operations.ts';
+
+const TTL = { ttlMs: 60_000 };
+const leaseNotFound = () => new RefusedError('leaseNotFound', 'requested lease not found');
+
+/** A writer whose requests the test answers. `sent` has the latest request of each name. */
+function byHand(backend = {}) {
+  const clock = { nowMs: 0, now: () => clock.nowMs };
+  const log = [];
+  const sent = {};
+  const request = (name) => {
+    log.push(name);
+    sent[name] = Promise.withResolvers();
+    return sent[name].promise;
+  };
+  const writer = new DeadlineWriter({ clock, ...backend }, () => request('query'));
+  const write = (key, signal = undefined) =>
+    writer.write({
+      request: op.put(key, '', TTL),
+      signal,
+      async send({ lease }) {
+        signal?.throwIfAborted();
+        assert.equal(lease, ttlId(TTL.ttlMs));
+        await request(`${key} with a deadline`);
+      },
+      sendWithSharedLeases: () => request(`${key} with a lease`),
+    });
+  /** Resolves with the names of the requests since the last call. */
+  const requests = () => turn().then(() => log.splice(0));
+  return { clock, sent, write, requests };
+}
+
+test('concurrent first writes share one query, and are sent in the order of their calls', async () => {
+  const { sent, write, requests } = byHand();
+  void write('a');
+  void write('b');
+  assert.deepEqual(await requests(), ['query']);
+  sent.query.resolve({ takesTtls: true });
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+  for (const key of keys.slice(2)) {
+    await undefined;
+    void write(key);
+  }
+  assert.deepEqual(
+    await requests(),
+    keys.map((key) => `${key} with a deadline`),
+  );
+});
+
+test('a backend that knows the answer needs no query', async () => {
+  for (const takesTtls of [true, false]) {
+    const { clock, write, requests } = byHand({ takesTtls });
+    clock.nowMs = 3_600_000;
+    void write('a');
+    assert.deepEqual(await requests(), [takesTtls ? 'a with a deadline' : 'a with a lease']);
+  }
+});
+
+test('a failed query fails the writes that wait for it, and the next write asks again', async () => {
+  const { sent, write, requests } = byHand();
+  const failures = ['a', 'b'].map((key) => assert.rejects(write(key), { code: 'unavailable' }));
+  sent.query.reject(new UnavailableError('not executed'));
+  await Promise.all(failures);
+  void write('c');
+  assert.deepEqual(await requests(), ['query', 'query']);
+});
+
+test('an abort ends the wait for the query, and affects no other write', async () => {
+  const { sent, write, requests } = byHand();
+  await assert.rejects(write('a', AbortSignal.abort()), { name: 'AbortError' });
+  assert.deepEqual(await requests(), []);
+  const controller = new AbortController();
+  const aborted = write('b', controller.signal);
+  void write('c');
+  controller.abort();
+  await assert.rejects(aborted, { name: 'AbortError' });
+  sent.query.resolve({ takesTtls: true });
+  assert.deepEqual(await requests(), ['query', 'c with a deadline']);
+});
+
+test('the end of another lease fails its write, and leaves deadlines on', async () => {
+  const { sent, write, requests } = byHand({ takesTtls: true });
+  const failure = assert.rejects(write('a'), { code: 'leaseNotFound' });
+  sent['a with a deadline'].reject(leaseNotFound());
+  await turn();
+  sent.query.resolve({ takesTtls: true });
+  await failure;
+  void write('b');
+  assert.deepEqual(await requests(), ['a with a deadline', 'query', 'b with a deadline']);
+});
+
+test('when the store stops taking TTLs, the refused writes take leases before any new one', async () => {
+  const { sent, write, requests } = byHand({ takesTtls: true });
+  const [a, b] = [write('a'), write('b')];
+  await requests();
+  sent['a with a deadline'].reject(leaseNotFound());
+  await turn();
+  sent.query.resolve({ takesTtls: false });
+  await turn();
+  void write('c');
+  sent['b with a deadline'].reject(leaseNotFound());
+  assert.deepEqual(await requests(), ['query', 'a with a lease', 'b with a lease']);
+  sent['a with a lease'].resolve();
+  sent['b with a lease'].reject(leaseNotFound()); // another lease of this write has ended too
+  await Promise.all([a, assert.rejects(b, { code: 'leaseNotFound' })]);
+  assert.deepEqual(await requests(), ['c with a lease']);
+});
+
+test('a client without deadlines asks again after a minute, and no write waits for that query', async () => {
+  const { clock, sent, write, requests } = byHand();
+  void write('a');
+  sent.query.resolve(null);
+  await requests();
+  clock.nowMs = 60_000;
+  void write('b');
+  sent.query.reject(new UnavailableError('not executed'));
+  void write('c');
+  assert.deepEqual(await requests(), ['query', 'b with a lease', 'c with a lease']);
+
+  clock.nowMs = 120_000;
+  void write('d');
+  sent.query.resolve({ takesTtls: true });
+  await turn();
+  void write('e');
+  assert.deepEqual(await requests(), ['query', 'd with a lease']);
+  for (const key of 'abcd') sent[`${key} with a lease`].resolve();
+  assert.deepEqual(await requests(), ['e with a deadline']);
+});
+
+test("an embedded store's first put with a TTL is not overtaken by a delete", async () => {
+  await using store = await open(':memory:');
+  const tenant = store.namespace('t/');
+  await Promise.all([tenant.put('k', '', TTL), tenant.delete('k')]);
+  assert.equal(await tenant.get('k'), null);
+});
