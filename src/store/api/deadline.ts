@@ -11,8 +11,6 @@
  * one id end in one revision. The bits of the revision keep that group small, however many keys have the same deadline.
  */
 
-import { LeaseTimeToLiveRequest, type LeaseTimeToLiveResponse } from './lease_pb.ts';
-
 const FIRST_DEADLINE = BigInt.asIntN(64, 0x8020n << 48n);
 const FIRST_TTL = BigInt.asIntN(64, 0x8021n << 48n);
 /** The longest TTL is 139 years. */
@@ -52,14 +50,6 @@ export function isReservedId(id: bigint): boolean {
 /** Returns whether an id is in the range of `leaseForDeadline`. Nobody renews such a lease. */
 export function isReplacementId(id: bigint): boolean {
   return id >= FIRST_REPLACEMENT && id < REPLACEMENT_IDS_END;
-}
-
-/** Returns whether an id is a deadline. It asks the store only about a reserved id, which may be a lease in an older store. */
-export async function isDeadlineIn(
-  id: bigint,
-  query: (request: LeaseTimeToLiveRequest) => Promise<LeaseTimeToLiveResponse>,
-): Promise<boolean> {
-  return isReservedId(id) && (await query(LeaseTimeToLiveRequest.of({ id: CLOCK_ID }))).clock !== null;
 }
 
 /** Returns the id with which a put asks for a deadline. */

@@ -1,5 +1,6 @@
 /** Reads leases a page at a time. */
-import { CLOCK_ID, isDeadlineIn, isReservedId } from '../api/deadline.ts';
+import { isDeadlineIn } from '../api/calls/is-deadline.ts';
+import { CLOCK_ID, isReservedId } from '../api/deadline.ts';
 import { LeasesRequest, LeaseTimeToLiveRequest, type LeaseTimeToLiveResponse } from '../api/lease_pb.ts';
 import { keysInside } from '../api/namespace-prefix.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';

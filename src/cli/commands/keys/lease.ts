@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { printable } from '../../../kernel/text/printable.ts';
-import { isDeadlineIn, isReservedId } from '../../../store/api/deadline.ts';
+import { isDeadlineIn } from '../../../store/api/calls/is-deadline.ts';
+import { isReservedId } from '../../../store/api/deadline.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,

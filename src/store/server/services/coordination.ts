@@ -9,6 +9,7 @@
  */
 
 import type { AbortSignalLike } from '../../api/calls/abort.ts';
+import { isDeadlineIn } from '../../api/calls/is-deadline.ts';
 import {
   enqueue,
   entryExists,
@@ -19,7 +20,6 @@ import {
 } from '../../api/calls/wait-queue.ts';
 import type { Method } from '../../api/codec.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
-import { isDeadlineIn } from '../../api/deadline.ts';
 import type { ResponseHeader } from '../../api/header_pb.ts';
 import { DeleteRequest, PutRequest, TxnRequest } from '../../api/kv_pb.ts';
 import { LeaseGrantRequest, type LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
