@@ -96,7 +96,7 @@ test('keys on a member with authentication', async (t) => {
 
 test('a restricted user of etcd writes with a TTL', { skip: isEtcdMissing }, async (t) => {
   const etcd = await Etcd.start();
-  t.after(() => etcd.close());
+  t.after(() => etcd.stop());
   for (const line of [
     `user add root:${ROOT.password}`,
     `user add ann:${ANN.password}`,
@@ -112,5 +112,5 @@ test('a restricted user of etcd writes with a TTL', { skip: isEtcdMissing }, asy
   assert.ok((await store.secondsLeft((await store.get('shop/k')).lease)) >= TTL.ttlMs / 1_000);
   await assert.rejects(store.put('other', '', TTL), { code: 'permissionDenied' });
   await using stranger = connect(etcd.address, { ...AS_ANN, password: 'wrong' });
-  await assert.rejects(stranger.put('shop/k', '', TTL), { code: 'authFailed' });
+  await assert.rejects(stranger.put('shop/k', '', TTL), { code: 'wrongPassword' });
 });
