@@ -3,7 +3,7 @@ import { equal } from '../kernel/data/equal.ts';
 import { finite, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
 import { hasWaitedForDisk, setDiskWaitDetector } from '../kernel/disk-waits.ts';
-import { catchDamage, type Storage } from '../kernel/storage/storage.ts';
+import { catchDamage, type Storage, type View } from '../kernel/storage/storage.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
@@ -587,6 +587,12 @@ const appliedRowV4 = tuple<Applied>(slotV4, finite, membershipV4, ballotV4);
  */
 export function foundOn(storage: Storage, membership: Membership, timeMs: number): void {
   storage.set(APPLIED_ROW, encodeStored(appliedRowV4, [slotAfter(NO_SLOT), timeMs, membership, NO_BALLOT]));
+}
+
+/** Returns the replicated time of the last slot included in a storage view. */
+export function timeIn(view: View): number {
+  const row = view.get(APPLIED_ROW);
+  return row === undefined ? 0 : decodeRow(appliedRowV4, APPLIED_ROW, row)[1];
 }
 
 /** Returns the last slot included in the storage view that is pinned under `name`, or null if there is no such view. */

@@ -95,10 +95,12 @@ export interface DeadlineClock {
   readonly timeMs: number;
   /** Whether a put may ask for a deadline. False while the keys move to shards. */
   readonly takesTtls: boolean;
+  /** Whether any key has had a deadline. */
+  readonly isUsed: boolean;
 }
 export const DeadlineClock: Codec<DeadlineClock> = message(
-  () => ({ timeMs: read.whole(1), takesTtls: read.bool(2) }),
-  (m) => { write.bool(2, m.takesTtls); write.whole(1, m.timeMs); },
+  () => ({ timeMs: read.whole(1), takesTtls: read.bool(2), isUsed: read.bool(3) }),
+  (m) => { write.bool(3, m.isUsed); write.bool(2, m.takesTtls); write.whole(1, m.timeMs); },
 );
 
 export interface LeasesRequest { readonly type: 'leases' }

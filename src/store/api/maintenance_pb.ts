@@ -86,6 +86,8 @@ export interface StatusResponse extends ResponseHeader {
   readonly keepsAllHistory: boolean;
   /** False if the fields above show only the member's option. */
   readonly hasRetentionSetting: boolean;
+  /** In a sharded store whose keys had deadlines: the replicated time as of which those became leases. Otherwise 0. */
+  readonly deadlinesConvertedAtMs: number;
   /**
    * When the member's certificates expire, in milliseconds since the Unix epoch, or 0 if it has no such certificate.
    */
@@ -142,28 +144,28 @@ export const StatusResponse: Codec<StatusResponse> = message(() => ({
   disk: read.one(130, DiskStatus), otherDisks: read.list(131, MemberDisk), lastBackupServedAtMs: read.whole(132),
   backup: read.one(133, ContinuousBackup), leases: read.whole(134), stalledDisks: read.list(135, StalledDisk),
   absentLeaderDomain: read.text(136), awaitedMembers: read.list(137, TEXT), keepHistoryRevisionsMin: read.whole(150),
-  keepsAllHistory: read.bool(151), hasRetentionSetting: read.bool(152)
+  keepsAllHistory: read.bool(151), hasRetentionSetting: read.bool(152), deadlinesConvertedAtMs: read.whole(160)
 }), (m) => {
-  write.bool(152, m.hasRetentionSetting); write.bool(151, m.keepsAllHistory);
-  write.whole(150, m.keepHistoryRevisionsMin); write.list(137, TEXT, m.awaitedMembers);
-  write.text(136, m.absentLeaderDomain); write.list(135, StalledDisk, m.stalledDisks); write.whole(134, m.leases);
-  write.one(133, ContinuousBackup, m.backup); write.whole(132, m.lastBackupServedAtMs);
-  write.list(131, MemberDisk, m.otherDisks); write.one(130, DiskStatus, m.disk);
-  write.one(125, EmbeddedStatus, m.embedded); write.list(124, DamagedReplica, m.damagedReplicas);
-  write.whole(123, m.crlExpiresAtMs); write.list(122, TEXT, m.unreachableMembers);
-  write.list(121, TEXT, m.reachableMembers); write.list(120, TEXT, m.blockedTransfers);
-  write.list(119, UnwritableGroup, m.unwritableGroups); write.list(118, CorruptReplica, m.corruptReplicas);
-  write.whole(117, m.caCertificateExpiresAtMs); write.whole(116, m.peerCertificateExpiresAtMs);
-  write.whole(115, m.clientCertificateExpiresAtMs); write.whole(114, m.keepHistoryRevisions);
-  write.whole(113, m.keepHistoryMs); write.bool(112, m.isMostlyHistory); write.whole(111, m.historyBytes);
-  write.text(110, m.coterieVersion); write.bool(109, m.hasNoQuota); write.whole(108, m.replicationFactor);
-  write.whole(107, m.underReplicatedGroups); write.bool(106, m.isRecovering); write.bool(105, m.isRestoring);
-  write.whole(104, m.leaderlessGroups); write.whole(103, m.groups); write.whole(102, m.answerBytes);
-  write.whole(101, m.sessionBytes); write.whole(100, m.sessions); write.one(13, Downgrade, m.downgrade);
-  write.whole(12, m.storageBytesMax); write.text(11, m.storageVersion); write.bool(10, m.learner);
-  write.whole(9, m.storageBytesInUse); write.list(8, TEXT, m.errors); write.whole(7, m.appliedSlot);
-  write.whole(6, m.round); write.whole(5, m.chosenSlot); write.uint64(4, m.leaderId); write.whole(3, m.storageBytes);
-  write.text(2, m.version); write.header(1, ResponseHeader, m);
+  write.whole(160, m.deadlinesConvertedAtMs); write.bool(152, m.hasRetentionSetting);
+  write.bool(151, m.keepsAllHistory); write.whole(150, m.keepHistoryRevisionsMin);
+  write.list(137, TEXT, m.awaitedMembers); write.text(136, m.absentLeaderDomain);
+  write.list(135, StalledDisk, m.stalledDisks); write.whole(134, m.leases); write.one(133, ContinuousBackup, m.backup);
+  write.whole(132, m.lastBackupServedAtMs); write.list(131, MemberDisk, m.otherDisks);
+  write.one(130, DiskStatus, m.disk); write.one(125, EmbeddedStatus, m.embedded);
+  write.list(124, DamagedReplica, m.damagedReplicas); write.whole(123, m.crlExpiresAtMs);
+  write.list(122, TEXT, m.unreachableMembers); write.list(121, TEXT, m.reachableMembers);
+  write.list(120, TEXT, m.blockedTransfers); write.list(119, UnwritableGroup, m.unwritableGroups);
+  write.list(118, CorruptReplica, m.corruptReplicas); write.whole(117, m.caCertificateExpiresAtMs);
+  write.whole(116, m.peerCertificateExpiresAtMs); write.whole(115, m.clientCertificateExpiresAtMs);
+  write.whole(114, m.keepHistoryRevisions); write.whole(113, m.keepHistoryMs); write.bool(112, m.isMostlyHistory);
+  write.whole(111, m.historyBytes); write.text(110, m.coterieVersion); write.bool(109, m.hasNoQuota);
+  write.whole(108, m.replicationFactor); write.whole(107, m.underReplicatedGroups); write.bool(106, m.isRecovering);
+  write.bool(105, m.isRestoring); write.whole(104, m.leaderlessGroups); write.whole(103, m.groups);
+  write.whole(102, m.answerBytes); write.whole(101, m.sessionBytes); write.whole(100, m.sessions);
+  write.one(13, Downgrade, m.downgrade); write.whole(12, m.storageBytesMax); write.text(11, m.storageVersion);
+  write.bool(10, m.learner); write.whole(9, m.storageBytesInUse); write.list(8, TEXT, m.errors);
+  write.whole(7, m.appliedSlot); write.whole(6, m.round); write.whole(5, m.chosenSlot); write.uint64(4, m.leaderId);
+  write.whole(3, m.storageBytes); write.text(2, m.version); write.header(1, ResponseHeader, m);
 });
 
 /** See `ContinuousBackupStatus`. A field that is 0 or empty is null there, except for the lag. */

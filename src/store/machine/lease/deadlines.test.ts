@@ -135,7 +135,7 @@ test('a query for the clock waits until deadlines are enabled', () => {
   store.format = 12;
   store.advanceTo(700);
   assert.equal(store.machine.prepareConsult(query, 700, 12), true);
-  assert.deepEqual(store.ask(timeToLive(CLOCK_ID)).clock, { timeMs: 700, takesTtls: true });
+  assert.deepEqual(store.ask(timeToLive(CLOCK_ID)).clock, { timeMs: 700, takesTtls: true, isUsed: false });
 });
 
 test('a deadline cannot be granted, renewed or revoked', () => {

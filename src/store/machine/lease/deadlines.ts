@@ -34,7 +34,8 @@ export class Deadlines {
   isEnabled = false;
   /** Whether puts get no new deadlines, because the keys are moving to shards. The core sets it after each reload. */
   isClosed = false;
-  private isUsed = false;
+  /** Whether any key has had a deadline. */
+  isUsed = false;
   /** No key has a lower deadline id. Null if no key has a deadline. Replicas may differ in how tight this bound is. */
   private earliest: bigint | null = null;
   /** Whether this leader has proposed an `expireKeys` that is not yet executed. */

@@ -38,9 +38,9 @@ function timeToLive(
   nowMs: number,
 ): Omit<LeaseTimeToLiveResponse, 'type' | 'revision'> {
   const { leases, versions } = state;
-  const { isEnabled, takesTtls } = leases.deadlines;
+  const { isEnabled, takesTtls, isUsed } = leases.deadlines;
   const timeMs = Math.floor(leases.replicatedMs(nowMs));
-  const clock = id === CLOCK_ID && isEnabled ? { timeMs, takesTtls } : null;
+  const clock = id === CLOCK_ID && isEnabled ? { timeMs, takesTtls, isUsed } : null;
   const time = leases.timeOf(id, nowMs) ?? timeOfDeadline(state, id, timeMs);
   if (time === null) return { id, ttlSeconds: -1, grantedTtlSeconds: 0, keys: [], clock };
   const keysMax = keysLimit > 0 ? keysLimit : Number.POSITIVE_INFINITY;

@@ -56,6 +56,8 @@ export function memberStatus(sources: StatusSources): MemberStatus {
   const { name, joins = '', quotaBytes = 0 } = options;
   const { acceptor, learner, machine } = replica;
   const { membership } = learner;
+  const deadlinesConvertedAtMs =
+    machine.isSharded && machine.leases.deadlines.isUsed ? machine.state.convertedAtMs : undefined;
   const { revision, compactRevision, bytes } = keyspace.stats();
   const leader = knownLeader({ node: sources.node, core: replica });
   const peers = [...membership.voters, ...membership.learners].filter((node) => node !== name);
@@ -106,6 +108,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
     version: VERSION,
     ...(keepHistory !== undefined && { keepHistory }),
     ...(hasRetentionSetting && { hasRetentionSetting }),
+    ...(deadlinesConvertedAtMs !== undefined && { deadlinesConvertedAtMs }),
     ...(lastBackupServedAtMs !== null && { lastBackupServedAtMs }),
     ...(backup !== undefined && { backup }),
     // These read files or all replicas, and are getters for the same reason as `storageBytes`.

@@ -307,6 +307,7 @@ function statusResponse(status: MemberStatus, totalBytes: number, diskSpace: Mem
     isMostlyHistory: status.isMostlyHistory ?? false,
     ...retentionFields(keepHistory),
     hasRetentionSetting: status.hasRetentionSetting ?? false,
+    deadlinesConvertedAtMs: status.deadlinesConvertedAtMs ?? 0,
     clientCertificateExpiresAtMs: expiryOf('client'),
     peerCertificateExpiresAtMs: expiryOf('peer'),
     caCertificateExpiresAtMs: expiryOf('ca'),
