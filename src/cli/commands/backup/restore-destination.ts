@@ -6,15 +6,15 @@ import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shel
 import { LONG_REVISION, unseenRevision } from '../../../store/admin/start-revision.ts';
 import { storeIdOf, takeOver } from '../../../store/backup/continuous/ownership.ts';
 import type { Destination } from '../../../store/backup/destinations/destination.ts';
-import { stateOf } from '../../../store/backup/file/restore-source.ts';
 import {
   type Catalog,
+  type ChainEntry,
   chainsWithoutStart,
   endMs,
   highestSeen,
   readCatalog,
 } from '../../../store/backup/restore/continuous/catalog.ts';
-import { formatTime, type Moment } from '../../../store/backup/restore/continuous/moment.ts';
+import { formatTime, LAG_MS_MAX, type Moment } from '../../../store/backup/restore/continuous/moment.ts';
 import { type Selection, selectChain, withState } from '../../../store/backup/restore/continuous/read-state.ts';
 import { retryReads } from '../../../store/backup/restore/continuous/retry-reads.ts';
 import type { Arguments } from '../../arguments.ts';
@@ -63,12 +63,12 @@ export async function restoreFromDestination(given: Arguments, terminal: Termina
     const { json, text, clusterId } = await withState(selection, options, async (state) => {
       const { source, moment } = state;
       for (const warning of state.warnings) run.warn(warning);
-      warnIfOthersMayDiffer(run, selection, moment);
+      warnIfOthersMayDiffer(run, selection, source.clock ? moment : { ...moment, timeMs: null });
       const what = describeReached(moment, selection);
       const ageMs = ageOf(moment);
       const age = ageMs === null ? `at most ${describeAge(Date.now() - state.completeAtMs)}` : describeAge(ageMs);
       const isLongExpected = highestSeen(catalog).revision >= LONG_REVISION;
-      const written = await run.write({ source, state: stateOf(source) }, { what, age, revision, isLongExpected });
+      const written = await run.write({ source }, { what, age, revision, isLongExpected });
       return { ...written, json: { ...written.json, reached: momentToJson(moment), ageMs } };
     });
     const ownership = await settleOwnership(run, destination, catalog, storeIdOf(clusterId), signal);
@@ -90,25 +90,33 @@ function chooseStartRevision(run: RestoreRun, catalog: Catalog, selection: Selec
   if (typed !== undefined) return typed;
   const unseen = unseenRevision({ revision: seen.revision, takenAt: formatTime(seen.timeMs) }, Date.now());
   if (!run.isOneOfSeveral) return unseen;
-  const { target, entry } = selection;
-  const at =
-    target.type === 'latest' ? `${flagsFor(selection, entry.tail?.position.revision ?? entry.head.revision)} ` : '';
+  const at = selection.target.type === 'latest' ? `${flagsFor(selection, endOf(selection.entry))} ` : '';
   throw run.needsSameRevision(`${at}--revision ${unseen}`);
 }
 
+/** Deadlines also count while the store is idle, so with them only a time names the latest moment. */
+function endOf({ tail, head }: ChainEntry): Pick<Moment, 'revision' | 'timeMs'> {
+  if (tail === null) return { revision: head.revision, timeMs: null };
+  const { revision, completeAtMs, clock } = tail.position;
+  return { revision, timeMs: clock !== undefined && clock.atMs - completeAtMs <= LAG_MS_MAX ? clock.atMs : null };
+}
+
 /** Members that are restored with different data refuse each other. */
-function warnIfOthersMayDiffer(run: RestoreRun, selection: Selection, { revision }: Moment): void {
+function warnIfOthersMayDiffer(run: RestoreRun, selection: Selection, moment: Moment): void {
   if (!run.isOneOfSeveral) return;
   if (selection.target.type === 'latest') {
-    const flags = flagsFor(selection, revision);
+    const flags = flagsFor(selection, moment);
     run.warn(`the latest moment moves while the old store runs: restore the other members with ${flags}`);
   }
   if (run.given.has('bump-revision'))
     run.warn('--bump-revision adds to a revision that grows while the old store runs: prefer the same --revision');
 }
 
-function flagsFor({ entry, namesChains }: Selection, revision: number): string {
-  return `${namesChains ? `--chain ${entry.number} ` : ''}--at ${revision}`;
+function flagsFor(
+  { entry, namesChains }: Selection,
+  { revision, timeMs }: Pick<Moment, 'revision' | 'timeMs'>,
+): string {
+  return `${namesChains ? `--chain ${entry.number} ` : ''}--at ${timeMs === null ? revision : formatTime(timeMs)}`;
 }
 
 /** Takes the destination over if that was asked for. Returns the lines that say whose it is. */

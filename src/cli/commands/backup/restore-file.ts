@@ -1,7 +1,6 @@
 /** `restore` for a backup file or an etcd snapshot. */
 import { printable } from '../../../kernel/text/printable.ts';
 import { LONG_REVISION, revisionClock, unseenRevision } from '../../../store/admin/start-revision.ts';
-import { stateOf } from '../../../store/backup/file/restore-source.ts';
 import { readFileAt } from '../../../store/backup/restore/file-history.ts';
 import { LatestVersions } from '../../../store/backup/restore/latest-versions.ts';
 import { checkRestoreFile, type RestoreFile } from '../../../store/backup/restore/restore-file.ts';
@@ -65,18 +64,15 @@ async function restoreFile(file: string, at: number | null, run: RestoreRun, syn
   const revision = revisionOf(run, backup, syntax);
   await using versions = new LatestVersions();
   const source = at === null ? backup.source : await readFileAt(backup, at, versions, onProgress);
-  const state = at === null ? backup.state : stateOf(source);
   // etcdutl keeps two restores of one file apart by their token, because they start at the same revision.
   const token = syntax === 'etcdutl' ? given.text('initial-cluster-token') : undefined;
-  const { json, text } = await run.write(
-    { source, state: token === undefined ? state : { ...state, id: `${state.id} ${token}` } },
-    {
-      what: at === null ? whole : `revision ${at} from the history of ${whole},`,
-      age: at === null || age === null ? age : `at least ${age}`,
-      revision,
-      isLongExpected: backup.revision >= LONG_REVISION || backup.isBefore04,
-    },
-  );
+  const state = token === undefined ? backup.state : { ...backup.state, id: `${backup.state.id} ${token}` };
+  const { json, text } = await run.write(at === null ? { source, state } : { source }, {
+    what: at === null ? whole : `revision ${at} from the history of ${whole},`,
+    age: at === null || age === null ? age : `at least ${age}`,
+    revision,
+    isLongExpected: backup.revision >= LONG_REVISION || backup.isBefore04,
+  });
   const reached = { revision: at ?? backup.revision };
   return run.print({ json: { ...json, backup: found, reached, ageMs: at === null ? ageMs : null }, text });
 }

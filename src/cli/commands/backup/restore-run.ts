@@ -4,12 +4,13 @@ import { printable } from '../../../kernel/text/printable.ts';
 import { splitList } from '../../../runtimes/host/net/endpoint.ts';
 import { shellLine } from '../../../runtimes/host/shell/words.ts';
 import { describeRetention } from '../../../store/api/calls/member-warnings.ts';
+import { UNKNOWN_LEASE_TTL_SECONDS } from '../../../store/backup/file/lease-conversion.ts';
 import { connectDestination, restoreInto } from '../../../store/backup/restore/restore-into.ts';
 import {
-  addUnknownLeases,
+  type FoundContents,
   type RestoreContents,
-  UNKNOWN_LEASE_TTL_SECONDS,
-} from '../../../store/backup/restore/unknown-leases.ts';
+  restoreLeases,
+} from '../../../store/backup/restore/restored-leases.ts';
 import type { ConnectOptions } from '../../../store/client/connection.ts';
 import { connect } from '../../../store/facade/connect.ts';
 import type { Arguments } from '../../arguments.ts';
@@ -103,10 +104,10 @@ export class RestoreRun implements Disposable {
   }
 
   /** Creates the data directories, or fills the cluster of `--into`. */
-  async write(found: RestoreContents, options: WriteOptions): Promise<Report & { readonly clusterId: bigint }> {
+  async write(found: FoundContents, options: WriteOptions): Promise<Report & { readonly clusterId: bigint }> {
     // Each step of a restore into a cluster is retried for a minute, so a cluster that is not there must fail first.
     const targetId = await this.checkTarget();
-    const { unknownLeases, ...contents } = await addUnknownLeases(found);
+    const { unknownLeases, ...contents } = await restoreLeases(found);
     const leases = describeUnknownLeases(unknownLeases);
     const report =
       targetId === null

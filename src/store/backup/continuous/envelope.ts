@@ -12,12 +12,14 @@ import { errorMessage } from '../../../kernel/realms.ts';
 import { BackupError } from '../error.ts';
 
 const MAGIC = Buffer.from('coterie chain\n');
-const VERSION = 1;
+/** Version 2 marks an object with a store's clock. Release 0.10 refuses it, because it would take deadlines for leases. */
+export type Version = 1 | 2;
+const VERSION_MAX = 2;
 const CHECKSUM_BYTES = 32;
 const CHUNK_BYTES_MAX = 16 * 2 ** 20;
 
-export function seal(body: Uint8Array): Uint8Array {
-  const content = Buffer.concat([MAGIC, Uint8Array.of(VERSION), gzipSync(body, { level: constants.Z_BEST_SPEED })]);
+export function seal(body: Uint8Array, version: Version = 1): Uint8Array {
+  const content = Buffer.concat([MAGIC, Uint8Array.of(version), gzipSync(body, { level: constants.Z_BEST_SPEED })]);
   return Buffer.concat([content, hash('sha256', content, 'buffer')]);
 }
 
@@ -32,8 +34,8 @@ export function unseal(object: Uint8Array, what: string, decode: (body: Uint8Arr
     throw damagedObject(what, 'its checksum is wrong');
   if (!MAGIC.equals(content.subarray(0, MAGIC.length))) throw damagedObject(what, 'its header is wrong');
   const version = content[MAGIC.length];
-  if (version !== VERSION) {
-    const found = `a later version of coterie wrote ${what} (format ${version}, this version reads ${VERSION})`;
+  if (version !== 1 && version !== VERSION_MAX) {
+    const found = `a later version of coterie wrote ${what} (format ${version}, this version reads up to ${VERSION_MAX})`;
     throw new BackupError('backupFormat', `${found}: use that version or a newer one`);
   }
   try {

@@ -14,6 +14,7 @@ import {
   list,
   nullable,
   oneOf,
+  optional,
   record,
   type Schema,
   text,
@@ -26,7 +27,7 @@ import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
 import { retentionV12 } from '../../machine/retention-row.ts';
 import type { Destination } from '../destinations/destination.ts';
 import { BackupError } from '../file/backup-file.ts';
-import { damagedObject, seal, unseal } from './envelope.ts';
+import { damagedObject, seal, unseal, type Version } from './envelope.ts';
 
 export { damagedObject };
 
@@ -69,9 +70,25 @@ export interface Fingerprint {
   readonly revision: number;
   /** XOR of the start of each change's SHA-256, so that their order does not matter. There may be no change. */
   readonly digest: string;
+  /** The same without lease ids, which `shards grow` changes in the history. Only if it differs, and only with a `clock`. */
+  readonly digestWithoutLeases?: string;
 }
 
 export type LeaseTtl = readonly [id: bigint, ttlSeconds: number];
+
+/** The replicated clock of a store in which a key has had a deadline. */
+export interface StoreClock {
+  readonly timeMs: number;
+  /** Whether `shards grow` has turned the deadlines into leases. `timeMs` is then the time as of which it did. */
+  readonly isStopped: boolean;
+}
+
+export interface ClockReading extends StoreClock {
+  /** A time after the clock was read, and after the segment's changes were seen. */
+  readonly atMs: number;
+  /** A value that the clock had reached at the previous segment's `completeAtMs`, or 0. */
+  readonly earliestMs: number;
+}
 
 /** How far a chain has come. */
 export interface Position {
@@ -84,6 +101,8 @@ export interface Position {
    * and there is none if the revision at which the chain starts was compacted.
    */
   readonly fingerprints: readonly Fingerprint[];
+  /** Absent as long as no key has had a deadline. */
+  readonly clock?: ClockReading;
 }
 
 export interface Segment {
@@ -140,6 +159,8 @@ export interface Manifest {
   readonly bytes: number;
   /** Changes when the users or roles do. It is read before the snapshot, so the parts may have later users. */
   readonly authVersion: string;
+  /** The clock at `revision`. Absent if no key had had a deadline. */
+  readonly clock?: StoreClock;
 }
 
 /**
@@ -197,12 +218,24 @@ const commitV1 = record<Commit>({
   changes: ['changes', list(bytes)],
 });
 
-const fingerprintV1 = record<Fingerprint>({ revision: ['revision', count], digest: ['digest', text] });
+const fingerprintV1 = record<Fingerprint>({
+  revision: ['revision', count],
+  digest: ['digest', text],
+  digestWithoutLeases: ['digestWithoutLeases', optional(text)],
+});
+
+const CLOCK_FIELDS = { timeMs: ['timeMs', count], isStopped: ['isStopped', flag] } as const;
+const clockReadingV2 = record<ClockReading>({
+  ...CLOCK_FIELDS,
+  atMs: ['atMs', count],
+  earliestMs: ['earliestMs', count],
+});
 
 const positionV1 = record<Position>({
   revision: ['revision', count],
   completeAtMs: ['completeAtMs', count],
   fingerprints: ['fingerprints', list(fingerprintV1)],
+  clock: ['clock', optional(clockReadingV2)],
 });
 
 export const segmentV1: Schema<Segment> = record<Segment>({
@@ -240,6 +273,7 @@ export const manifestV1: Schema<Manifest> = record<Manifest>({
   keys: ['keys', count],
   bytes: ['bytes', count],
   authVersion: ['authVersion', text],
+  clock: ['clock', optional(record<StoreClock>(CLOCK_FIELDS))],
 });
 
 export const usersRecordV1: Schema<UsersRecord> = record<UsersRecord>({
@@ -253,9 +287,14 @@ export const usersRecordV1: Schema<UsersRecord> = record<UsersRecord>({
 
 export const refusalV1: Schema<Refusal> = record<Refusal>({ ...CHAIN_ID, segment: ['segment', count] });
 
+/** Returns the version of a manifest, or of the segment with this position. */
+export function versionOf({ clock }: Manifest | Position): Version {
+  return clock === undefined ? 1 : 2;
+}
+
 /** Compresses in the caller's thread, so it is for small objects. */
-export async function encodeObject<T>(schema: Schema<T>, value: T): Promise<Uint8Array> {
-  return seal(encodeStored(schema, value));
+export async function encodeObject<T>(schema: Schema<T>, value: T, version: Version = 1): Promise<Uint8Array> {
+  return seal(encodeStored(schema, value), version);
 }
 
 /** Compresses in the destination's thread, if it has one. */
@@ -264,9 +303,10 @@ export async function encodeLargeObject<T>(
   value: T,
   destination: Destination,
   signal: AbortSignal,
+  version: Version = 1,
 ): Promise<Uint8Array> {
   const body = encodeStored(schema, value);
-  return destination.seal?.(body, signal) ?? seal(body);
+  return destination.seal?.(body, version, signal) ?? seal(body, version);
 }
 
 /**

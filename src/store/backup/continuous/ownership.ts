@@ -1,6 +1,6 @@
 /** Which store a destination belongs to: that of its newest chain. */
 import type { Destination } from '../destinations/destination.ts';
-import { encodeObject, isDamage, orDamage, type Position, segmentV1 } from './format.ts';
+import { encodeObject, isDamage, orDamage, type Position, segmentV1, versionOf } from './format.ts';
 import { type Chain, ChainFolder, listChains } from './layout.ts';
 
 /** Returns the id under which chains know the store with this cluster id. */
@@ -74,5 +74,6 @@ async function createEmptySegment(
 ): Promise<boolean> {
   const previousRevision = position.revision;
   const segment = { chainId, number, writtenAtMs, previousRevision, position, commits: [], leases: [] };
-  return folder.destination.create(folder.segmentPath(number), await encodeObject(segmentV1, segment), folder.signal);
+  const object = await encodeObject(segmentV1, segment, versionOf(position));
+  return folder.destination.create(folder.segmentPath(number), object, folder.signal);
 }

@@ -3,7 +3,9 @@ import { AdminError, quoteKey } from '../../admin/errors.ts';
 import { unseenRevision } from '../../admin/start-revision.ts';
 import { authService } from '../../api/auth_pb.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
+import { CLOCK_ID, deadlineOf } from '../../api/deadline.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
+import { LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
 import { LEASES_MAX } from '../../api/lease-limit.ts';
 import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
@@ -11,7 +13,8 @@ import type { Backend, EtcdRequest, StoreStatus } from '../../client/backends/ba
 import { type ConnectOptions, connectBackend } from '../../client/connection.ts';
 import { RefusedError, UnavailableError } from '../../client/kv/errors.ts';
 import { EVERYTHING, put } from '../../machine/requests.ts';
-import { type RestoreRecord, stateOf } from '../file/restore-source.ts';
+import { alternativeId, LeaseConversion } from '../file/lease-conversion.ts';
+import { type RestoreRecord, type SourceClock, stateOf } from '../file/restore-source.ts';
 
 export interface CopyResult {
   /** Number of keys copied. */
@@ -25,19 +28,28 @@ export interface CopyResult {
 
 type OnCopied = (keys: number, bytes: number) => void;
 
+interface CopiedLease {
+  readonly id: bigint;
+  readonly ttlSeconds: number;
+  /** Whether the id is not the source's. No client renews such a lease, so any other id will do as well. */
+  readonly hasNewId: boolean;
+}
+
 /** Part of a store. A lease comes no later than the first of its keys. */
 interface Batch {
-  readonly leases: readonly { readonly id: bigint; readonly ttlSeconds: number }[];
+  readonly leases: readonly CopiedLease[];
   readonly kvs: readonly KeyValue[];
 }
 
+const SHARDED_MEANWHILE =
+  'the source was sharded while it was being copied, which has changed the leases of its keys, so the copy did not finish: copy again';
 const CONCURRENCY = 64;
 /** Interval between checks for leases to renew. It is well below the minimum TTL of two seconds. */
 const RENEW_CHECK_INTERVAL_MS = 250;
 
 /**
  * Writes all keys at one revision, and all leases, to an existing store. The keys get new revisions. Leases keep their
- * IDs, so their holders can renew them in the destination.
+ * IDs, so their holders can renew them in the destination. Deadlines become leases.
  * @param prepare  is called before anything is written, and returns the `startRevision`, if any
  */
 export async function copyStore(
@@ -50,10 +62,11 @@ export async function copyStore(
   const startRevision = await prepare(revision);
   await using held = new HeldLeases(to);
   let [copied, bytes] = [0, 0];
-  for await (const { leases, kvs } of readStore(from, revision)) {
-    await forEach(leases, ({ id, ttlSeconds }) => held.grant(id, ttlSeconds));
+  const keepsReservedIds = (await readClock(to)) === null && (await isEtcd(from));
+  for await (const { leases, kvs } of readStore(from, revision, keepsReservedIds)) {
+    await forEach(leases, (lease) => held.grant(lease));
     await forEach(kvs, async (kv) => {
-      await putKey(to, kv);
+      await putKey(to, { ...kv, lease: held.idOf(kv.lease) });
       copied += 1;
       bytes += kv.key.length + kv.value.length;
       onProgress(copied, bytes);
@@ -95,11 +108,11 @@ export async function copyToNewDirectory(
   const startRevision = chooseStart(revision) ?? unseenRevision({ revision, takenAt: null }, Date.now());
   let [copied, bytes, leases] = [0, 0, 0];
   async function* records(): AsyncGenerator<RestoreRecord> {
-    for await (const batch of readStore(from, revision)) {
+    for await (const batch of readStore(from, revision, await isEtcd(from))) {
       leases += batch.leases.length;
       if (leases > LEASES_MAX)
         throw new AdminError(`a store holds at most ${LEASES_MAX} leases, but the source has ${leases}: revoke some`);
-      for (const lease of batch.leases) yield { type: 'lease', ...lease };
+      for (const { id, ttlSeconds } of batch.leases) yield { type: 'lease', id, ttlSeconds };
       for (const kv of batch.kvs) {
         // A range does not tell the position of a key within its revision. Any distinct number will do.
         yield { type: 'key', kv, sub: copied };
@@ -122,31 +135,51 @@ export async function currentRevision(store: Backend): Promise<number> {
   return (await send(store, RangeRequest.of({ key: EVERYTHING.key }))).revision;
 }
 
+/** Returns null for a store without deadlines. */
+async function readClock(store: Backend): Promise<SourceClock | null> {
+  const { clock } = await send(store, LeaseTimeToLiveRequest.of({ id: CLOCK_ID }));
+  return clock && { timeMs: clock.timeMs };
+}
+
+/** The clients of etcd may have chosen any lease id. In Coterie, a reserved one comes from the `copy` of 0.10. */
+async function isEtcd(store: Backend): Promise<boolean> {
+  return (await store.status(undefined)).version === undefined;
+}
+
 /** Leases have no history. So a key is left out if its lease has ended since `revision`, which has deleted the key. */
-async function* readStore(store: Backend, revision: number): AsyncGenerator<Batch> {
-  const isAlive = new Map<bigint, boolean>([[0n, true]]);
-  const lookUp = async (ids: readonly bigint[]): Promise<Batch['leases']> => {
-    const leases: Batch['leases'][number][] = [];
-    const unknown = [...new Set(ids)].filter((id) => !isAlive.has(id));
+async function* readStore(store: Backend, revision: number, keepsReservedIds: boolean): AsyncGenerator<Batch> {
+  const clock = await readClock(store);
+  const isDeadline = (id: bigint): boolean => clock !== null && deadlineOf(id) !== null;
+  const granted = new Map<bigint, number>();
+  const asked = new Set([0n]);
+  const conversion = new LeaseConversion(granted, clock);
+  const convert = (id: bigint): bigint => (keepsReservedIds ? id : conversion.convert(id));
+  const lookUp = async (ids: readonly bigint[]): Promise<CopiedLease[]> => {
+    const unknown = [...new Set(ids)].filter((id) => !asked.has(id) && !isDeadline(id));
     await forEach(unknown, async (id) => {
-      const { grantedTtlSeconds: ttlSeconds } = await send(store, {
-        type: 'leaseTimeToLive',
-        id,
-        keys: false,
-        keysLimit: 0,
-      });
-      isAlive.set(id, ttlSeconds > 0);
-      if (ttlSeconds > 0) leases.push({ id, ttlSeconds });
+      const { grantedTtlSeconds } = await send(store, LeaseTimeToLiveRequest.of({ id }));
+      asked.add(id);
+      if (grantedTtlSeconds > 0) granted.set(id, grantedTtlSeconds);
     });
-    return leases;
+    return unknown.flatMap((id) => {
+      const ttlSeconds = granted.get(id);
+      return ttlSeconds === undefined ? [] : { id: convert(id), ttlSeconds, hasNewId: convert(id) !== id };
+    });
   };
   yield { leases: await lookUp((await listLeases(store)).map(({ id }) => id)), kvs: [] };
   const everything = RangeRequest.of({ ...EVERYTHING, revision, uncounted: true });
   try {
-    for await (const { kvs } of readPages(everything, new PageSize(), (page) => send(store, page))) {
+    for await (const page of readPages(everything, new PageSize(), (request) => send(store, request))) {
+      if (clock !== null && (await readClock(store)) === null) throw new AdminError(SHARDED_MEANWHILE);
       // etcd lists leases from the local state of a member, which may lag.
-      const leases = await lookUp(kvs.map(({ lease }) => lease));
-      yield { leases, kvs: kvs.filter(({ lease }) => isAlive.get(lease)) };
+      const leases = await lookUp(page.kvs.map(({ lease }) => lease));
+      const earlierReplacements = conversion.added.size;
+      const kvs = page.kvs
+        .filter(({ lease }) => lease === 0n || granted.has(lease) || isDeadline(lease))
+        .map((kv) => ({ ...kv, lease: convert(kv.lease) }));
+      for (const [id, ttlSeconds] of conversion.added.entries().drop(earlierReplacements))
+        leases.push({ id, ttlSeconds, hasNewId: true });
+      yield { leases, kvs };
     }
   } catch (error) {
     if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
@@ -166,6 +199,7 @@ async function listLeases(store: Backend): Promise<readonly { readonly id: bigin
 class HeldLeases implements AsyncDisposable {
   readonly held = new Map<bigint, { readonly id: bigint; readonly everyMs: number; atMs: number }>();
   readonly #store: Backend;
+  readonly #chosenIds = new Map<bigint, bigint>();
   readonly #ended = new AbortController();
   readonly #renewing: Promise<void>;
 
@@ -174,12 +208,45 @@ class HeldLeases implements AsyncDisposable {
     this.#renewing = this.#renew();
   }
 
-  async grant(id: bigint, ttlSeconds: number): Promise<void> {
-    await send(this.#store, { type: 'leaseGrant', id, ttlSeconds }).catch((error: unknown) => {
-      if (!(error instanceof RefusedError && error.code === 'leaseExists')) throw error;
-      return send(this.#store, { type: 'leaseKeepAlive', id }); // an earlier run of the copy created this lease, so renew it
-    });
-    this.held.set(id, { id, everyMs: (ttlSeconds * 1000) / 3, atMs: this.#store.clock.now() });
+  async grant({ id, ttlSeconds, hasNewId }: CopiedLease): Promise<void> {
+    let chosen = id;
+    if (hasNewId) {
+      while (!(await this.#claim(chosen, ttlSeconds))) chosen = alternativeId(chosen);
+      this.#chosenIds.set(id, chosen);
+    } else if (!(await this.#create(id, ttlSeconds))) {
+      await send(this.#store, { type: 'leaseKeepAlive', id }); // an earlier run of the copy created this lease, so renew it
+    }
+    this.held.set(chosen, { id: chosen, everyMs: (ttlSeconds * 1000) / 3, atMs: this.#store.clock.now() });
+  }
+
+  /** Returns the id that a lease has in the destination. */
+  idOf(id: bigint): bigint {
+    return this.#chosenIds.get(id) ?? id;
+  }
+
+  /** Returns false if the lease exists. */
+  async #create(id: bigint, ttlSeconds: number): Promise<boolean> {
+    try {
+      await send(this.#store, { type: 'leaseGrant', id, ttlSeconds });
+      return true;
+    } catch (error) {
+      if (error instanceof RefusedError && error.code === 'leaseExists') return false;
+      throw error;
+    }
+  }
+
+  /**
+   * Creates a lease, or renews an empty one with the same TTL, so that repeated copies do not use up the leases. Returns
+   * false for a lease with keys, which a renewal would keep for too long.
+   */
+  async #claim(id: bigint, ttlSeconds: number): Promise<boolean> {
+    if (await this.#create(id, ttlSeconds)) return true;
+    const found = await send(this.#store, LeaseTimeToLiveRequest.of({ id, keys: true, keysLimit: 1 })).catch(
+      (error: unknown) =>
+        error instanceof RefusedError && error.code === 'permissionDenied' ? null : Promise.reject(error),
+    );
+    if (found?.grantedTtlSeconds !== ttlSeconds || found.keys.length > 0 || this.held.has(id)) return false;
+    return (await send(this.#store, { type: 'leaseKeepAlive', id })).ttlSeconds > 0;
   }
 
   async #renew(): Promise<void> {

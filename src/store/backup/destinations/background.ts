@@ -1,5 +1,6 @@
 import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
 import { onAbort } from '../../api/calls/abort.ts';
+import type { Version } from '../continuous/envelope.ts';
 import { BackupError } from '../error.ts';
 import type { Destination } from './destination.ts';
 import type { DestinationSettings } from './settings.ts';
@@ -7,7 +8,7 @@ import { forThread } from './transfer.ts';
 
 export type DestinationCall =
   | { readonly method: 'create'; readonly path: string; readonly body: Uint8Array }
-  | { readonly method: 'seal'; readonly body: Uint8Array }
+  | { readonly method: 'seal'; readonly body: Uint8Array; readonly version: Version }
   | { readonly method: 'read' | 'list' | 'remove'; readonly path: string };
 
 export interface DestinationCommand {
@@ -52,8 +53,8 @@ export class BackgroundDestination implements Destination {
     return this.#call({ method: 'remove', path }, signal);
   }
 
-  seal(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    return this.#call({ method: 'seal', body }, signal);
+  seal(body: Uint8Array, version: Version, signal: AbortSignal): Promise<Uint8Array> {
+    return this.#call({ method: 'seal', body, version }, signal);
   }
 
   /** Ends the thread, without waiting for it, because a hung call cannot be interrupted. A later request starts another. */

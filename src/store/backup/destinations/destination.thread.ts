@@ -26,7 +26,7 @@ port.on('message', ({ id, call }: DestinationCommand) => {
 });
 
 async function run(call: DestinationCall, signal: AbortSignal): Promise<unknown> {
-  if (call.method === 'seal') return seal(call.body);
+  if (call.method === 'seal') return seal(call.body, call.version);
   return call.method === 'create'
     ? destination.create(call.path, call.body, signal)
     : destination[call.method](call.path, signal);

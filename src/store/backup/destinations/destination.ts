@@ -1,3 +1,5 @@
+import type { Version } from '../continuous/envelope.ts';
+
 /**
  * Where a continuous backup is kept: a directory or a bucket. Objects are immutable, and small enough to be held in
  * memory. A path is relative to the destination, with `/` between its parts.
@@ -20,7 +22,7 @@ export interface Destination {
   /** Deletes an object, if it exists. */
   remove(path: string, signal: AbortSignal): Promise<void>;
   /** Runs `seal` of `envelope.ts` in the destination's own thread, if it has one. */
-  seal?(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+  seal?(body: Uint8Array, version: Version, signal: AbortSignal): Promise<Uint8Array>;
 }
 
 /** For a destination that keeps retrying, as that of a restore does. Others ignore them. */

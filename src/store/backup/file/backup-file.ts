@@ -15,7 +15,7 @@ import { decode } from '../../../kernel/data/decode.ts';
 import { encode } from '../../../kernel/data/encode.ts';
 import { count, finite, record, type Schema, text, type UnknownFields } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
-import { FORMAT, FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_4, FORMAT_0_11 } from '../../../runtimes/host/directory/format.ts';
 import { syncDirectory } from '../../../runtimes/host/disk.ts';
 import { type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
@@ -29,6 +29,7 @@ import { savedRetentionRow } from './saved-retention.ts';
 export { BackupError, explainFileError };
 
 interface Head {
+  /** 12 if any key has had a deadline. Release 0.10 would take those for ended leases, and so must refuse the file. */
   readonly format: number;
   readonly revision: number;
   /** Value from which the replicated clock resumes after a restore. */
@@ -79,14 +80,16 @@ export async function* streamBackup(member: { pin(): Promise<PinnedState> }): As
     return chunk;
   };
   const { revision, timeMs, retention } = state;
-  yield addToChecksum(
-    MAGIC,
-    ...frame(headV6.save({ format: FORMAT_0_4, revision, timeMs, takenAt: new Date().toISOString() })),
-  );
+  const format = state.hasDeadlines ? FORMAT_0_11 : FORMAT_0_4;
+  yield addToChecksum(MAGIC, ...frame(headV6.save({ format, revision, timeMs, takenAt: new Date().toISOString() })));
   for await (const page of state.pages) yield addToChecksum(...frame(page));
   if (retention !== null) yield addToChecksum(...frame([savedRetentionRow(retention)]));
   yield addToChecksum(Buffer.alloc(2 * BLOCK_BYTES - (bytes % BLOCK_BYTES)));
   yield checksum.digest();
+}
+
+export function hasDeadlines({ format }: Backup): boolean {
+  return format >= FORMAT_0_11;
 }
 
 function frame(data: unknown): Uint8Array[] {

@@ -4,8 +4,10 @@ import type { Page } from '../../machine/portable-state.ts';
 /** A consistent snapshot of the whole store. Dispose of it to release its storage. */
 export interface PinnedState extends Disposable {
   readonly revision: number;
-  /** Upper bound on the value of the cluster's replicated clock at the time of the snapshot. */
+  /** The replicated time of the snapshot. */
   readonly timeMs: number;
+  /** Whether any key has had a deadline, so that reserved lease ids count by `timeMs`. Never in a sharded store. */
+  readonly hasDeadlines: boolean;
   /** The retention setting, which no page has. Null for a store without one. */
   readonly retention: RetentionPolicy | null;
   /** The contents of a backup. They can be read once. */

@@ -9,7 +9,7 @@ import { LEASE_PREFIX, leaseRow } from '../../machine/lease/leases.ts';
 import { ROWS, rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
 import { retentionRow } from '../../machine/retention-row.ts';
-import { type Backup, BackupError, type OnProgress, readPages } from './backup-file.ts';
+import { type Backup, BackupError, hasDeadlines, type OnProgress, readPages } from './backup-file.ts';
 import type { InitialState } from './initial-state.ts';
 import { decodeSavedRetention } from './saved-retention.ts';
 
@@ -23,10 +23,21 @@ export type RestoreRecord =
   | { readonly type: 'users'; readonly users: Users }
   | { readonly type: 'retention'; readonly policy: RetentionPolicy };
 
+/** The replicated clock by which the deadlines of a source count. */
+export interface SourceClock {
+  readonly timeMs: number;
+  /** Whether `shards grow` has turned the deadlines into leases as of `timeMs`. Default: false. */
+  readonly isStopped?: boolean;
+  /** Whether the time is that of a later revision, because a backup file does not date its history. Default: false. */
+  readonly isOfLaterRevision?: boolean;
+}
+
 /** The data to restore, in any file format. */
 export interface RestoreSource {
   /** Identifies the contents, such as by their checksum. An interrupted restore continues only with the same id. */
   readonly id: string;
+  /** Absent or null for a source without deadlines. With a clock, only a plain restore may skip `convertRecords`. */
+  readonly clock?: SourceClock | null;
   /** Reads all records from the start. A restore calls it once for each pass or directory. */
   records(): AsyncIterable<RestoreRecord>;
 }
@@ -47,7 +58,7 @@ export function backupSource(backup: Backup): RestoreSource {
       }
     }
   }
-  return { id: backup.sha256, records };
+  return { id: backup.sha256, clock: hasDeadlines(backup) ? { timeMs: backup.timeMs } : null, records };
 }
 
 function decodeBackupRecord({ file }: Backup, key: string, row: Uint8Array): RestoreRecord | null {
@@ -75,7 +86,7 @@ export function explainMalformedRow(error: unknown, file: string): unknown {
   return new BackupError('backupDamaged', `"${file}" has a malformed row (${error.message}): use another backup`);
 }
 
-/** Converts records to the rows of a data directory. */
+/** Converts records without deadlines to the rows of a data directory. */
 export function stateOf(source: RestoreSource): InitialState {
   async function* pages(onProgress: OnProgress): AsyncGenerator<Page> {
     let bytes = 0;

@@ -21,7 +21,7 @@ export function readLatestSnapshot(chunks: AsyncIterable<Uint8Array>, signal: Ab
         yield* metadata;
         yield* keys.records();
       }
-      return { revision, records: records(), release };
+      return { revision, clockMs: source.clock?.timeMs ?? null, records: records(), release };
     } catch (error) {
       await release();
       throw error;

@@ -5,13 +5,16 @@ import { authService } from '../../api/auth_pb.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import type { Method } from '../../api/codec.ts';
 import { Empty } from '../../api/header_pb.ts';
+import type { MemberStatus } from '../../api/member-status.ts';
 import type { WatchResponse } from '../../api/watch_pb.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
 import { RefusedError } from '../../client/kv/errors.ts';
 import { inBatches } from '../uploader/context.ts';
 import {
   type ChangeStream,
+  clockOf,
   type HeadOptions,
+  READ_CLOCK,
   READ_REVISION,
   retentionSettingOf,
   type Snapshot,
@@ -37,6 +40,7 @@ interface Server {
   readonly isEtcd: boolean;
   readonly hasAuthStatus: boolean;
   readonly retention: StoreHead['retention'];
+  readonly status: Pick<MemberStatus, 'groups' | 'deadlinesConvertedAtMs'>;
   readonly readAtMs: number;
 }
 
@@ -45,6 +49,8 @@ export class RemoteMember implements SourceStore {
   readonly #backend: RemoteBackend;
   /** Read again for each watch, because the server may have been replaced when the previous one broke. */
   #server: Server | null = null;
+  /** Whether the last answer to `READ_CLOCK` had a clock. */
+  #hadClock = false;
   #etcdAuth = { version: '', readAtMs: Number.NEGATIVE_INFINITY };
 
   constructor(connection: MemberConnection) {
@@ -59,7 +65,7 @@ export class RemoteMember implements SourceStore {
     if (!clusterId) throw notExecuted('the cluster has not chosen its id yet');
     const server = await this.#identify(signal);
     const auth = await this.#readAuthVersion(server, allowsCachedAuth, signal);
-    return { clusterId, revision, ...auth, retention: server.retention };
+    return { clusterId, revision, ...auth, retention: server.retention, clock: await this.#readClock(server, signal) };
   }
 
   watch(startRevision: number, signal: AbortSignal): ChangeStream {
@@ -90,6 +96,15 @@ export class RemoteMember implements SourceStore {
     return snapshot;
   }
 
+  async #readClock({ isEtcd, status }: Server, signal: AbortSignal): Promise<StoreHead['clock']> {
+    if (isEtcd || status.groups !== undefined) return clockOf(null, status);
+    const response = await this.#backend.call(READ_CLOCK, signal);
+    if (response.type === 'refused') throw new RefusedError(response.code, response.message);
+    if (this.#hadClock && response.clock === null) this.#server = null; // it has just been sharded
+    this.#hadClock = response.clock !== null;
+    return clockOf(response.clock, (await this.#identify(signal)).status);
+  }
+
   async #identify(signal: AbortSignal): Promise<Server> {
     const known = this.#server;
     if (known !== null && (known.isEtcd || realNow() - known.readAtMs < STATUS_INTERVAL_MS)) return known;
@@ -97,7 +112,7 @@ export class RemoteMember implements SourceStore {
     const { version, etcdVersion = '' } = status;
     const isEtcd = version === undefined;
     const hasAuthStatus = !(isEtcd && /^3\.[0-4]\./.test(etcdVersion));
-    this.#server = { isEtcd, hasAuthStatus, retention: retentionSettingOf(status), readAtMs: realNow() };
+    this.#server = { isEtcd, hasAuthStatus, retention: retentionSettingOf(status), status, readAtMs: realNow() };
     return this.#server;
   }
 

@@ -6,7 +6,7 @@ import type { LatestVersions } from './latest-versions.ts';
 import type { RestoreFile } from './restore-file.ts';
 
 /**
- * Returns the keys as they were at `revision`. Leases and users have no history, and are those of the file.
+ * Returns the keys as they were at `revision`. Leases, users and the clock have no history, and are those of the file.
  * @param versions  empty. It holds the result
  * @throws BackupError  if the file does not have that revision
  */
@@ -46,5 +46,7 @@ export async function readFileAt(
     bytes += row.length;
     onProgress('reading', bytes, null);
   }
-  return await versions.finish(file.source.id, (sorted) => onProgress('sorting', sorted, null));
+  const { id, clock = null } = file.source;
+  const source = await versions.finish(id, (sorted) => onProgress('sorting', sorted, null));
+  return { ...source, clock: clock && { ...clock, isOfLaterRevision: revision < file.revision } };
 }

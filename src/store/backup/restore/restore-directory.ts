@@ -19,6 +19,7 @@ import type { DurableStorage } from '../../../runtimes/host/durable-storage.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { clusterLabel } from '../../../runtimes/host/net/handshake.ts';
 import { withNewStorages } from '../../../runtimes/host/new-storage.ts';
+import { hasUsedDeadlines } from '../../machine/lease/deadlines.ts';
 import { restartAtRevision } from '../../machine/portable-state.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { retentionIn } from '../../machine/retention-row.ts';
@@ -165,7 +166,7 @@ async function fillStorage(
     steps += 1;
     if (steps % INDEX_STEPS_PER_FLUSH === 0) await storage.flush();
   }
-  const format = retentionIn(storage) === null ? BASE_FORMAT : FORMAT_0_11;
+  const format = retentionIn(storage) === null && !hasUsedDeadlines(storage) ? BASE_FORMAT : FORMAT_0_11;
   foundOn(storage, { ...membership, format }, state.timeMs);
   await storage.flush();
   return format;

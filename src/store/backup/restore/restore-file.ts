@@ -8,7 +8,7 @@ import { BackupError, checkBackup, explainFileError, isBackup } from '../file/ba
 import { findOldestRevision } from '../file/backup-history.ts';
 import { backupState } from '../file/initial-state.ts';
 import { backupSource, type KeyHistory, stateOf } from '../file/restore-source.ts';
-import type { RestoreContents } from './unknown-leases.ts';
+import type { RestoreContents } from './restored-leases.ts';
 
 /** A file that has passed verification. */
 export interface RestoreFile extends RestoreContents {

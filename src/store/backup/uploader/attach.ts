@@ -13,6 +13,7 @@
  * has continued the chain from there. Nothing shows which of the two is the original, so the uploader starts a fork.
  */
 import { errorMessage } from '../../../kernel/realms.ts';
+import { withClock } from '../continuous/clock.ts';
 import { type ChainStart, isDamage, orDamage, type Position } from '../continuous/format.ts';
 import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../continuous/layout.ts';
 import type { Destination } from '../destinations/destination.ts';
@@ -207,10 +208,12 @@ async function compare(search: Search, chain: Chain): Promise<Verdict> {
 export async function readStartPosition(source: HistorySource, revisions = 1): Promise<Position> {
   const { store, clock, signal } = source;
   const completeAtMs = clock.wallMs();
-  const { revision } = await store.readHead(signal);
+  const head = await store.readHead(signal);
+  const { revision } = head;
+  const readAtMs = clock.wallMs();
   const found = await readFingerprints(source, Math.max(1, revision + 1 - revisions), revision);
-  if (Array.isArray(found)) return { revision, completeAtMs, fingerprints: found };
-  return revisions > 1 ? readStartPosition(source) : { revision, completeAtMs, fingerprints: [] };
+  if (!Array.isArray(found) && revisions > 1) return readStartPosition(source);
+  return withClock({ revision, completeAtMs, fingerprints: Array.isArray(found) ? found : [] }, head.clock, readAtMs);
 }
 
 function refusal({ destination }: Search, why: string, advice = 'Give this store another destination'): BackupError {

@@ -34,6 +34,8 @@ export class ChainUploader {
   tailUsers: KnownUsers | null = null;
   /** The retention setting that the store has reported last. */
   latestRetention: RetentionPolicy | null = null;
+  /** The clock that the store has reported last, if `shards grow` has stopped it. Otherwise null. */
+  stoppedClock: StoreHead['clock'] = null;
   isRefused = false;
   readonly #context: UploaderContext;
   readonly #options: ChainUploaderOptions;
@@ -101,10 +103,12 @@ export class ChainUploader {
     }
   }
 
-  #onHead({ authVersion, retention }: StoreHead): void {
+  #onHead({ authVersion, retention, clock }: StoreHead): void {
     this.#latestAuthVersion = authVersion;
-    if (equal(retention, this.latestRetention)) return;
+    const stoppedClock = clock?.isStopped ? clock : null;
+    if (equal(retention, this.latestRetention) && equal(stoppedClock, this.stoppedClock)) return;
     this.latestRetention = retention;
+    this.stoppedClock = stoppedClock;
     this.#context.changed.notify();
   }
 

@@ -22,7 +22,8 @@ export class RevisionDigest {
   /** Number of changes added. */
   count = 0;
   #unhashed: Uint8Array[] = [];
-  #digest: Buffer | null = null;
+  #digest = 0n;
+  #digestWithoutLeases = 0n;
 
   constructor(revision: number) {
     this.revision = revision;
@@ -35,15 +36,24 @@ export class RevisionDigest {
 
   /** Returns the fingerprint of the changes so far, and releases them. */
   fingerprint(): Fingerprint {
-    const digest = this.#digest ?? Buffer.alloc(DIGEST_BYTES);
     for (const change of this.#unhashed) {
-      const next = hash('sha256', change, 'buffer');
-      for (let at = 0; at < DIGEST_BYTES; at += 4)
-        digest.writeInt32BE(digest.readInt32BE(at) ^ next.readInt32BE(at), at);
+      const kv = KeyValue.decode(change);
+      const digest = digestOf(change);
+      this.#digest ^= digest;
+      this.#digestWithoutLeases ^= kv.lease === 0n ? digest : digestOf(KeyValue.encode({ ...kv, lease: 0n }));
     }
-    [this.#digest, this.#unhashed] = [digest, []];
-    return { revision: this.revision, digest: digest.toString('hex') };
+    this.#unhashed = [];
+    const [digest, digestWithoutLeases] = [toHex(this.#digest), toHex(this.#digestWithoutLeases)];
+    return { revision: this.revision, digest, ...(digestWithoutLeases !== digest && { digestWithoutLeases }) };
   }
+}
+
+function digestOf(change: Uint8Array): bigint {
+  return hash('sha256', change, 'buffer').readBigUInt64BE();
+}
+
+function toHex(digest: bigint): string {
+  return digest.toString(16).padStart(2 * DIGEST_BYTES, '0');
 }
 
 /**
@@ -105,12 +115,17 @@ export async function compareHistory(
   while (expected[0] !== undefined) {
     const first = expected[0].revision;
     const found = await readFingerprints(source, first, revision);
-    if (Array.isArray(found)) return describe(found) === describe(expected) ? 'identical' : 'different';
+    if (Array.isArray(found)) return areIdentical(found, expected) ? 'identical' : 'different';
     expected = expected.filter((one) => one.revision > first && one.revision >= found.compactRevision);
   }
   return 'unknown';
 }
 
-function describe(fingerprints: readonly Fingerprint[]): string {
-  return fingerprints.map(({ revision, digest }) => `${revision}:${digest}`).join();
+function areIdentical(found: readonly Fingerprint[], expected: readonly Fingerprint[]): boolean {
+  const isFound = ({ revision, digest, digestWithoutLeases }: Fingerprint, at: number): boolean =>
+    found[at]?.revision === revision &&
+    (digestWithoutLeases === undefined
+      ? found[at].digest === digest
+      : found[at].digestWithoutLeases === digestWithoutLeases);
+  return found.length === expected.length && expected.every(isFound);
 }

@@ -11,6 +11,7 @@ import {
   manifestV1,
   orDamage,
   showsOtherUsers,
+  versionOf,
 } from '../continuous/format.ts';
 import { type Chain, firstSegmentOf, listChains } from '../continuous/layout.ts';
 import { openNewestFirst, type Tail } from './attach.ts';
@@ -148,17 +149,26 @@ export class FullBackups {
     this.#options.onDamage(message);
   }
 
-  /** Users, roles and the retention setting are not in a watch, so only a full backup can save them. */
+  /** A watch shows no users, no retention setting, and not the leases that `shards grow` has given to keys with deadlines. */
   #isDue(users: KnownUsers | null = this.#uploader.tailUsers): boolean {
     if (this.newest === null || !this.isRestorable || this.#hasLaterChange) return true;
     if (!equal(this.#retention, this.#uploader.latestRetention)) return true;
+    if (this.#uploader.stoppedClock !== null && !this.newest.clock?.isStopped) return true;
     const ageMs = Math.abs(this.#context.clock.wallMs() - this.newest.takenAtMs);
     return ageMs >= FULL_BACKUP_INTERVAL_MS || this.newest.authVersion !== users?.authVersion;
   }
 
   async #take(start: Tail, users: KnownUsers, signal: AbortSignal): Promise<void> {
     const { chain } = start;
-    const { manifest, retention } = await uploadParts(this.#context, start, users, this.#options.uploads, signal);
+    const { stoppedClock } = this.#uploader; // read before the snapshot, which is then known to follow `shards grow`
+    const { manifest: uploaded, retention } = await uploadParts(
+      this.#context,
+      start,
+      users,
+      this.#options.uploads,
+      signal,
+    );
+    const manifest = stoppedClock === null ? uploaded : { clock: stoppedClock, ...uploaded };
     // The chain may have been continued by a copy of the store. Only if it reaches the snapshot is that the chain's own.
     const isOther = (tail: Tail | null): boolean => tail?.chain.start.chainId !== chain.start.chainId;
     const hasReached = (tail: Tail | null): boolean =>
@@ -166,7 +176,7 @@ export class FullBackups {
     const probe = await this.#uploader.probe(signal);
     await this.#uploader.flush(probe, (tail) => isOther(tail) || hasReached(tail), signal);
     if (isOther(this.#uploader.tail)) return;
-    const object = await encodeObject(manifestV1, manifest);
+    const object = await encodeObject(manifestV1, manifest, versionOf(manifest));
     await uploadNew(this.#context, chain.folder.manifestPath(manifest.backup), object, this.#options.uploads, signal);
     this.#setNewest(manifest, retention);
     if (this.#hasLoss) this.#onRepaired();

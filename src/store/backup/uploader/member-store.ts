@@ -6,6 +6,8 @@ import { WatchGoal, watchParts } from '../../server/keyspace/watch-parts.ts';
 import { decodeRecord, type RestoreRecord } from '../file/restore-source.ts';
 import {
   type ChangeStream,
+  clockOf,
+  READ_CLOCK,
   READ_REVISION,
   retentionSettingOf,
   type Snapshot,
@@ -18,6 +20,8 @@ export function followMember(member: Member): SourceStore {
     async readHead(signal) {
       const response = await member.call(READ_REVISION, { signal });
       if (response.type === 'refused') throw new Error(response.message);
+      const time = member.isSharded ? null : await member.call(READ_CLOCK, { signal });
+      if (time?.type === 'refused') throw new Error(time.message);
       const authVersion = String(member.auth.state.revision);
       const status = member.status();
       const { clusterId } = status;
@@ -28,6 +32,7 @@ export function followMember(member: Member): SourceStore {
         authVersion,
         isAuthCached: false,
         retention: retentionSettingOf(status),
+        clock: clockOf(time?.clock ?? null, status),
       };
     },
     watch: (startRevision, signal) => watch(member, startRevision, signal),
@@ -69,5 +74,6 @@ async function takeSnapshot(member: Member, signal: AbortSignal): Promise<Snapsh
     }
     if (state.retention !== null) yield { type: 'retention', policy: state.retention };
   }
-  return { revision: state.revision, records: records(), release: async () => state[Symbol.dispose]() };
+  const clockMs = state.hasDeadlines ? state.timeMs : null;
+  return { revision: state.revision, clockMs, records: records(), release: async () => state[Symbol.dispose]() };
 }

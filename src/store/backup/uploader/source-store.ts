@@ -1,7 +1,10 @@
+import { CLOCK_ID } from '../../api/deadline.ts';
 import { KeyValue, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { type DeadlineClock, LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
 import type { MemberStatus, RetentionPolicy } from '../../api/member-status.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import { EVERYTHING } from '../../machine/requests.ts';
+import type { StoreClock } from '../continuous/format.ts';
 import type { RestoreRecord } from '../file/restore-source.ts';
 
 /**
@@ -36,6 +39,20 @@ export interface StoreHead {
   readonly isAuthCached: boolean;
   /** The store's retention setting, or null. It may be a few seconds old, but is not older than the last snapshot. */
   readonly retention: RetentionPolicy | null;
+  /** Null if no key has had a deadline. */
+  readonly clock: StoreClock | null;
+}
+
+/** A sharded store is not asked, because it has no deadlines, and its answer needs the lease group. */
+export const READ_CLOCK: LeaseTimeToLiveRequest = LeaseTimeToLiveRequest.of({ id: CLOCK_ID });
+
+/** @param status  if `answer` is null, it must have been read afterwards, because the store may just have been sharded */
+export function clockOf(
+  answer: DeadlineClock | null,
+  { deadlinesConvertedAtMs }: Pick<MemberStatus, 'deadlinesConvertedAtMs'>,
+): StoreClock | null {
+  if (deadlinesConvertedAtMs !== undefined) return { timeMs: deadlinesConvertedAtMs, isStopped: true };
+  return answer?.isUsed ? { timeMs: answer.timeMs, isStopped: false } : null;
 }
 
 export function retentionSettingOf(
@@ -62,6 +79,8 @@ export const WATCH_SILENCE_MS_MAX = 30_000;
 
 export interface Snapshot {
   readonly revision: number;
+  /** The replicated time of the snapshot, or null if it has no deadlines. */
+  readonly clockMs: number | null;
   /** The leases, the users, the retention setting, and the latest version of each key that exists. No history. They can be read once. */
   readonly records: AsyncIterable<RestoreRecord>;
   release(): Promise<void>;

@@ -11,9 +11,11 @@ import { CompactionProgress } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { beginWriting, NO_BYTES, written } from '../../api/wire.ts';
 import { BackupError } from '../../backup/file/backup-file.ts';
+import { LeaseConversion } from '../../backup/file/lease-conversion.ts';
 import type { PinnedState } from '../../backup/file/pinned-state.ts';
 import { decodeRecord } from '../../backup/file/restore-source.ts';
 import { noUsers, type Users } from '../../machine/auth/users.ts';
+import { LEASE_PREFIX } from '../../machine/lease/leases.ts';
 import { COMPACTION } from '../../machine/mvcc/compaction.ts';
 import { rowPosition } from '../../machine/mvcc/row.ts';
 import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
@@ -21,7 +23,7 @@ import { type BucketBatch, type BucketEntry, compareEntries, writeBbolt } from '
 import { isForeignHash } from './passwords.ts';
 import { FOREIGN_PASSWORD, ORIGIN_BUCKET, PASSWORDS_BUCKET, REVISION_BYTES, SEPARATOR, TOMBSTONE } from './schema.ts';
 
-export interface SnapshotContents extends Pick<PinnedState, 'revision' | 'history'> {
+export interface SnapshotContents extends Pick<PinnedState, 'revision' | 'history' | 'timeMs' | 'hasDeadlines'> {
   /** In ISO 8601. */
   readonly takenAt: string;
 }
@@ -42,9 +44,11 @@ const NAME_BYTES_MAX = 32_768;
 
 /** Streams a snapshot, with backpressure. The checksum is a chunk of its own, as etcdctl expects. */
 export async function* writeEtcdSnapshot(
-  { revision, history, takenAt }: SnapshotContents,
+  contents: SnapshotContents,
   { signal, onUsers }: WriteOptions = {},
 ): AsyncGenerator<Uint8Array> {
+  const { revision, history, takenAt } = contents;
+  const conversion = contents.hasDeadlines ? await prepareConversion(contents, signal) : null;
   let users = noUsers();
   async function* batches(): AsyncGenerator<BucketBatch> {
     const leases = new Map<bigint, number>();
@@ -59,7 +63,11 @@ export async function* writeEtcdSnapshot(
         if (record?.type === 'lease') leases.set(BigInt.asUintN(64, record.id), record.ttlSeconds);
         if (record?.type === 'key') {
           lastRevision = rowPosition(at).revision;
-          entries.push(versionEntry(lastRevision, record.sub, record.kv, row));
+          const { kv, sub } = record;
+          const lease = conversion?.convert(kv.lease) ?? kv.lease;
+          entries.push(
+            versionEntry(lastRevision, sub, kv, lease === kv.lease ? row : KeyValue.encode({ ...kv, lease })),
+          );
         }
         if ((index + 1) % BATCH_ENTRIES_MAX !== 0 && index + 1 < page.length) continue;
         yield { bucket: 'key', entries };
@@ -73,6 +81,7 @@ export async function* writeEtcdSnapshot(
       const stored = revisionKey(compacted, 0);
       yield smallBucket('meta', { finishedCompactRev: stored, scheduledCompactRev: stored });
     }
+    for (const [id, ttlSeconds] of conversion?.added ?? []) leases.set(id, ttlSeconds);
     yield* inBatches('lease', BigUint64Array.from(leases.keys()).sort(), (id) => leaseEntry(id, leases.get(id)));
     yield* authBatches(users);
     yield smallBucket(ORIGIN_BUCKET, { takenAt: Buffer.from(takenAt) });
@@ -88,6 +97,22 @@ export async function* writeEtcdSnapshot(
   }
   onUsers?.(users);
   yield checksum.digest();
+}
+
+/** The leases follow the keys, so a pass of its own finds the ids that are taken. */
+async function prepareConversion(
+  { history, timeMs }: SnapshotContents,
+  signal: WriteOptions['signal'],
+): Promise<LeaseConversion> {
+  const granted = new Map<bigint, number>();
+  for await (const page of history()) {
+    signal?.throwIfAborted();
+    for (const [at, row] of page) {
+      const record = at.startsWith(LEASE_PREFIX) ? decodeRecord(at, row) : null;
+      if (record?.type === 'lease') granted.set(record.id, record.ttlSeconds);
+    }
+  }
+  return new LeaseConversion(granted, { timeMs });
 }
 
 /** A row is etcd's `KeyValue` already. In etcd, a tombstone has only its key. */

@@ -166,7 +166,7 @@ export interface KeyspaceMaintenance {
 
 /** A read-only snapshot of the core replica's storage. */
 export interface CorePin {
-  /** The core's replicated clock when the snapshot was taken. */
+  /** The replicated time of the snapshot's last slot. */
   readonly timeMs: number;
   /** @throws UnavailableError  if the snapshot has expired or the member has stopped */
   readonly view: () => View;

@@ -114,7 +114,8 @@ export async function snapshotGroups(
     }
   }
   const latest = (): AsyncIterable<Page> => pages(liveRows());
-  return { revision, ...fromCore, pages: latest(), latest, history: () => pages(allRows()), [Symbol.dispose]: release };
+  const history = (): AsyncIterable<Page> => pages(allRows());
+  return { revision, ...fromCore, hasDeadlines: false, pages: latest(), latest, history, [Symbol.dispose]: release };
 }
 
 function fetchPosition(jobs: JobRunner): Promise<SequencerReply> {

@@ -1,4 +1,5 @@
 import type { View } from '../../../kernel/storage/storage.ts';
+import { timeIn } from '../../../replication/learner.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import type { CorePin, MemberContext } from '../keyspace/keyspace.ts';
@@ -42,7 +43,7 @@ export class CorePins {
         `${PINS_MAX} ${this.#purpose}s are in progress, which is the limit: wait for one to finish`,
       );
     }
-    const { node, core, environment } = this.#context;
+    const { node, environment } = this.#context;
     const storage = node.pinsOf(REPLICA);
     const name = environment.randomBytes(16).toString('hex');
     storage.pin(name);
@@ -69,6 +70,6 @@ export class CorePins {
       cancelExpiry = environment.setTimer(IDLE_TIMEOUT_MS, release);
       return pinned;
     };
-    return { timeMs: core.learner.timeMs, view, release };
+    return { timeMs: timeIn(view()), view, release };
   }
 }

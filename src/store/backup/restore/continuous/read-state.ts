@@ -148,7 +148,8 @@ export async function withState<T>(
     const retention = await orDamage(entry.chain.readRetention(base.backup));
     if (isDamage(retention)) warnings.push(`${retention.message}. ${WITHOUT_RETENTION}`);
     else versions.retention = retention;
-    const source = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
+    const keys = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
+    const source = { ...keys, clock: replayed.clock };
     return await use({ source, moment: replayed.moment, completeAtMs: replayed.completeAtMs, warnings });
   }
 }

@@ -1,10 +1,12 @@
 /** Applies the segments after a full backup, up to a target. */
 import { type Commit, isDamage, type Manifest, type Segment } from '../../continuous/format.ts';
+import type { SourceClock } from '../../file/restore-source.ts';
 import type { LatestVersions } from '../latest-versions.ts';
 import { type Extent, ScratchFile } from '../scratch-file.ts';
 import type { ChainEntry } from './catalog.ts';
 import type { Moment, Target } from './moment.ts';
 import { numbersBetween, readAhead } from './read-ahead.ts';
+import { ReplayedClock } from './replayed-clock.ts';
 import { sizeOfSegment, Timeline } from './timeline.ts';
 
 /** A revision, and a time at which the store had no later one. */
@@ -22,7 +24,7 @@ export interface Progress {
 }
 
 export type Replayed =
-  | (Progress & { readonly type: 'reached'; readonly completeAtMs: number })
+  | (Progress & { readonly type: 'reached'; readonly completeAtMs: number; readonly clock: SourceClock | null })
   /** Neither this full backup nor an earlier one leads to the target. `moment` is the last one before it. */
   | (Progress & { readonly type: 'unreachable'; readonly cause: Cause; readonly why: string });
 
@@ -41,12 +43,14 @@ export async function replay(
 ): Promise<Replayed> {
   await using changes = new CompleteRevisions(versions);
   const timeline = new Timeline(entry, base);
+  const storeClock = new ReplayedClock(base, target);
   let lastSegment = base.firstSegment;
   let atWatermark: Moment | null = null;
   const reached = (): Replayed => {
     const moment = target.type === 'latest' ? timeline.moment : timeline.lastChange;
     const { completeAtMs, lastChange } = timeline;
-    return { type: 'reached', moment, completeAtMs, lastSegment, atWatermark: atWatermark ?? lastChange };
+    const clock = storeClock.at(moment);
+    return { type: 'reached', moment, completeAtMs, clock, lastSegment, atWatermark: atWatermark ?? lastChange };
   };
   const unreachable = (cause: Cause, why: string): Replayed => {
     const moment = target.type === 'time' ? timeline.lastTimed : timeline.moment;
@@ -61,13 +65,16 @@ export async function replay(
       lastSegment = segment.number;
       onSegment(segment.number);
       for (const [id, ttlSeconds] of segment.leases) versions.addLease(id, ttlSeconds);
-      for (const commit of timeline.enter(segment)) {
+      const commits = timeline.enter(segment);
+      storeClock.enter(segment);
+      for (const commit of commits) {
         timeline.reach(commit);
         if (isAfter(commit, target)) return isInGap() ? unreachable('lag', LAG) : reached();
         if (watermark !== null && (commit.revision > watermark.revision || commit.seenAtMs > watermark.timeMs))
           atWatermark ??= momentBefore(commit, timeline.lastChange);
         await changes.add(commit);
         timeline.pass(commit);
+        storeClock.pass(commit, segment);
       }
       timeline.leave(segment);
       if (isConfirmed(timeline, target)) return reached();
