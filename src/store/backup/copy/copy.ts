@@ -3,7 +3,7 @@ import { AdminError, quoteKey } from '../../admin/errors.ts';
 import { unseenRevision } from '../../admin/start-revision.ts';
 import { authService } from '../../api/auth_pb.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
-import { CLOCK_ID, deadlineOf } from '../../api/deadline.ts';
+import { CLOCK_ID, deadlineOf, isReservedId } from '../../api/deadline.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
 import { LEASES_MAX } from '../../api/lease-limit.ts';
@@ -62,7 +62,7 @@ export async function copyStore(
   const startRevision = await prepare(revision);
   await using held = new HeldLeases(to);
   let [copied, bytes] = [0, 0];
-  const keepsReservedIds = (await readClock(to)) === null && (await isEtcd(from));
+  const keepsReservedIds = async (): Promise<boolean> => (await readClock(to)) === null && (await isEtcd(from));
   for await (const { leases, kvs } of readStore(from, revision, keepsReservedIds)) {
     await forEach(leases, (lease) => held.grant(lease));
     await forEach(kvs, async (kv) => {
@@ -108,7 +108,7 @@ export async function copyToNewDirectory(
   const startRevision = chooseStart(revision) ?? unseenRevision({ revision, takenAt: null }, Date.now());
   let [copied, bytes, leases] = [0, 0, 0];
   async function* records(): AsyncGenerator<RestoreRecord> {
-    for await (const batch of readStore(from, revision, await isEtcd(from))) {
+    for await (const batch of readStore(from, revision, () => isEtcd(from))) {
       leases += batch.leases.length;
       if (leases > LEASES_MAX)
         throw new AdminError(`a store holds at most ${LEASES_MAX} leases, but the source has ${leases}: revoke some`);
@@ -147,15 +147,17 @@ async function isEtcd(store: Backend): Promise<boolean> {
 }
 
 /** Leases have no history. So a key is left out if its lease has ended since `revision`, which has deleted the key. */
-async function* readStore(store: Backend, revision: number, keepsReservedIds: boolean): AsyncGenerator<Batch> {
+async function* readStore(store: Backend, revision: number, keepsReservedIds: () => Promise<boolean>): AsyncGenerator<Batch> {
   const clock = await readClock(store);
   const isDeadline = (id: bigint): boolean => clock !== null && deadlineOf(id) !== null;
   const granted = new Map<bigint, number>();
   const asked = new Set([0n]);
   const conversion = new LeaseConversion(granted, clock);
-  const convert = (id: bigint): bigint => (keepsReservedIds ? id : conversion.convert(id));
+  let keepsIds: boolean | null = null;
+  const convert = (id: bigint): bigint => (keepsIds ? id : conversion.convert(id));
   const lookUp = async (ids: readonly bigint[]): Promise<CopiedLease[]> => {
     const unknown = [...new Set(ids)].filter((id) => !asked.has(id) && !isDeadline(id));
+    if (unknown.some(isReservedId)) keepsIds ??= await keepsReservedIds();
     await forEach(unknown, async (id) => {
       const { grantedTtlSeconds } = await send(store, LeaseTimeToLiveRequest.of({ id }));
       asked.add(id);

@@ -1,5 +1,6 @@
 import { KeyValue } from '../../../api/kv_pb.ts';
 import type { Users } from '../../../machine/auth/users.ts';
+import { withClock } from '../../continuous/clock.ts';
 import {
   type ChainStart,
   type Commit,
@@ -10,6 +11,7 @@ import {
   type Position,
   partV1,
   segmentV1,
+  type StoreClock,
   usersRecordV1,
 } from '../../continuous/format.ts';
 import { type Chain, ChainFolder, listChains, newBackupName } from '../../continuous/layout.ts';
@@ -36,11 +38,14 @@ export class ChainWriter {
   users: Users | null = null;
   /** False writes the chain as releases before 0.11 did. */
   recordsUsers = true;
+  /** The store's replicated clock, or null if no key has had a deadline. */
+  clockMs: number | null = null;
   segments = 0;
   readonly keys: Map<string, KeyValue> = new Map();
   commits: Commit[] = [];
   leases: LeaseTtl[] = [];
   #previousRevision: number;
+  #position: Position | undefined;
   #authVersion: string | null = null;
 
   private constructor(chain: Chain, revision: number) {
@@ -85,12 +90,14 @@ export class ChainWriter {
   async upload({ revision = this.revision, completeAtMs = this.nowMs }: Partial<Position> = {}): Promise<void> {
     this.segments += 1;
     this.completeAtMs = completeAtMs;
+    const position = withClock({ revision, completeAtMs, fingerprints: [] }, this.#clock, this.nowMs, this.#position);
+    this.#position = position;
     const segment = {
       chainId: this.chain.start.chainId,
       number: this.segments,
       writtenAtMs: this.nowMs,
       previousRevision: this.#previousRevision,
-      position: { revision, completeAtMs, fingerprints: [] },
+      position,
       commits: this.commits.splice(0),
       leases: this.leases.splice(0),
     };
@@ -148,6 +155,7 @@ export class ChainWriter {
       keys: this.keys.size,
       bytes,
       authVersion,
+      ...(this.#clock !== null && { clock: this.#clock }),
     };
     await this.#create(folder.manifestPath(backup), await encodeObject(manifestV1, manifest));
     return manifest;
@@ -156,6 +164,10 @@ export class ChainWriter {
   /** The store's values by key. */
   values(): Record<string, string> {
     return Object.fromEntries([...this.keys].map(([name, { value }]) => [name, Buffer.from(value).toString()]));
+  }
+
+  get #clock(): StoreClock | null {
+    return this.clockMs === null ? null : { timeMs: this.clockMs, isStopped: false };
   }
 
   async #create(path: string, object: Uint8Array): Promise<void> {
