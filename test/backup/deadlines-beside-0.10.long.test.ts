@@ -10,7 +10,20 @@ import { execute } from '../support/command.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { eventually } from '../support/until.ts';
-import { assertConverted, assertLeft, backUp, coterie, leasesOf, newPath, send, serveAtDay, serveRestored, set, TTL_SECONDS, writeKeys } from './deadlines.ts';
+import {
+  assertConverted,
+  assertLeft,
+  backUp,
+  coterie,
+  leasesOf,
+  newPath,
+  send,
+  serveAtDay,
+  serveRestored,
+  set,
+  TTL_SECONDS,
+  writeKeys,
+} from './deadlines.ts';
 
 const { main: released } = await unpackRelease('822f9756');
 const old = (...words) => execute(process.execPath, [released, ...words]);
@@ -19,7 +32,9 @@ const LATER_VERSION = /a later version of coterie wrote/;
 /** Runs `backup --follow` while `write` runs. */
 async function follow(main, { address }, destination, write) {
   await using uploader = new Subprocess('uploader');
-  await uploader.spawn(process.execPath, [main, 'backup', destination, '--follow', `--endpoints=${address}`]).line(/^following/);
+  await uploader
+    .spawn(process.execPath, [main, 'backup', destination, '--follow', `--endpoints=${address}`])
+    .line(/^following/);
   await eventually(() => globSync(join(destination, 'chain-*/full/*')).length > 0, 'a full backup');
   await write();
   assert.equal(await uploader.stop(), 0, uploader.complaints);

@@ -14,7 +14,18 @@ import { systemClock } from '../../src/store/backup/uploader/timing.ts';
 import { openChains, TestUploader } from '../../src/store/backup/uploader/uploader.fixture.ts';
 import { enableSharding, LONG_TIMEOUT } from '../../src/store/server/served.fixture.ts';
 import { eventually } from '../support/until.ts';
-import { assertConverted, assertLeft, coterie, leasesOf, newPath, send, serveAtDay, serveRestored, set, writeKeys } from './deadlines.ts';
+import {
+  assertConverted,
+  assertLeft,
+  coterie,
+  leasesOf,
+  newPath,
+  send,
+  serveAtDay,
+  serveRestored,
+  set,
+  writeKeys,
+} from './deadlines.ts';
 
 const DAY_SECONDS = 86_400;
 
@@ -38,7 +49,10 @@ for (const storeOf of [inMember, overTheNetwork]) {
   const follow = (t, source, destination) =>
     new TestUploader(source.member, destination, systemClock, { store: storeOf(t, source), intervalMs: 0 });
 
-  for (const [from, to, isInFullBackup] of [[10, 0, true], [0, 10, false]]) {
+  for (const [from, to, isInFullBackup] of [
+    [10, 0, true],
+    [0, 10, false],
+  ]) {
     test(`${storeOf.name}: a restore converts deadlines from day ${from} to day ${to}`, async (t) => {
       const { path, destination, manifests } = newDestination();
       await using source = await serveAtDay(from);
@@ -149,7 +163,8 @@ test('a restore counts from the clock at its moment, after idle days and an outa
 test('members that restore one moment agree, whichever full backup and later segments they find', async () => {
   const { path, manifests, pass, revisions } = await writeLongChain();
   const cluster = ['--cluster', 'a=10.0.0.1:2380,b=10.0.0.2:2380'];
-  const restore = (name, ...flags) => runRecorded(['restore', path, ...cluster, '--name', name, '--data', newPath(), ...flags]);
+  const restore = (name, ...flags) =>
+    runRecorded(['restore', path, ...cluster, '--name', name, '--data', newPath(), ...flags]);
   const idOf = ({ stdout, stderr }) => /as cluster (\w+)/.exec(stdout)?.[1] ?? assert.fail(stderr);
   const start = ['--revision', '1000000'];
   const [, suggested] = /--at (\S+)/.exec((await restore('a')).stderr);

@@ -6,7 +6,13 @@ import { open } from '../../src/exports/coterie.ts';
 import { DAY_MS } from '../../src/kernel/duration.ts';
 import { deadlineIdAfter, isReservedId, leaseForDeadline, ttlId } from '../../src/store/api/deadline.ts';
 import { copyToNewDirectory } from '../../src/store/backup/copy/copy.ts';
-import { checkBackup, readPages, saveBackup, saveVerified, streamBackup } from '../../src/store/backup/file/backup-file.ts';
+import {
+  checkBackup,
+  readPages,
+  saveBackup,
+  saveVerified,
+  streamBackup,
+} from '../../src/store/backup/file/backup-file.ts';
 import { connectBackend } from '../../src/store/client/connection.ts';
 import { etcdSnapshotWriter } from '../../src/store/etcd/snapshot/serve-snapshot.ts';
 import { DEADLINES_USED_ROW } from '../../src/store/machine/lease/deadlines.ts';
@@ -16,10 +22,26 @@ import { freePorts } from '../support/ports.ts';
 import { Etcd, isEtcdMissing } from '../support/servers/etcd.ts';
 import { eventually } from '../support/until.ts';
 import {
-  assertConverted, assertLeft, backUp, clockOf, coterie, grant, leasesOf, newPath, send, serveAtDay, serveRestored, set, TTL_SECONDS, writeKeys,
+  assertConverted,
+  assertLeft,
+  backUp,
+  clockOf,
+  coterie,
+  grant,
+  leasesOf,
+  newPath,
+  send,
+  serveAtDay,
+  serveRestored,
+  set,
+  TTL_SECONDS,
+  writeKeys,
 } from './deadlines.ts';
 
-const DAYS = [[10, 0], [0, 10]];
+const DAYS = [
+  [10, 0],
+  [0, 10],
+];
 const copy = (from, to) => coterie('copy', from.address, to.address, '--accept-lower-tokens');
 
 async function assertKept(server, original) {
@@ -35,7 +57,12 @@ async function assertKept(server, original) {
 async function serveSnapshot({ member }) {
   const file = newPath();
   const chunks = etcdSnapshotWriter(() => {})(member, { headers: new Map(), signal: new AbortController().signal });
-  await saveVerified(chunks, file, () => {}, async () => {});
+  await saveVerified(
+    chunks,
+    file,
+    () => {},
+    async () => {},
+  );
   return file;
 }
 
@@ -57,7 +84,10 @@ test('a plain restore and force-new-cluster keep the deadlines and their clock, 
   const directory = newPath();
   await coterie('member', 'salvage', source.directory, directory);
   await using salvaged = await serveMember({ directory });
-  assert.deepEqual(Object.values(await leasesOf(salvaged)).map(({ id }) => id), [0n, 0n, 0n, 0n]);
+  assert.deepEqual(
+    Object.values(await leasesOf(salvaged)).map(({ id }) => id),
+    [0n, 0n, 0n, 0n],
+  );
 
   const [survivor, [a, b]] = [newPath(), await freePorts(2)];
   const cluster = ['--cluster', `a=127.0.0.1:${a},b=127.0.0.1:${b}`, '--revision', '1000000'];
@@ -196,7 +226,10 @@ test('a copy stops if its source is sharded meanwhile', async () => {
     return backend.call(request, signal);
   };
   const sharding = { call, status: (signal) => backend.status(signal) };
-  await assert.rejects(copyToNewDirectory(sharding, newPath(), () => {}), /sharded while it was being copied/);
+  await assert.rejects(
+    copyToNewDirectory(sharding, newPath(), () => {}),
+    /sharded while it was being copied/,
+  );
   await backend.close();
 });
 
@@ -234,7 +267,9 @@ test('real leases with reserved ids are renumbered, except in a plain restore', 
   assert.equal((await leasesOf(plain)).deadline.id, ids.deadline);
 });
 
-test('a migration from etcd keeps reserved ids, unless the target has deadlines', { skip: isEtcdMissing }, async (t) => {
+test('a migration from etcd keeps reserved ids, unless the target has deadlines', {
+  skip: isEtcdMissing,
+}, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   const id = deadlineIdAfter(5_000);
@@ -247,5 +282,8 @@ test('a migration from etcd keeps reserved ids, unless the target has deadlines'
   for (const target of [asEtcd, withDeadlines]) await copy(etcd, target);
   const found = await Promise.all([copied, asEtcd, withDeadlines].map(leasesOf));
   for (const { key } of found) assertLeft(key, 3_600);
-  assert.deepEqual(found.map(({ key }) => isReservedId(key.id)), [true, true, false]);
+  assert.deepEqual(
+    found.map(({ key }) => isReservedId(key.id)),
+    [true, true, false],
+  );
 });

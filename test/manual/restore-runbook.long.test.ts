@@ -50,7 +50,9 @@ async function markTime(store) {
 
 async function contents(store, prefix = '') {
   const keys = await Array.fromAsync(store.range({ prefix }));
-  return Object.fromEntries(keys.map(({ keyText, valueText, lease }) => [keyText, [valueText, lease]]));
+  // A restore changes lease ids, so each lease is named by its first key.
+  const firstKeyOf = (id) => (id === 0n ? null : keys.find(({ lease }) => lease === id).keyText);
+  return Object.fromEntries(keys.map(({ keyText, valueText, lease }) => [keyText, [valueText, firstKeyOf(lease)]]));
 }
 
 async function damage(store, tenant) {

@@ -55,8 +55,9 @@ export const copy: Command = {
 FROM and TO are each the client endpoints of a Coterie or etcd cluster (HOST:PORT,…), or the data directory of
 a stopped single-member store. A missing TO directory is created. TO defaults to --endpoints.
 
-The command copies the keys as of one revision, and the leases with their IDs and full TTLs. It does not copy
-history or users. An interrupted copy can be run again.
+The command copies the keys as of one revision, and the leases with their IDs and full TTLs. A key's deadline
+becomes a lease for the time that it has left. It does not copy history or users.
+An interrupted copy can be run again.
 
 In a new directory, keys keep their revisions and versions. As after 'restore', the store starts above FROM's
 revision, or at --revision, with its history compacted, which forces watchers to read again.

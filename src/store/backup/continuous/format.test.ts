@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeStored } from '../../../kernel/data/stored.ts';
-import { refusalV1, retentionRecordV1, usersRecordV1 } from './format.ts';
+import { withClock } from './clock.ts';
+import { refusalV1, retentionRecordV1, segmentV1, usersRecordV1, versionOf } from './format.ts';
 
 test('a record of the users keeps its stored bytes', () => {
   const record = {
@@ -29,4 +30,30 @@ test('a record of the retention setting keeps its stored bytes', () => {
     Buffer.from(stored).toString('base64'),
     'swdjaGFpbklkgmMxBmJhY2t1cJMwMDAwMDAwMDA3LTVmM2E5YzAxBnBvbGljeYNhbGw=',
   );
+});
+
+test('a segment with a clock keeps its stored bytes, and has a version that 0.10 refuses', () => {
+  const fingerprints = [{ revision: 3, digest: 'd1', digestWithoutLeases: 'd2' }];
+  const reached = { revision: 3, completeAtMs: 5, fingerprints };
+  const encode = (clock) => {
+    const position = withClock(reached, clock, 6);
+    const segment = {
+      chainId: 'c1',
+      number: 1,
+      writtenAtMs: 7,
+      previousRevision: 2,
+      position,
+      commits: [],
+      leases: [],
+    };
+    return [versionOf(position), Buffer.from(encodeStored(segmentV1, segment)).toString('base64')];
+  };
+  assert.deepEqual(encode(null), [
+    1,
+    'twdjaGFpbklkgmMxBm51bWJlcgELd3JpdHRlbkF0TXMHEHByZXZpb3VzUmV2aXNpb24CCHBvc2l0aW9uswhyZXZpc2lvbgMMY29tcGxldGVBdE1zBQxmaW5nZXJwcmludHOhsghyZXZpc2lvbgMGZGlnZXN0gmQxB2NvbW1pdHOgBmxlYXNlc6A=',
+  ]);
+  assert.deepEqual(encode({ timeMs: 4, isStopped: false }), [
+    2,
+    'twdjaGFpbklkgmMxBm51bWJlcgELd3JpdHRlbkF0TXMHEHByZXZpb3VzUmV2aXNpb24CCHBvc2l0aW9utAhyZXZpc2lvbgMMY29tcGxldGVBdE1zBQxmaW5nZXJwcmludHOhswhyZXZpc2lvbgMGZGlnZXN0gmQxE2RpZ2VzdFdpdGhvdXRMZWFzZXOCZDIFY2xvY2u0BnRpbWVNcwQEYXRNcwYKZWFybGllc3RNcwAJaXNTdG9wcGVkwgdjb21taXRzoAZsZWFzZXOg',
+  ]);
 });

@@ -147,7 +147,11 @@ async function isEtcd(store: Backend): Promise<boolean> {
 }
 
 /** Leases have no history. So a key is left out if its lease has ended since `revision`, which has deleted the key. */
-async function* readStore(store: Backend, revision: number, keepsReservedIds: () => Promise<boolean>): AsyncGenerator<Batch> {
+async function* readStore(
+  store: Backend,
+  revision: number,
+  keepsReservedIds: () => Promise<boolean>,
+): AsyncGenerator<Batch> {
   const clock = await readClock(store);
   const isDeadline = (id: bigint): boolean => clock !== null && deadlineOf(id) !== null;
   const granted = new Map<bigint, number>();

@@ -10,8 +10,8 @@ import {
   manifestV1,
   type Position,
   partV1,
-  segmentV1,
   type StoreClock,
+  segmentV1,
   usersRecordV1,
 } from '../../continuous/format.ts';
 import { type Chain, ChainFolder, listChains, newBackupName } from '../../continuous/layout.ts';
