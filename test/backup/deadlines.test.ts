@@ -121,8 +121,12 @@ for (const [producer, save] of Object.entries({
     const store = await open(data);
     await store.put('month', 'v', { ttlMs: 30 * DAY_MS });
     await store.close();
-    passHours(data, 240);
-    await save(data, file);
+    // The backup races with the start's first write to the log, so try several times.
+    for (let days = 2; days <= 10; days += 2) {
+      passHours(data, 48);
+      await save(data, file);
+      assert.equal(Math.round((await checkBackup(file)).timeMs / DAY_MS), days);
+    }
     await using restored = await serveRestored(file);
     assertLeft((await leasesOf(restored)).month, 20 * 86_400);
   });
