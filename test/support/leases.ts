@@ -1,4 +1,5 @@
 import type { Store } from '../../src/exports/coterie.ts';
+import { deadlineOf } from '../../src/store/api/deadline.ts';
 
 const BATCH = 500;
 
@@ -10,4 +11,9 @@ export async function leaveLeases(store: Store, count: number) {
     leases.push(...(await Promise.all(Array.from({ length }, () => store.lease(86_400, { keepAlive: false })))));
   }
   return leases;
+}
+
+/** Returns a key's lease id, or 'deadline' for a deadline and for the lease that replaces one in a restore or a copy. */
+export function leaseOrDeadline(id: bigint): bigint | 'deadline' {
+  return deadlineOf(id) !== null || id >> 48n === 0x7ff0n ? 'deadline' : id;
 }

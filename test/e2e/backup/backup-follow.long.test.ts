@@ -8,6 +8,7 @@ import { BackupError } from '../../../src/store/backup/error.ts';
 import { RemoteStore } from '../../../src/store/backup/follow/remote-store.ts';
 import { scrape } from '../../../src/store/server/monitoring/scrape.fixture.ts';
 import { serveMember } from '../../../src/store/server/served.fixture.ts';
+import { leaseOrDeadline } from '../../support/leases.ts';
 import { freePorts } from '../../support/ports.ts';
 import { sample } from '../../support/seeds.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
@@ -52,7 +53,7 @@ async function readAll(store) {
     String.fromCharCode(...key, 0, ...value),
     modRevision,
     version,
-    lease,
+    leaseOrDeadline(lease),
   ]);
 }
 
