@@ -56,8 +56,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
   const { name, joins = '', quotaBytes = 0 } = options;
   const { acceptor, learner, machine } = replica;
   const { membership } = learner;
-  const deadlinesConvertedAtMs =
-    machine.isSharded && machine.leases.deadlines.isUsed ? machine.state.convertedAtMs : undefined;
+  const deadlinesConvertedAtMs = machine.isSharded ? machine.state.convertedAtMs : undefined;
   const { revision, compactRevision, bytes } = keyspace.stats();
   const leader = knownLeader({ node: sources.node, core: replica });
   const peers = [...membership.voters, ...membership.learners].filter((node) => node !== name);
