@@ -112,6 +112,14 @@ for (const storeOf of [inMember, overTheNetwork]) {
   });
 }
 
+test('a store in which no key has had a deadline reports no clock, also once it is sharded', async (t) => {
+  await using source = await serveAtDay(10);
+  const store = followMember(source.member);
+  assert.equal((await store.readHead(t.signal)).clock, null);
+  await enableSharding([source], ['m']);
+  assert.equal((await store.readHead(t.signal)).clock, null);
+});
+
 test('a segment does not look up deadlines one by one', async (t) => {
   const { destination, manifests } = newDestination();
   await using source = await serveAtDay(0);
