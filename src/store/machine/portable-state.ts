@@ -3,7 +3,6 @@ import { shouldEndRemotePage } from '../../kernel/disk-waits.ts';
 import { afterPrefix, type Storage, type View } from '../../kernel/storage/storage.ts';
 import { ALARMS } from './alarms.ts';
 import { Tokens } from './auth/tokens.ts';
-import { DEADLINES_USED_ROW } from './lease/deadlines.ts';
 import { LEASE_PREFIX } from './lease/leases.ts';
 import { COMPACTION, Compaction } from './mvcc/compaction.ts';
 import { ROWS, rowPosition } from './mvcc/row.ts';
@@ -37,12 +36,10 @@ export function metadataPages(view: () => View): Generator<Page> {
 }
 
 /**
- * Reads the metadata that stays in the core group of a sharded store: everything except leases, compaction progress and
- * the mark of deadlines, which shards do not have.
+ * Reads the metadata that stays in the core group of a sharded store: everything except leases and compaction progress.
  */
 export function corePages(view: View): Page[] {
-  const stays = ([key]: Page[number]): boolean =>
-    key !== COMPACTION && key !== DEADLINES_USED_ROW && !key.startsWith(LEASE_PREFIX);
+  const stays = ([key]: Page[number]): boolean => key !== COMPACTION && !key.startsWith(LEASE_PREFIX);
   return Array.from(
     metadataPages(() => view),
     (page) => page.filter(stays),

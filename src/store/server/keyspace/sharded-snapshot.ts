@@ -16,6 +16,7 @@ import { KeyValue } from '../../api/kv_pb.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
 import { noHistoryMark } from '../../backup/file/no-history-mark.ts';
 import type { PinnedState } from '../../backup/file/pinned-state.ts';
+import { DEADLINES_USED_ROW } from '../../machine/lease/deadlines.ts';
 import { leaseRow } from '../../machine/lease/leases.ts';
 import { COMPACTION } from '../../machine/mvcc/compaction.ts';
 import { ROWS, rowKey } from '../../machine/mvcc/row.ts';
@@ -107,7 +108,8 @@ export async function snapshotGroups(
     yield* mergeRows(cursorsAt({ revision, from, historyFrom }), read);
   }
   async function* pages(rows: AsyncIterable<Page>): AsyncGenerator<Page> {
-    yield* corePages;
+    // Shards have no deadlines, but the core still has that row just after the handoff.
+    for (const page of corePages) yield page.filter(([key]) => key !== DEADLINES_USED_ROW);
     for await (const page of appendLeases(rows, leases)) {
       if (page.length > 0) yield page;
       await renewIfDue();
