@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { formatTrace, type Trace } from '../exports/kernel.ts';
+import { lastStepNumber, positionAfterStep } from '../lab/scenarios/step-numbers.ts';
 import { finish } from '../lab/scenarios/trial.ts';
 import { findLargestJump, oddsUpTo } from './analysis/likely.ts';
 import { searchFrom } from './analysis/search.ts';
 import { tracedSeed } from './analysis/simulate.ts';
 import { loadSized } from './load-sized.ts';
 import { type Loader, trialOf } from './loader.ts';
-import { openLink } from './open.ts';
+import { goToPlace, openLink } from './open.ts';
 import { formatLink, linkTo, NO_LINK, parseLink } from './run-link.ts';
 import { StepKind } from './views/timeline.ts';
 
@@ -50,6 +51,37 @@ test('a trace travels in a link, with what is selected', async () => {
   assert.deepEqual([again.branch.trace.steps, again.at], [run.branch.trace.steps, 7]);
 });
 
+test('a link rebuilds every branch, with its name, and following it again adds none', async () => {
+  const opened = { ...NO_LINK, run: 'paxos' };
+  const run = await openLink(opened, LOADER, simulate);
+  for (let turn = 1; turn <= 30; turn += 1) {
+    const branch = run.branches[(turn * 5) % run.branches.length];
+    run.goTo(positionAfterStep(branch.trace, (turn * 7) % (lastStepNumber(branch.trace) + 1)), branch);
+    if (turn % 4 === 0) run.runRandomly(5);
+    else for (const index of [turn, 0]) run.take(run.choices()[index % run.choices().length]);
+    const link = await parseLink(await linkTo(run, opened));
+    const again = await openLink(link, LOADER, simulate);
+    await goToPlace(again, link);
+    const [expected, actual] = [run, again].map(({ branches, branch, at }) => ({
+      at,
+      current: branch.name,
+      branches: branches.map(({ name, trace }) => [name, trace]),
+    }));
+    assert.deepEqual(actual, expected);
+  }
+  assert.ok(run.branches.length > 10);
+});
+
+test('another branch that no longer replays is kept as far as it does', async () => {
+  const link = '#run=transport/mistake&edits=4:lose:client.1&branches=4:deliver:client.1,lose:bank.9;4:lose:client.1';
+  const run = await openLink(await parseLink(link), LOADER, simulate);
+  assert.deepEqual(
+    run.branches.map(({ edits }) => edits.length),
+    [1, 1],
+  );
+  assert.equal(run.branch, run.branches[1]);
+});
+
 test('a link with an event that is no longer enabled names that event', async () => {
   const link = await parseLink('#run=transport/mistake&edits=4:deliver:client.7');
   await assert.rejects(openLink(link, LOADER, simulate), /deliver:client\.7 is not enabled/);
@@ -58,11 +90,11 @@ test('a link with an event that is no longer enabled names that event', async ()
 test('random sampling finds the step that made a violation likely', async () => {
   const run = await openLink(await parseLink(FOUND), LOADER, simulate);
   const end = run.at;
-  const odds = new Map([...oddsUpTo(run, end)].map((each) => [each.at, each]));
-  const [first, last] = [odds.get(0), odds.get(end)];
+  const odds = [...oddsUpTo(run, end)];
+  const [first, last] = [0, 5].map((step) => odds.find((each) => each.step === step));
   assert.ok(first !== undefined && last !== undefined && first.failures < last.failures && last.failures === last.runs);
   const jump = findLargestJump(odds);
-  assert.equal(jump?.to, (jump?.from ?? 0) + 1);
+  assert.equal(jump?.to.step, (jump?.from.step ?? 0) + 1);
 });
 
 test('a seed that fails opens where it breaks something', async () => {

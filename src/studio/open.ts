@@ -11,7 +11,7 @@ import { LabRun } from './lab/lab-run.ts';
 import type { Solution } from './lab/solution.ts';
 import { checkedModule, type Loader, tracedProtocol } from './loader.ts';
 import { goToLinked } from './position.ts';
-import type { LinkedEdit, RunLink } from './run-link.ts';
+import type { LinkedEdit, LinkedPlace, RunLink } from './run-link.ts';
 import type { Checkpoint } from './runs/branch.ts';
 import { Branches } from './runs/branches.ts';
 import { ListedRun } from './runs/listed-run.ts';
@@ -31,9 +31,7 @@ export async function openLink(
 ): Promise<Branches> {
   const { run: name, seed, edits, trace } = link;
   const run = await opened();
-  if (run instanceof LabRun) await run.follow(edits);
-  else follow(run, edits);
-  goToLinked(run, link);
+  await goToPlace(run, link);
   return run;
 
   async function opened(): Promise<Branches> {
@@ -48,6 +46,19 @@ export async function openLink(
     if (seed !== null) return openTrace(await simulate(name, seed), loader);
     return startRun(name, await checkedModule(name, loader), startNumberOf(edits));
   }
+}
+
+/** Rebuilds the branches that a link stores, unless the run has them already, and goes to the link's step. */
+export async function goToPlace(run: Run, place: LinkedPlace): Promise<void> {
+  const followFromRoot = async (edits: readonly LinkedEdit[]): Promise<void> => {
+    run.goTo(0, run.branches[0]);
+    if (run instanceof LabRun) await run.follow(edits);
+    else follow(run, edits);
+  };
+  // If the protocol has been edited, another branch ends at its first event that is no longer enabled.
+  for (const edits of place.branches) await followFromRoot(edits).catch(() => {});
+  await followFromRoot(place.edits);
+  goToLinked(run, place);
 }
 
 /** Opens a protocol, and executes the choices that a link stores. */
@@ -98,7 +109,7 @@ async function openExecuted(trace: Trace, loader: Loader): Promise<Branches> {
  * Replays the user's choices (`edits`) that are stored in a studio link. Throws if a chosen event is no longer possible
  * at its step.
  */
-export function follow(run: Run, edits: readonly LinkedEdit[]): void {
+function follow(run: Run, edits: readonly LinkedEdit[]): void {
   for (const { at, name } of edits) {
     if (name.startsWith(START)) continue; // this edit selects the initial state, which `startRun` has already done
     if (at !== null) run.goTo(at);

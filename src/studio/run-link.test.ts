@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { embeddedModuleUrl, embedModule, isEmbedded, titleOf } from './run-link.ts';
+import { embeddedModuleUrl, embedModule, formatLink, isEmbedded, NO_LINK, parseLink, titleOf } from './run-link.ts';
 
 test('a link brings a module with those that it imports, and takes the kernel from the site on which it is opened', async () => {
   const files: Readonly<Record<string, string>> = {
@@ -21,4 +21,10 @@ test('modules that import one another stay where they are', async () => {
     embedModule('own/a.js', async () => "import './b.js'; import './a.js';"),
     /has circular imports/,
   );
+});
+
+test('a damaged link says so', async () => {
+  const link = await formatLink({ ...NO_LINK, trace: 'a trace '.repeat(100) });
+  for (const damaged of [link.slice(0, -6), `${link}!`, '#trace=AAAA', '#run=100%', '#run=paxos&edits=4:%E0'])
+    await assert.rejects(parseLink(damaged), /The link is damaged or incomplete/, damaged);
 });

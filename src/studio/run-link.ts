@@ -14,6 +14,10 @@ export interface RunLink {
   readonly seed: number | null;
   /** The events that the user chose by hand, to replay after opening the run. */
   readonly edits: readonly LinkedEdit[];
+  /** The edits of every branch, oldest first, if the run has more than one. `edits` then selects one of them. */
+  readonly branches: readonly (readonly LinkedEdit[])[];
+  /** The index of the branch that is compared with the current one. */
+  readonly compare: number | null;
   /** The number of the step to show, as the CLI counts. If this and `at` are null, `goToLinked` picks the step. */
   readonly step: number | null;
   /** The position to show, in lines of the trace. Only older links, and links to a part of a step, have it. */
@@ -30,12 +34,17 @@ export const NO_LINK: RunLink = {
   run: null,
   seed: null,
   edits: [],
+  branches: [],
+  compare: null,
   step: null,
   at: null,
   node: null,
   only: null,
   trace: null,
 };
+
+/** The fields of a link that say what the user has done in a run, and where the user is. */
+export type LinkedPlace = Omit<RunLink, 'run' | 'seed' | 'trace'>;
 
 /** Maximum length of a shared link. Longer URLs tend to be truncated in transit. */
 const LINK_MAX = 30_000;
@@ -55,19 +64,18 @@ export interface LinkedEdit {
  * @param subject  the protocol name to write into an embedded trace, which the recipient must be able to load
  */
 export async function linkTo(
-  { branches, branch, at }: Run,
+  run: Run,
   opened: RunLink,
-  subject: string = branch.trace.header.subject,
+  subject: string = run.branch.trace.header.subject,
 ): Promise<string | null> {
-  const { header, steps } = (branches[0] ?? branch).trace;
+  const { header, steps } = (run.branches[0] ?? run.branch).trace;
   const isFile = opened.run?.endsWith('.trace') === true;
   const trace = isFile ? formatTrace({ header: { ...header, subject }, steps }) : opened.trace;
   const link = await formatLink({
     ...opened,
     run: isFile ? null : opened.run,
     trace,
-    edits: branch.edits,
-    ...linkedPosition(branch.trace, at),
+    ...linkedBranches(run),
   });
   return link.length > LINK_MAX ? null : link;
 }
@@ -80,6 +88,15 @@ export async function linkToTrace(
 ): Promise<string | null> {
   const link = await formatLink({ ...NO_LINK, ...selection, trace: formatTrace(trace), ...linkedPosition(trace, at) });
   return link.length > LINK_MAX ? null : link;
+}
+
+/** Returns the fields of a link that rebuild all branches of a run, and name its current step. */
+export function linkedBranches({ branches, branch, at }: Run): Pick<RunLink, 'edits' | 'branches' | 'step' | 'at'> {
+  return {
+    edits: [...branch.edits],
+    branches: branches.length === 1 ? [] : branches.map(({ edits }) => [...edits]),
+    ...linkedPosition(branch.trace, at),
+  };
 }
 
 /** Returns the fields of a link that name a position in a trace. */
@@ -98,7 +115,7 @@ export async function parseLink(hash: string): Promise<RunLink> {
   );
   const text = (name: string): string | null => {
     const value = fields.get(name);
-    return value === undefined ? null : decodeURIComponent(value);
+    return value === undefined ? null : unescaped(value);
   };
   const number = (name: string): number | null => (fields.has(name) ? Number(fields.get(name)) : null);
   const packed = fields.get('trace');
@@ -106,6 +123,8 @@ export async function parseLink(hash: string): Promise<RunLink> {
     run: text('run'),
     seed: number('seed'),
     edits: parseEdits(fields.get('edits') ?? ''),
+    branches: fields.get('branches')?.split(';').map(parseEdits) ?? [],
+    compare: number('compare'),
     step: number('step'),
     at: number('at'),
     node: text('node'),
@@ -114,11 +133,12 @@ export async function parseLink(hash: string): Promise<RunLink> {
   };
 }
 
-export async function formatLink({ edits, trace, ...plain }: RunLink): Promise<string> {
+export async function formatLink({ edits, branches, trace, ...plain }: RunLink): Promise<string> {
   const fields = Object.entries(plain).flatMap(([name, value]) => {
     return value === null ? [] : [`${name}=${readable(encodeURIComponent(value))}`];
   });
   if (edits.length > 0) fields.push(`edits=${formatEdits(edits)}`);
+  if (branches.length > 0) fields.push(`branches=${branches.map(formatEdits).join(';')}`);
   if (trace !== null) fields.push(`trace=${await packed(trace)}`);
   return `#${fields.join('&')}`;
 }
@@ -144,8 +164,20 @@ export function parseEdits(text: string): readonly LinkedEdit[] {
     .filter((edit) => edit !== '')
     .map((edit) => {
       const [, at, name = ''] = /^(?:(\d+):)?(.*)$/.exec(edit) ?? [];
-      return { at: at === undefined ? null : Number(at), name: decodeURIComponent(name) };
+      return { at: at === undefined ? null : Number(at), name: unescaped(name) };
     });
+}
+
+function damagedLink(what: string, cause: unknown): Error {
+  return new Error(`The link is damaged or incomplete: ${what}. Copy the whole link again.`, { cause });
+}
+
+function unescaped(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch (error) {
+    throw damagedLink(`'${text}' has an invalid % escape`, error);
+  }
 }
 
 /** Unescapes the characters that are safe in a fragment field, to keep links readable. */
@@ -224,6 +256,10 @@ async function packed(text: string): Promise<string> {
 
 async function unpacked(text: string): Promise<string> {
   const base64 = text.replaceAll('-', '+').replaceAll('_', '/');
-  const bytes = Uint8Array.from(atob(base64), (each) => each.charCodeAt(0));
-  return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate-raw'))).text();
+  try {
+    const bytes = Uint8Array.from(atob(base64), (each) => each.charCodeAt(0));
+    return await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate-raw'))).text();
+  } catch (error) {
+    throw damagedLink('the trace or code in it cannot be decompressed', error);
+  }
 }

@@ -47,4 +47,7 @@ export const nodes: Nodes = adders(['ann', 'bob'], 1, () => new NeverCompares())
 
 export const check: Checked = {};
 
+/** These adders have no timeout, so a lost message would stop them even without the bug. */
+export const faults: readonly string[] = ['pauses', 'reordering', 'delays', 'disks', 'clocks'];
+
 export const size: VariableSize = sizeWith(NeverCompares);

@@ -1,3 +1,4 @@
+import { stepNumberAt } from '../../lab/scenarios/step-numbers.ts';
 import { exploration, explore } from '../../runtimes/check/explore.ts';
 import type { Action } from '../../runtimes/check/process/action.ts';
 import type { WorldState } from '../../runtimes/check/process/layout.ts';
@@ -30,7 +31,10 @@ const STATES_MAX = 400_000;
  */
 export function* searchFrom(run: Branches, budgets?: Budgets): Generator<number, SearchOutcome, void> {
   const searched = run.prepareSearch(budgets);
-  if (searched === null) throw new Error('The run ends here with an error. Step back to check from an earlier step.');
+  if (searched === null)
+    throw new Error(
+      `The run ends at step ${stepNumberAt(run.branch.trace, run.at)} with an error. Check from an earlier step.`,
+    );
   const { model, start } = searched;
   const search = exploration({ ...model, initial: () => [start] }, { limits: { states: STATES_MAX } });
   let next = search.next();

@@ -61,6 +61,7 @@ export async function* checkSolution(
     crashes === 0 ? 'no crash' : `${countedCrashes(crashes)} of ${crashing.join(', ')}`,
   ];
   const bounds = `Explored with ${counted(pending.length, 'further request')} of the test, any loss or delay, and up to ${faults.join(', ')}. Only wrong replies and errors were searched for: run 'lab test' to check progress and costs.`;
+  const origin = `step ${from.at.toLocaleString('en')}`;
   const nothingIn = (extent: string): LabCheckOutcome => ({
     type: 'nothing',
     description: `${describeNothingFound(run, from, budgets, extent)} ${bounds}`,
@@ -71,7 +72,7 @@ export async function* checkSolution(
       const { states, steps } = await search({ states: limit }, only);
       if (steps !== null) return { type: 'found', steps };
       if (only === null && states < limit)
-        return nothingIn(`any of ${counted(states, 'state')} reachable from this step`);
+        return nothingIn(`any of ${counted(states, 'state')} reachable from ${origin}`);
       yield explored;
     }
   }
@@ -81,7 +82,9 @@ export async function* checkSolution(
     yield explored;
   }
   const walks = counted(WALK_ROUNDS * WALKS.walks, 'random walk');
-  return nothingIn(`the first ${counted(Math.max(...STATES), 'state')} or in ${walks}, which is the search's limit`);
+  return nothingIn(
+    `the first ${counted(Math.max(...STATES), 'state')} or in ${walks} from ${origin}, which is the search's limit`,
+  );
 }
 
 /** A search that finds nothing must not seem to refute the failure that its branch is known to have. */
@@ -113,7 +116,7 @@ function whyOutOfReach(steps: readonly TraceStep[], budgets: Budgets): string {
     return used > budget ? `${describe(used)} (budget: ${budget})` : [];
   });
   const needs = exceeded.length > 0 ? exceeded.join(' and ') : counted(steps.length, 'step');
-  return `From here the run takes ${needs} to fail, so check from a later step, or raise the fault budget.`;
+  return `From the start of the search, the run takes ${needs} to fail, so check from a later step, or raise the fault budget.`;
 }
 
 function countedCrashes(count: number): string {

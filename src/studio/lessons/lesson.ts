@@ -3,11 +3,7 @@ import { explore } from '../../runtimes/check/explore.ts';
 import { type ProcessModel, processModel } from '../../runtimes/check/process/process-model.ts';
 import { traceOfRun } from '../../runtimes/check/process/run-trace.ts';
 import { type NothingFound, nothingFound } from '../analysis/verdict.ts';
-import { type Branch, type Choice, FAULTS, type Moment } from '../runs/run.ts';
 import type { ProtocolModule } from '../runs/system.ts';
-
-/** The reason recorded for a liveness violation that ends in a cycle. */
-const LOOPS_FOREVER = 'the run can loop like this forever';
 
 /**
  * Finds the shortest counterexample of a buggy protocol, as `coterie check` does. If the counterexample is an infinite
@@ -20,7 +16,7 @@ export function findCounterexample(subject: string, module: ProtocolModule): Tra
     throw new Error(`the model checker found no violation in ${subject}, so there is no counterexample to show`);
   const { start, steps } = found.run;
   const around = found.type === 'eventually' ? found.cycle : [];
-  const why = around.length > 0 ? LOOPS_FOREVER : 'the run can end without reaching it';
+  const why = around.length > 0 ? 'the run can loop like this forever' : 'the run can end without reaching it';
   const reason = found.type === 'eventually' ? `'${found.property}': ${why}` : reasonOf(found);
   return traceOfRun(model, { start, steps: [...steps, ...around] }, { subject, reason });
 }
@@ -48,35 +44,6 @@ export function initialPosition({ steps }: Trace): number {
 
 function lastOf({ steps }: Trace): number {
   return steps.at(-1)?.at ?? 0;
-}
-
-interface LessonPosition {
-  readonly at: number;
-  readonly branch: Branch;
-  readonly moment: Moment;
-  readonly choices: readonly Choice[];
-}
-
-/**
- * Returns a success message if the learner has reproduced the lesson's bug, and null otherwise. The learner succeeds
- * by:
- * - causing a safety violation,
- * - reaching a state in which a liveness property is unmet and nothing but a fault can happen, or
- * - stepping to the end of the checker's counterexample, if that is an infinite loop, which nobody could play out.
- */
-export function successAt({ at, branch, moment, choices }: LessonPosition): string | null {
-  const { parent, trace, violations } = branch;
-  const { reason } = trace.header;
-  // A root branch whose trace header gives a failure `reason` is the model checker's counterexample, not a run that the
-  // learner played.
-  if (parent === null && reason !== undefined) {
-    return reason.endsWith(LOOPS_FOREVER) && at === trace.steps.length
-      ? `You have seen the violation: ${LOOPS_FOREVER}.`
-      : null;
-  }
-  const isUnfulfilled = moment.properties.some(({ kind, holds }) => kind === 'eventually' && !holds);
-  const isOver = choices.every(({ type }) => FAULTS.includes(type));
-  return violations.length > 0 || (isUnfulfilled && isOver) ? 'You reproduced the bug.' : null;
 }
 
 const STATES_MAX = 400_000;

@@ -16,6 +16,8 @@ export interface QuestionResult {
   readonly assumptions: string;
   readonly data: {
     readonly possible?: readonly { readonly observed: readonly Observation[]; readonly execution: readonly string[] }[];
+    /** The answer to a question about the two generals. */
+    readonly isPossible?: boolean;
   };
   readonly complete: boolean;
 }

@@ -56,10 +56,13 @@ export function searchFromHere(
 }
 
 /**
- * Estimates the probability of a violation at steps up to the current one. Calls `onOdds` with each estimate as it
+ * Estimates the probability of a violation at steps up to the position `at`. Calls `onOdds` with each estimate as it
  * arrives.
  */
-export function findOdds(run: Run, onOdds: (odds: OddsAt) => void): WorkerTask<readonly OddsAt[]> {
+export function findOdds(
+  run: Pick<Run, 'branch' | 'at'>,
+  onOdds: (odds: OddsAt) => void,
+): WorkerTask<readonly OddsAt[]> {
   const all: OddsAt[] = [];
   return runInWorker({ type: 'odds', ...momentOf(run) }, (message) => {
     if (message.type === 'odds') {
@@ -95,7 +98,7 @@ function runInWorker<T>(job: Job, read: (message: WorkerMessage) => T | null): W
  * Returns the trace up to the current step. Later steps with the same timestamp are included, so that an action that
  * spans several steps is not cut in half.
  */
-function momentOf({ branch, at }: Run): { readonly trace: Trace; readonly at: number } {
+function momentOf({ branch, at }: Pick<Run, 'branch' | 'at'>): { readonly trace: Trace; readonly at: number } {
   const { header, steps } = branch.trace;
   let end = at;
   while (end < steps.length && steps[end]?.at === (steps[at - 1]?.at ?? 0)) end += 1;

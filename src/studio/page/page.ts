@@ -49,6 +49,7 @@ function leaveHome(): void {
 
 function showError(error: unknown): void {
   const text = errorMessage(error);
+  leave?.();
   hideLoading();
   render(html`<p class="failed" role="alert">${text}<br /><a href="./">Home</a></p>`, document.body);
 }

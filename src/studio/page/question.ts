@@ -6,8 +6,8 @@ export interface Question {
   readonly deadline?: boolean;
   readonly retries?: number | undefined;
   readonly program?: readonly Call[];
-  readonly server?: object;
-  readonly network?: object | undefined;
+  readonly server?: { readonly cache?: string | undefined };
+  readonly network?: { readonly duplicates?: boolean; readonly deliveriesMax?: number } | undefined;
 }
 
 interface Call {
@@ -91,38 +91,55 @@ function timesOf(count: number): string {
   return ['never', 'once', 'twice'][count] ?? `${count} times`;
 }
 
-/** Returns the index in `options` of the value that the question currently has for the setting's `field`. */
-export function optionOf(question: Question | null, { field, options }: Choice): number {
+/** Returns the value that the question has for a setting. */
+export function settingOf(question: Question | null, { field, options }: Choice): unknown {
   const now = field.split('.').reduce<unknown>((part, name) => fieldOf(part, name), question);
-  return Math.max(
-    0,
-    options.findIndex(([value]) => value === now),
-  );
+  return now ?? options[0]?.[0];
 }
 
 function fieldOf(part: unknown, name: string): unknown {
   return typeof part === 'object' && part !== null ? Reflect.get(part, name) : undefined;
 }
 
-/**
- * Returns the question with one field changed. Changing `semantics` also resets the fields that could conflict with it.
- */
+/** Returns the question with one field changed. Changing `semantics` also resets the fields whose defaults it sets. */
 export function changed(old: Question, field: string, value: unknown): Question {
   const [first = '', second] = field.split('.');
   const part = second === undefined ? value : { ...(fieldOf(old, first) as object), [second]: value };
   const next: Question = { ...old, [first]: part };
   if (field !== 'semantics') return next;
-  const { program = [], server, network } = old;
-  const isPatient = value === 'atLeastOnce' || value === 'exactlyOnce';
-  const isFiltered = value !== 'maybe' && value !== 'atLeastOnce';
+  return { ...next, retries: undefined, server: { ...old.server, cache: undefined }, deadline: needsDeadline(next) };
+}
+
+/** Returns the options of a setting that go with the question's program. */
+export function optionsOf(question: Question, { field, options }: Choice): Choice['options'] {
+  return field === 'deadline' && needsDeadline(question) ? options.filter(([value]) => value === true) : options;
+}
+
+function retriesForever({ semantics }: Question): boolean {
+  return semantics === 'atLeastOnce' || semantics === 'exactlyOnce';
+}
+
+/** A caller that retries forever can report a timeout only at a deadline. */
+function needsDeadline(question: Question): boolean {
+  return retriesForever(question) && question.program?.some(({ reported }) => reported === 'timeout') === true;
+}
+
+/** Words the settings as a question file must, because a file may have no redundant or endless combination of them. */
+export function asQuestionFile(question: Question): Question {
+  const { semantics, deadline = false, program = [], server, network } = question;
+  if (semantics === undefined) return question;
+  const hasCache =
+    server?.cache === undefined ? !['maybe', 'atLeastOnce'].includes(semantics) : server.cache !== 'none';
+  const isEndless = !hasCache && network?.duplicates !== false && program.some((call) => 'increment' in call);
   return {
-    ...next,
-    retries: undefined,
-    server: { ...server, cache: undefined },
-    deadline: isPatient && program.some(({ reported }) => reported === 'timeout'),
+    ...question,
+    // Without a cache the server cannot count copies, and the two semantics have the same caller.
+    semantics: semantics === 'atMostTwice' && !hasCache ? 'atMostOnce' : semantics,
+    // Any other caller times out by itself.
+    deadline: deadline && retriesForever(question),
     // If the server does not deduplicate requests, every duplicate of an increment produces a new state. Limit the
     // number of deliveries so that the state space stays finite.
-    network: isFiltered || !program.some((call) => 'increment' in call) ? network : { deliveriesMax: 2, ...network },
+    network: isEndless ? { deliveriesMax: 2, ...network } : network,
   };
 }
 

@@ -1,9 +1,20 @@
 import { computed, effect, signal } from '@preact/signals';
 import { html, render } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { Observation, QuestionRequest, QuestionResult, Reply } from './answer.ts';
+import type { QuestionRequest, QuestionResult, Reply } from './answer.ts';
 import { keepFocus } from './keep-focus.ts';
-import { CHOICES, type Choice, changed, describeCall, describeReport, optionOf, type Question } from './question.ts';
+import { candidatesOf, describeOutcome, mark } from './prediction.ts';
+import {
+  asQuestionFile,
+  CHOICES,
+  type Choice,
+  changed,
+  describeCall,
+  describeReport,
+  optionsOf,
+  type Question,
+  settingOf,
+} from './question.ts';
 import { ManualLink } from './site/manual-link.ts';
 
 interface Example {
@@ -20,12 +31,12 @@ const reply = signal<Reply | null>(null);
 /** The possible results that were last shown, before the user changed the question. */
 const before = signal<readonly string[]>([]);
 const opened = signal<string | null>(null);
-/** The student's answer to the current question, empty if skipped. While it is null, the result stays hidden. */
-const prediction = signal<string | null>(null);
+/** What the student has chosen for the current question. While it is null, the result stays hidden. */
+const prediction = signal<readonly string[] | 'skipped' | null>(null);
 
 const possible = computed(() => {
   const { data } = answerOf(reply.value) ?? {};
-  return new Map(data?.possible?.map(({ observed, execution }) => [describe(observed), execution]));
+  return new Map(data?.possible?.map(({ observed, execution }) => [describeOutcome(observed), execution]));
 });
 
 let worker: Worker | null = null;
@@ -34,12 +45,17 @@ let latestRequest = 0;
 /** Sends the question to the web worker whenever the question changes. Replies to earlier requests are ignored. */
 effect(() => {
   if (question.value === null) return;
+  // The search for an earlier question could keep this one waiting for a long time.
+  if (reply.peek() === null) {
+    worker?.terminate();
+    worker = null;
+  }
   worker ??= listen(new Worker(new URL('./answer.ts', import.meta.url), { type: 'module' }));
   latestRequest += 1;
   reply.value = null;
   opened.value = null;
   prediction.value = null;
-  worker.postMessage({ number: latestRequest, question: question.value } satisfies QuestionRequest);
+  worker.postMessage({ number: latestRequest, question: asQuestionFile(question.value) } satisfies QuestionRequest);
 });
 
 function listen(to: Worker): Worker {
@@ -65,7 +81,7 @@ function Questions(): VNode {
       <nav aria-label="Example questions"><ol>${examples.value.map(({ number, question: each }) => {
         return html`<li><button type="button" aria-current=${each.title === value?.title} onClick=${() => select(number)}>${each.title}</button></li>`;
       })}</ol></nav>
-      ${value !== null && html`<section><${QuestionForm} question=${value} /><${Prediction} key=${value.title} question=${value} /><${Answers} /></section>`}
+      ${value !== null && html`<section><${QuestionForm} question=${value} /><${Prediction} question=${value} /><${Answers} /></section>`}
     </main>`;
 }
 
@@ -101,15 +117,16 @@ function QuestionForm({ question: { program = [], title, semantics } }: { readon
 }
 
 function SettingSelect({ choice }: { readonly choice: Choice }): VNode {
-  const { field, label, options } = choice;
-  const at = optionOf(question.value, choice);
+  const { field, label } = choice;
+  const options = question.value === null ? [] : optionsOf(question.value, choice);
+  const setting = settingOf(question.value, choice);
   const onChange = ({ currentTarget }: { readonly currentTarget: HTMLSelectElement }): void => {
     if (prediction.value !== null && reply.value !== null) before.value = [...possible.value.keys()];
     if (question.value !== null)
       question.value = changed(question.value, field, options[currentTarget.selectedIndex]?.[0]);
   };
-  return html`<label class=${at === optionOf(original.value, choice) ? '' : 'set'}>${label}
-    <select onChange=${onChange}>${options.map(([, text], index) => html`<option selected=${index === at}>${text}</option>`)}</select>
+  return html`<label class=${setting === settingOf(original.value, choice) ? '' : 'set'}>${label}
+    <select onChange=${onChange}>${options.map(([value, text]) => html`<option key=${text} selected=${value === setting}>${text}</option>`)}</select>
   </label>`;
 }
 
@@ -119,26 +136,57 @@ const PROMPTS: Readonly<Record<string, string>> = {
   generals: 'Is there a protocol in which both generals heed the order and always decide alike?',
 };
 
-function Prediction({ question: { asks = 'values' } }: { readonly question: Question }): VNode {
+function Prediction({ question: asked }: { readonly question: Question }): VNode {
+  const heading = html`<h3>${PROMPTS[asked.asks ?? 'values']}</h3>`;
+  const result = answerOf(reply.value);
+  if (result === null) return heading;
+  const { value: chosen } = prediction;
+  return html`${heading}
+    <p class="quiet assumptions">${result.assumptions}</p>
+    ${chosen === null && html`<${PredictionForm} key=${result} question=${asked} result=${result} />`}
+    ${chosen !== null && chosen !== 'skipped' && html`<${Verdict} question=${asked} result=${result} chosen=${chosen} />`}`;
+}
+
+interface ResultProps {
+  readonly question: Question;
+  readonly result: QuestionResult;
+}
+
+function PredictionForm({ question: asked, result }: ResultProps): VNode {
   const onSubmit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
-    prediction.value = String(new FormData(event.currentTarget).get('prediction'));
+    prediction.value = new FormData(event.currentTarget).getAll('prediction').map(String);
   };
   const skip = (): void => {
-    prediction.value = '';
+    prediction.value = 'skipped';
   };
-  const assumptions = answerOf(reply.value)?.assumptions;
-  return html`<h3>${PROMPTS[asks]}</h3>
-    ${assumptions !== undefined && html`<p class="quiet assumptions">${assumptions}</p>`}
-    ${
-      prediction.value === null
-        ? html`<form class="prediction" onSubmit=${onSubmit}>
-            <label>Your answer <input name="prediction" required autocomplete="off" /></label>
-            <button>Show the result</button>
-            <button type="button" onClick=${skip}>Skip</button>
-          </form>`
-        : prediction.value !== '' && html`<p class="prediction"><b>Your answer: ${prediction.value}</b></p>`
-    }`;
+  const isYesOrNo = asked.asks === 'generals';
+  return html`<form class="prediction" onSubmit=${onSubmit}>
+    <fieldset>
+      <legend>${isYesOrNo ? 'Your answer' : 'Your answer: select all that are possible, which may be none'}</legend>
+      ${candidatesOf(asked, result).map(
+        (each) =>
+          html`<label><input type=${isYesOrNo ? 'radio' : 'checkbox'} name="prediction" value=${each} required=${isYesOrNo} />${each}</label>`,
+      )}
+    </fieldset>
+    <button>Show the result</button> <button type="button" onClick=${skip}>Skip</button>
+  </form>`;
+}
+
+const VERDICTS = {
+  right: 'Right.',
+  wrong: 'Wrong.',
+  undecided: 'Right so far, but the search stopped at its limit.',
+} as const;
+
+function Verdict({ question: { asks }, result, chosen }: ResultProps & { readonly chosen: readonly string[] }): VNode {
+  const { verdict, missing, impossible } = mark(chosen, result);
+  const line = (label: string, outcomes: readonly string[]): VNode | false =>
+    outcomes.length > 0 && html`<p>${label}: ${outcomes.join('; ')}</p>`;
+  return html`<div class=${`verdict ${verdict}`} role="status">
+    <p><b>${VERDICTS[verdict]}</b> Your answer: ${chosen.join('; ') || 'none'}</p>
+    ${asks !== 'generals' && [line('Also possible', missing), line('Not possible', impossible)]}
+  </div>`;
 }
 
 /**
@@ -173,12 +221,6 @@ function Answers(): VNode | null {
 
 function answerOf(from: Reply | null): QuestionResult | null {
   return from !== null && 'answer' in from ? from.answer : null;
-}
-
-function describe(observed: readonly Observation[]): string {
-  return observed
-    .map((each) => ('value' in each ? each.value : each.report === 'noKey' ? 'no key' : each.report))
-    .join(', ');
 }
 
 document.body.replaceChildren();

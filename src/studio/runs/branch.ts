@@ -98,6 +98,11 @@ export class GrowingBranch implements Branch {
     return at < this.checkpointsFrom ? undefined : this.checkpoints.find((checkpoints) => checkpoints.at >= at);
   }
 
+  /** Returns the saved model states of the first `at` steps. */
+  statesUpTo(at: number): readonly WorldState[] {
+    return this.checkpoints.flatMap((each) => (each.at <= at && each.state !== null ? [each.state] : []));
+  }
+
   /** Creates a branch that shares the first `at` steps of this branch. */
   fork(at: number, state: WorldState | null, name: string): GrowingBranch {
     const { header, steps } = this.trace;

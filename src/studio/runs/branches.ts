@@ -17,6 +17,7 @@ import { briefOfFault } from '../views/step-rows.ts';
 import { messageOf, type Timeline } from '../views/timeline.ts';
 import { type Checkpoint, GrowingBranch } from './branch.ts';
 import { indexSentMessages, messagesInFlight, toChoice } from './events.ts';
+import { livenessViolations, pendingProperties } from './liveness.ts';
 import { chosenValues, Player, type Scene, SNAPSHOT_INTERVAL } from './player.ts';
 import type { Branch, Choice, Moment, PropertyMoment, Run, Violation } from './run.ts';
 import type { StudioModel, System } from './system.ts';
@@ -94,10 +95,17 @@ export class Branches implements Run {
     const now = before.copy();
     if (step !== undefined) now.take(step);
     const nodes = this.timeline.nodes.filter((node) => this.system.nodes.has(node));
+    const properties = this.#properties(before, now, this.branch.checkpointAt(at)?.state ?? null);
+    // No single state violates a liveness property, so only the branch knows of such a violation.
+    const withLiveness = (each: PropertyMoment): PropertyMoment => {
+      const violation = this.branch.violations.find(({ property }) => property === each.name);
+      const isViolated = each.kind === 'eventually' && !each.holds && violation !== undefined && violation.at <= at;
+      return isViolated ? { ...each, reason: violation.reason } : each;
+    };
     return {
       ...describeMoment(this.titleOf(at), step, at, before, now),
       nodes: nodes.map((node) => nodeMoment(node, this.system.nodes.get(node), before, now)),
-      properties: this.#properties(before, now, this.branch.checkpointAt(at)?.state ?? null),
+      properties: properties.map(withLiveness),
     };
   }
 
@@ -140,8 +148,16 @@ export class Branches implements Run {
     const seen = this.#currentCheckpoint();
     if (seen.state === null) return;
     const { subject, seed = 0 } = this.branch.trace.header;
+    const edit = { at: seen.at, name: `on:${steps}` };
+    const known = this.branches.find(
+      (branch) => branch.edits.some((each) => equal(each, edit)) && this.compare(branch).common >= seen.at,
+    );
+    if (known !== undefined) {
+      this.goTo(known.edits.find(({ at }) => at > edit.at)?.at ?? known.length, known);
+      return;
+    }
     this.#openAt(seen, 'random');
-    this.branch.edits.push({ at: seen.at, name: `on:${steps}` });
+    this.branch.edits.push(edit);
     for (const { taken, scene } of this.#randomSteps(seen, new Random(`${subject}/${seed}/${seen.at}`)).take(steps)) {
       if (this.#append(taken, scene)) return;
     }
@@ -155,10 +171,12 @@ export class Branches implements Run {
     const seen = this.#currentCheckpoint();
     const here = this.branch.sceneAt(seen.at);
     if (this.#properties(here, here, seen.state).some(({ reason }) => reason !== null)) return true;
+    const states = [...this.branch.statesUpTo(seen.at)];
     for (const { taken, scene } of this.#randomSteps(seen, new Random(seed)).take(steps)) {
       if (taken.after === null || this.#enter(taken, scene).some(({ reason }) => reason !== null)) return true;
+      states.push(taken.after);
     }
-    return false;
+    return livenessViolations(this.system.model, states).length > 0;
   }
 
   /**
@@ -214,7 +232,13 @@ export class Branches implements Run {
         if (equal(traceOfRun(reduced, { start, steps: [] }, header).steps, boots)) return { model: reduced, start };
     }
     const model = this.system.searchModel(this.branch.sceneAt(at).replay, budgets);
-    return { model, start: model.stateOf(this.system.model.snapshot(state)) };
+    // A liveness property that has held once is satisfied, whatever follows.
+    const pending = pendingProperties(this.system.model, this.branch.statesUpTo(at));
+    const eventually = Object.entries(model.properties?.eventually ?? {}).filter(([name]) => name in pending);
+    return {
+      model: { ...model, properties: { ...model.properties, eventually: Object.fromEntries(eventually) } },
+      start: model.stateOf(this.system.model.snapshot(state)),
+    };
   }
 
   /**
@@ -271,23 +295,23 @@ export class Branches implements Run {
     this.at = at;
   }
 
-  /** Appends an action's steps to the current branch. Returns whether they cause a new violation. */
+  /** Appends an action's steps to the current branch. Returns whether they cause a new violation of safety. */
   #append(taken: Stepped, scene: Scene): boolean {
     const { steps, after } = taken;
     const properties = this.#enter(taken, scene);
     this.branch.append(steps, after);
     this.at = this.branch.length;
     const { violations } = this.branch;
-    const broken = properties.flatMap(({ name, reason }): Violation[] => {
-      const isNew = reason !== null && !violations.some(({ property }) => property === name);
-      return isNew ? [{ at: this.at, property: name, reason }] : [];
-    });
+    const isNew = ({ property }: Pick<Violation, 'property'>): boolean =>
+      !violations.some((each) => each.property === property);
+    const broken = properties.flatMap(({ name, reason }) => (reason === null ? [] : [{ property: name, reason }]));
     const last = steps.at(-1);
-    if (after === null && last !== undefined && 'error' in last) {
-      broken.push({ at: this.at, property: THROWN, reason: last.error ?? '' });
-    }
-    violations.push(...broken);
-    return broken.length > 0;
+    if (after === null && last !== undefined && 'error' in last)
+      broken.push({ property: THROWN, reason: last.error ?? '' });
+    const stuck = after === null ? [] : livenessViolations(this.system.model, this.branch.statesUpTo(this.at));
+    const isUnsafe = broken.some(isNew);
+    violations.push(...[...broken, ...stuck].filter(isNew).map((each) => ({ at: this.at, ...each })));
+    return isUnsafe;
   }
 
   #enter({ steps, after }: Stepped, scene: Scene): readonly PropertyMoment[] {
@@ -302,9 +326,12 @@ export class Branches implements Run {
   }
 }
 
-/** Parses the header's `reason`, of the form `property: explanation`, into a violation at the trace's last step. */
+/**
+ * Parses the header's `reason`, of the form `property: explanation` or `'property' may never hold: explanation`, into a
+ * violation at the trace's last step.
+ */
 function violationsIn({ header: { reason = '' }, steps }: Trace): readonly Violation[] {
-  const [, property = '', why = ''] = /^'?([^':]+)'?:\s*(.*)$/s.exec(reason) ?? [];
+  const [, property = '', why = ''] = /^'?([^':]+)'?(?: may never hold)?:\s*(.*)$/s.exec(reason) ?? [];
   return property === '' ? [] : [{ at: steps.length, property, reason: why }];
 }
 

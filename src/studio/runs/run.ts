@@ -34,7 +34,7 @@ export interface Run {
   choices(): readonly Choice[];
   /** Executes an event. Moves to an existing branch if one already continues with that event. */
   take(choice: Pick<Choice, 'name'>): void;
-  /** Executes up to `steps` actions on a random fault-free schedule, stopping at a new violation. */
+  /** Executes up to `steps` actions on a random fault-free schedule, stopping at a new violation of safety. */
   runRandomly(steps: number): void;
   /** Returns the number of steps that the current branch shares with `other`. */
   compare(other: Branch): { readonly common: number };
@@ -105,7 +105,7 @@ export interface PropertyMoment {
   /** `always` must hold in every state. `sometimes` must be reached by some run, and `eventually` by every run. */
   readonly kind: 'always' | 'sometimes' | 'eventually';
   readonly holds: boolean;
-  /** Why an `always` property is violated. Null otherwise. */
+  /** Why the property is violated, or null. */
   readonly reason: string | null;
 }
 

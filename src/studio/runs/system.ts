@@ -64,6 +64,8 @@ export interface System {
   readonly model: StudioModel;
   /** The default budgets for checking from a step: the faults that the protocol must tolerate. */
   readonly budgets: Budgets;
+  /** The most faults that a run may have if its violations are to count as bugs of the protocol. */
+  readonly tolerated: Budgets;
   /** Creates the model for checking from a given state. It has all properties. */
   readonly searchModel: (from: Replay, budgets: Budgets) => StudioModel;
   /** Creates the model that `coterie check` uses, with the module's reductions. Null if the system has none. */
@@ -90,10 +92,13 @@ export function checkedSystem(module: ProtocolModule, hasCorruptions = false): S
   const reducedModel = (budgets: Budgets): StudioModel =>
     processModel({ inputs: module.inputs ?? [], ...module.spec, ...module.check, nodes: options.nodes, budgets });
   const budgets = module.check?.budgets ?? {};
+  const { timers: _, ...checkedFaults } = budgets;
+  const unlimited = (module.faults ?? STUDIO_FAULTS).filter((kind) => kind in manualBudgets(true));
   return {
     nodes: options.nodes,
     model: processModel(module.isResized === true ? { ...options, crashing: [...options.nodes.keys()] } : options),
     budgets,
+    tolerated: { ...checkedFaults, ...Object.fromEntries(unlimited.map((kind) => [kind, ANY])) },
     searchModel,
     reducedModel,
     spec: () => options,
@@ -109,10 +114,12 @@ export function simulatedSystem(protocol: () => Protocol): System {
   // Faults are injected only into servers. Clients exist to observe the system.
   const faulty = { crashing: [...served.keys()], cuts: [...served.keys()].map((node) => [node]) };
   const options: ProcessModelOptions<unknown> = { nodes, clocks: 'byTimers', reduce: false, ...faulty, ...listener };
+  const budgets = { ...budgetsOf(without), ...(toleratesCorruption && { corruptions: 1 }) };
   return {
     nodes,
     model: processModel({ ...options, merge: false, budgets: manualBudgets(toleratesCorruption) }),
-    budgets: { ...budgetsOf(without), ...(toleratesCorruption && { corruptions: 1 }) },
+    budgets,
+    tolerated: budgets,
     searchModel: (from, budgets) => processModel({ ...options, ...atOnce(protocol, from), budgets }),
     reducedModel: null,
     spec: () => protocol().spec,

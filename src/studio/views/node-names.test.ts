@@ -10,6 +10,7 @@ const TEXTS = [
   "[b] asks [a] for a vote, and [a]'s answer reaches [n1], [ann] and [a].",
   '[a] sends a message to a process, which is a status of a series.',
   '[a] also holds a second copy, and [a] still waits for a while.',
+  'The coordinator counts a yes from [a], and a no from [b], so [a] no longer waits.',
   'A token is a still picture, a first step, or a no-op.',
   '[a] voted for [b], a crashed server, with a seed for a delayed and repeated test.',
   'The first message reaches [second] before the second does. What does [second] do?',

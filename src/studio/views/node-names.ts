@@ -19,7 +19,7 @@ const PREPOSITIONS = 'to from at by with without for of in on after before about
 
 /** Words that cannot continue a noun phrase, so that neither an article nor an adjective comes before them. */
 const AFTER_NAME = words(
-  `${AUXILIARIES} ${CONNECTIVES} ${PREPOSITIONS} a an the its it no that whose which how neither itself ahead yet`,
+  `${AUXILIARIES} ${CONNECTIVES} ${PREPOSITIONS} a an the its it that whose which how neither itself ahead yet`,
 );
 /** Words that cannot be part of the noun phrase that follows them. */
 const BEFORE_NAME = words(`${AUXILIARIES} ${CONNECTIVES} ${PREPOSITIONS} only both`);
@@ -27,7 +27,7 @@ const BEFORE_NAME = words(`${AUXILIARIES} ${CONNECTIVES} ${PREPOSITIONS} only bo
 const BE_OR_HAVE = words('is was are were has have had');
 const ADVERBS = words('also already still now soon again too alone never only both first not');
 /** A verb such as "sends". Few singular nouns and adjectives end like this: "process", "status" and "basis" do not. */
-const VERB = /^(?!(?:its|series|lens|bias)$)[a-z]+[^siu'-]s$/;
+const VERB = /^(?!(?:its|yes|series|lens|bias)$)[a-z]+[^siu'-]s$/;
 /** A past tense that is no adjective, as in "voted for" or "sent 2", unlike "crashed server". */
 const PAST =
   /^ (?:[a-z]{2,}[^e\W]ed|sent|got|wrote|won|told)(?:$|[.;:?]| (?:\d|(?:a|the|its|for|to|at|in|before|after)\b))/;
@@ -68,7 +68,7 @@ function beginsPhrase(before: string): boolean {
 }
 
 function endsPhrase(after: string): boolean {
-  if (/^(?:$|[.,;:?!)\]]|'s\b| [(=<>→])/.test(after)) return true;
+  if (/^(?:$|[.,;:?!)\]]|'s\b| [(=<>→]| no longer\b)/.test(after)) return true;
   const [spaced = '', next = ''] = /^ ([\p{L}'-]+)/u.exec(after) ?? [];
   if (ADVERBS.has(next)) return endsPhrase(after.slice(spaced.length));
   return AFTER_NAME.has(next) || VERB.test(next) || PAST.test(after);

@@ -17,3 +17,12 @@ test('a node has the role inside from the step that enters the critical section'
   const { from = 0, to = 0 } = first ?? {};
   assert.deepEqual([from - 1, from, to - 1].map(isInside), [false, true, true]);
 });
+
+test('a role ends when its node crashes', () => {
+  const run = startRun('bakery/mistake', broken);
+  run.runRandomly(200);
+  const [{ node, from }] = rolesIn(run);
+  run.goTo(from);
+  run.take({ name: `crash:${node}` });
+  assert.deepEqual(rolesIn(run), [{ node, name: 'inside', from, to: from + 1 }]);
+});

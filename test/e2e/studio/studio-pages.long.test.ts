@@ -160,28 +160,30 @@ test('a lesson loads in a few requests', { skip }, async (t) => {
   assert.ok(requests.length <= REQUESTS_MAX, requests.join('\n'));
 });
 
-test('the questions page shows a result only after the student has answered that question', { skip }, async (t) => {
+test('the questions page marks an answer, and shows no result before it', { skip }, async (t) => {
   const page = await newPage(t);
   const address = await startStudio(t, []);
   const result = page.locator('.answers, .questions pre');
-  const answer = async (text: string): Promise<void> => {
+  const answer = async (verdict: string, ...chosen: string[]): Promise<void> => {
     await page.locator('.assumptions').waitFor(); // the search has ended
     assert.equal(await result.count(), 0);
-    await page.getByLabel('Your answer').fill(text);
+    for (const each of chosen) await page.getByLabel(each, { exact: true }).check();
     await press(page, 'Show the result');
     await result.waitFor();
-    await page.getByText(`Your answer: ${text}`).waitFor();
+    assert.equal((await page.locator('.verdict p').allInnerTexts()).join(' | '), verdict);
   };
-  await page.goto(new URL('questions.html#7', address).href);
-  await answer('no key after success');
-  for (const title of [/unbounded message loss/, /two of three messages/, /^At most once, and both PUTs succeed/]) {
-    await press(page, title);
-    await answer('1');
-  }
+  await page.goto(new URL('questions.html#8', address).href);
+  await answer('Right. Your answer: no', 'no');
+  await press(page, /two of three messages/);
+  await answer('Wrong. Your answer: no', 'no');
+  await press(page, /^At most once, and both PUTs succeed/);
+  await answer('Wrong. Your answer: 100 | Also possible: 1 | Not possible: 100', '100');
+  await page.getByLabel('Caller deadline').selectOption('may time out');
+  await answer('Right. Your answer: 1', '1');
 
   await page.getByLabel('Call semantics').selectOption('maybe');
   await page.getByLabel('Call semantics').selectOption('at least once');
-  await answer('1 or 100');
+  await answer('Right. Your answer: 100; 1', '1', '100');
   await page.getByRole('button', { name: '100 new' }).waitFor();
   await press(page, 'Reset');
   assert.equal(await result.count(), 0);

@@ -16,14 +16,14 @@ test('a verdict is shown only above the branch that it is about', { skip }, asyn
   await notice.getByText("'asSent' is violated").waitFor();
   await page.keyboard.press('ArrowLeft');
   await page.locator('.properties').getByText('asSent holds').waitFor();
-  assert.match(await notice.textContent(), /is violated/, 'stepping back keeps the verdict');
+  assert.match(await notice.textContent(), /is violated at step 5/, 'stepping back keeps the verdict');
   await loseData();
   assert.equal(await notice.textContent(), '');
 
   await branches.first().getByRole('button').first().click();
   await notice.getByText("'asSent' is violated").waitFor();
   await page.getByRole('button', { name: 'Find likely cause' }).click();
-  await notice.getByText(/is the likely cause|No step so far/).waitFor();
+  await notice.getByText(/is the likely cause|No step up to/).waitFor();
   await page.keyboard.press('ArrowLeft');
   await loseData();
   assert.equal(await notice.textContent(), '');

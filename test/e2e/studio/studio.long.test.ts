@@ -96,7 +96,7 @@ test('a counterexample can be branched, model checked from the branch, and reope
   await page.getByRole('button', { name: 'Check from here' }).click();
   await said.getByText(/is violated|No violation/).waitFor();
   await page.getByRole('button', { name: 'Find likely cause' }).click();
-  await said.getByText(/is the likely cause|No step so far/).waitFor();
+  await said.getByText(/is the likely cause|No step up to/).waitFor();
 
   await page.getByRole('button', { name: 'Share' }).click();
   await said.getByText('Link copied').waitFor();

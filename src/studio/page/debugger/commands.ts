@@ -172,7 +172,7 @@ export function commandsOf(session: Session, page: PageActions): Commands {
       sign: 'timer',
       run: () => session.toggleOrder(),
     },
-    undo: { key: 'u', description: 'Undo the last choice', sign: 'undo', run: () => history.back() },
+    undo: { key: 'u', description: 'Undo the last choice', sign: 'undo', run: () => session.undo() },
     share: { key: 'y', description: 'Copy a link to this step', sign: 'share', run: page.share },
     help: { key: '?', description: 'Show keyboard shortcuts', sign: 'help', run: page.help },
   };
@@ -182,13 +182,30 @@ function offered(commands: Commands): readonly Command[] {
   return Object.values(commands).filter(({ isHidden }) => isHidden !== true);
 }
 
-/** Runs the command bound to a key, unless a modifier is held or the focus is in a form field or dialog. */
+/** Whether the key has its usual meaning where the focus is: it types, presses a control or scrolls. */
+function isBrowsersKey({ key, target }: KeyboardEvent): boolean {
+  if (!(target instanceof Element)) return false;
+  if (target.matches('input, textarea, select, dialog *, [popover] *')) return true;
+  if (key === ' ' && target.matches('button, summary, [role="button"]')) return true;
+  if (key === 'ArrowUp' || key === 'ArrowDown') return isInScrollingArea(target);
+  // These keys move through the run, unless a panel itself has the focus.
+  if (key === 'ArrowLeft' || key === 'ArrowRight') return isPanel(target) && target.scrollWidth > target.clientWidth;
+  return [' ', 'Home', 'End'].includes(key) && isPanel(target) && target.scrollHeight > target.clientHeight;
+}
+
+function isPanel(element: Element): boolean {
+  return getComputedStyle(element).overflowY === 'auto';
+}
+
+function isInScrollingArea(element: Element): boolean {
+  const overflows = element.scrollHeight > element.clientHeight;
+  if (element.parentElement === null) return overflows;
+  return (overflows && isPanel(element)) || isInScrollingArea(element.parentElement);
+}
+
+/** Runs the command bound to a key, unless a modifier is held or the browser needs the key. */
 export function onKey(event: KeyboardEvent, commands: Commands): void {
-  if (event.ctrlKey || event.metaKey || event.altKey) return;
-  const { target } = event;
-  if (target instanceof HTMLElement && target.matches('input, textarea, select, dialog *')) return;
-  // Let Space activate the focused button.
-  if (event.key === ' ' && target instanceof HTMLButtonElement) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || isBrowsersKey(event)) return;
   const key = event.shiftKey && event.key.startsWith('Arrow') ? `Shift+${event.key}` : event.key;
   const command = offered(commands).find((each) => each.key === key);
   if (command === undefined) return;

@@ -6,9 +6,9 @@ import type { Budgets } from '../../../runtimes/check/process/options.ts';
 import type { Order } from '../../diagram/chart.ts';
 import type { Annotations, Role } from '../../diagram/frame.ts';
 import { LabRun } from '../../lab/lab-run.ts';
-import { follow } from '../../open.ts';
-import { goToLinked, isFault } from '../../position.ts';
-import { linkedPosition, type RunLink } from '../../run-link.ts';
+import { goToPlace } from '../../open.ts';
+import { isFault } from '../../position.ts';
+import { type LinkedPlace, linkedBranches } from '../../run-link.ts';
 import type { Branch, Choice, Moment, Run, Violation } from '../../runs/run.ts';
 import type { Change } from '../../views/changes.ts';
 import { rolesIn } from '../../views/roles.ts';
@@ -45,6 +45,18 @@ export interface Scope {
 
 export function scopeOf(branch: Branch): Scope {
   return { branch, length: branch.trace.steps.length };
+}
+
+interface Position {
+  readonly branch: Branch;
+  readonly at: number;
+}
+
+/** Returns where each of a branch's edits was chosen. The choice of an initial state, at position 0, is left out. */
+function positionsOfEdits(branch: Branch): Position[] {
+  const ownerOf = (each: Branch, at: number): Branch =>
+    each.parent !== null && at <= each.from ? ownerOf(each.parent, at) : each;
+  return branch.edits.flatMap(({ at }) => (at === 0 ? [] : [{ branch: ownerOf(branch, at), at }]));
 }
 
 /** The probabilities of a violation that "Find likely cause" has sampled. */
@@ -87,11 +99,8 @@ export class Session {
   readonly other: Signal<Branch | null> = signal(null);
   /** Whether the user has navigated or chosen an event yet. */
   readonly hasActed: Signal<boolean> = signal(false);
-  /**
-   * The fields of a studio link that restore the current view: the user's choices, the step, the selected node and the
-   * step filter.
-   */
-  readonly place: ReadonlySignal<Pick<RunLink, 'edits' | 'step' | 'at' | 'node' | 'only'>>;
+  /** The fields of a studio link that restore the branches and the current view. */
+  readonly place: ReadonlySignal<LinkedPlace>;
   /** The faults and timers that "Check from here" may use. */
   readonly budgets: Signal<Budgets>;
   readonly notice: Signal<Notice | null> = signal(null);
@@ -105,10 +114,13 @@ export class Session {
   #clock: ReturnType<typeof setInterval> | undefined;
   /** The solution's work in progress, or null. */
   #executing: Promise<boolean> | null = null;
+  /** Where the user was before each choice, oldest first. */
+  readonly #beforeChoices: Position[];
 
   constructor(run: Run) {
     this.run = run;
     this.budgets = signal(run.system.budgets);
+    this.#beforeChoices = positionsOfEdits(run.branch).filter(({ at }) => at < run.at);
     const read = <T>(what: () => T): ReadonlySignal<T> => {
       return computed(() => {
         this.#version.value;
@@ -122,10 +134,10 @@ export class Session {
     this.timeline = read(() => run.timeline);
     this.moment = read(() => run.moment());
     this.choices = read(() => run.choices());
-    this.place = computed(() => {
-      const [at, node, only] = [this.at.value, this.node.value, this.filter.value];
-      const { edits, trace } = this.branch.value;
-      return { edits: [...edits], ...linkedPosition(trace, at), node, only: only === '' ? null : only };
+    this.place = read(() => {
+      const [other, node, only] = [this.other.value, this.node.value, this.filter.value];
+      const compare = other === null ? null : run.branches.indexOf(other);
+      return { ...linkedBranches(run), compare, node, only: only === '' ? null : only };
     });
     const watched = computed(() => {
       this.timeline.value;
@@ -135,7 +147,10 @@ export class Session {
       this.timeline.value;
       return this.other.value === null ? null : run.compare(this.other.value).common;
     });
-    this.roles = read(() => rolesIn(run));
+    this.roles = computed(() => {
+      this.timeline.value;
+      return rolesIn(run);
+    });
     const timestamps = computed(() => {
       this.timeline.value;
       return run.whyNotExecuted === null && !(run instanceof LabRun)
@@ -160,7 +175,10 @@ export class Session {
     return this.branch.value === branch && this.timeline.value.count === length;
   }
 
-  /** Shows the result of a task about a branch, and returns to step `at` of that branch if the user has left it. */
+  /**
+   * Shows the result of a task about a branch, and returns to step `at` of that branch if the user has left it. The
+   * text stays while the user moves within the branch, so it must give the number of any step that it is about.
+   */
   report(notice: Notice, branch: Branch = this.run.branch, at: number = this.run.at): void {
     if (branch !== this.run.branch) this.goTo(at, branch);
     this.notice.value = { ...notice, about: scopeOf(branch) };
@@ -171,24 +189,18 @@ export class Session {
   }
 
   /** Navigates to the branch, step and selection that a link names within this run. */
-  async open(link: Pick<RunLink, 'edits' | 'step' | 'at' | 'node' | 'only'>): Promise<void> {
-    const { edits, node, only } = link;
-    const [root] = this.run.branches;
-    const { run } = this;
-    if (run instanceof LabRun) {
-      await this.#executing;
-      await this.execute(async () => {
-        run.goTo(0, root);
-        await run.follow(edits);
-        goToLinked(run, link);
-      });
-    } else {
-      this.#change(() => {
-        run.goTo(0, root);
-        follow(run, edits);
-        goToLinked(run, link);
-      });
-    }
+  async open(place: LinkedPlace): Promise<void> {
+    await this.#executing;
+    const going = goToPlace(this.run, place);
+    await this.execute(() => going);
+    await going; // as on a first visit, an address that cannot be followed is an error of the whole page
+    this.select(place);
+  }
+
+  /** Restores the selection that a link names. */
+  select({ compare, node, only }: LinkedPlace): void {
+    const other = this.run.branches[compare ?? -1];
+    this.other.value = other === undefined || other === this.run.branch ? null : other;
     this.filter.value = only ?? '';
     if (node !== null) this.node.value = node;
   }
@@ -210,13 +222,14 @@ export class Session {
 
   take(choice: Choice): void {
     const { run } = this;
+    this.rememberForUndo();
     if (run instanceof LabRun) void this.execute(() => run.follow([{ at: null, name: choice.name }]));
     else this.#change(() => run.take(choice));
   }
 
   /**
-   * Waits for work that changes a lab's run, and shows its result or error. Returns whether it succeeded. Until then,
-   * the user cannot move or choose.
+   * Waits for work that changes the run, as a lab's solution does, and shows its result or error. Returns whether it
+   * succeeded. Until then, the user cannot move or choose.
    */
   async execute(work: () => Promise<void>): Promise<boolean> {
     if (this.#executing !== null) return false;
@@ -241,6 +254,7 @@ export class Session {
 
   /** Executes a sequence of events, each given by its `Choice.name`, such as `deliver:a.17`. */
   takeAll(names: readonly string[]): void {
+    if (names.length > 0) this.rememberForUndo();
     this.#change(() => {
       for (const name of names) this.run.take({ name });
     });
@@ -248,8 +262,21 @@ export class Session {
 
   runRandomly(steps: number): void {
     const { run } = this;
+    this.rememberForUndo();
     if (run instanceof LabRun) void this.execute(() => run.followRandomly(steps));
     else this.#change(() => run.runRandomly(steps));
+  }
+
+  /** Call this before events are executed. */
+  rememberForUndo(): void {
+    if (this.#executing === null) this.#beforeChoices.push({ branch: this.run.branch, at: this.run.at });
+  }
+
+  /** Returns to where the user made the last choice. The steps that followed stay in their branch. */
+  undo(): void {
+    if (this.#executing !== null) return;
+    const before = this.#beforeChoices.pop();
+    if (before !== undefined) this.goTo(before.at, before.branch);
   }
 
   /** Goes to the selected node's next step, or to its previous one. */
@@ -279,8 +306,8 @@ export class Session {
   /** Goes to the last step before this one that changed a field, so that repeating it walks through the field's history. */
   toLastChange(field: Field): void {
     const change = changesOfField(this.run, field).findLast(({ at }) => at < this.run.at);
-    if (change === undefined) this.report({ text: `No earlier step has changed ${nameOf(field)}.` });
-    else this.goTo(change.at);
+    if (change !== undefined) this.goTo(change.at);
+    else this.report({ text: `No step before step ${this.numberOf(this.run.at)} has changed ${nameOf(field)}.` });
   }
 
   /** Goes to the previous or next fault or violation. */

@@ -55,7 +55,8 @@ export function Studio({ session, commands, subject, picture }: StudioProps): VN
   const { check, odds, share, help, runOn } = commands;
   const { header } = session.run.branch.trace;
   const { parent, trace } = session.branch.value;
-  const goal = subject.goal ?? (parent === null ? trace.header.reason : undefined) ?? '';
+  const reason = parent === null ? trace.header.reason : undefined;
+  const goal = subject.goal ?? (reason === undefined ? '' : `By step ${session.numberOf('last')}: ${reason}`);
   return html`
     <header class="top">
       <a class="brand" href="./">Coterie studio</a>

@@ -1,5 +1,6 @@
 import { errorMessage } from '../../../kernel/realms.ts';
-import { findLargestJump, type OddsAt } from '../../analysis/likely.ts';
+import { positionAfterStep, stepNumberAt } from '../../../lab/scenarios/step-numbers.ts';
+import { describeOdds, findLargestJump } from '../../analysis/likely.ts';
 import { describeNothingFound } from '../../analysis/verdict.ts';
 import { checkSolution } from '../../lab/check.ts';
 import { LabRun } from '../../lab/lab-run.ts';
@@ -13,21 +14,20 @@ export async function check(session: Session): Promise<void> {
   if (run instanceof LabRun) return checkLab(session, run);
   const { branch, at } = run;
   const budgets = session.budgets.value;
+  const origin = `step ${session.numberOf(at)}`;
   const onProgress = (states: number): void =>
-    showProgress(session, work, `Model checking from this step: ${count(states)} states …`);
+    showProgress(session, work, `Model checking from ${origin}: ${count(states)} states …`);
   const work = searchFromHere(run, budgets, onProgress);
-  showProgress(session, work, 'Model checking from this step …');
+  showProgress(session, work, `Model checking from ${origin} …`);
   const result = await work.result;
   if (result.type === 'nothing') {
     const follow = (): void => {
       session.goTo(at, branch);
       session.budgets.value = withEachFault(budgets);
-      check(session).catch((error) => {
-        session.notice.value = { text: errorMessage(error) };
-      });
+      check(session).catch((error) => session.report({ text: errorMessage(error) }));
     };
     const canAddFaults = STUDIO_FAULTS.some((kind) => !budgets[kind]);
-    const verdict = describeNothingFound(result, ' reachable from this step');
+    const verdict = describeNothingFound(result, ` reachable from ${origin}`);
     const known = branch.violations.find((violation) => violation.at > at);
     session.report(
       {
@@ -45,11 +45,11 @@ export async function check(session: Session): Promise<void> {
   const { choices, property, isPruned } = result;
   session.goTo(at, branch);
   session.takeAll(choices);
-  session.hasActed.value = false;
   // A run that already ends in its violation may come from the simulator, and need not be a shortest one.
-  const found = isPruned ? '. This is a counterexample' : '. This is a shortest counterexample';
-  const what = choices.length === 0 ? ' at this step' : found;
-  session.report({ text: `'${property}' is violated${what}: step back to see why.` });
+  const found = choices.length === 0 ? '' : `. This is a ${isPruned ? '' : 'shortest '}counterexample from ${origin}`;
+  session.report({
+    text: `'${property}' is violated at step ${session.numberOf(run.at)}${found}: step back to see why.`,
+  });
 }
 
 async function checkLab(session: Session, run: LabRun): Promise<void> {
@@ -57,68 +57,54 @@ async function checkLab(session: Session, run: LabRun): Promise<void> {
   const known = run.failureFrom(from);
   if (known !== null)
     throw new Error(
-      `'${known.property}' is already violated here. Go back to before step ${session.numberOf(known.step)}, and check from there.`,
+      `'${known.property}' is already violated at step ${session.numberOf(known.step)}. Check from an earlier step.`,
     );
+  const origin = `step ${session.numberOf(from.at)}`;
   const stopped = new AbortController();
   const work = { stop: () => stopped.abort() };
-  showProgress(session, work, 'Model checking the solution from this step …');
+  showProgress(session, work, `Model checking the solution from ${origin} …`);
   const search = checkSolution(run, from, session.budgets.value);
   let next = await search.next();
   for (; !next.done && !stopped.signal.aborted; next = await search.next())
-    showProgress(session, work, `Model checking the solution from this step: ${count(next.value)} states …`);
+    showProgress(session, work, `Model checking the solution from ${origin}: ${count(next.value)} states …`);
   if (!next.done || stopped.signal.aborted) return;
   const outcome = next.value;
   if (outcome.type === 'nothing') return session.report({ text: outcome.description }, from.branch, from.at);
   session.notice.value = null;
-  const isShown = await session.execute(() => {
-    run.goTo(from.at, from.branch);
-    return run.followSteps(outcome.steps);
-  });
-  if (!isShown) return;
-  session.hasActed.value = false;
+  session.goTo(from.at, from.branch);
+  session.rememberForUndo();
+  if (!(await session.execute(() => run.followSteps(outcome.steps)))) return;
   const property = run.failureOf(run.branch)?.property ?? 'a requirement';
   session.report({
-    text: `'${property}' is violated. The model checker found this run from step ${session.numberOf(from.at)}: step back to see why.`,
+    text: `'${property}' is violated at step ${session.numberOf(run.at)}. The model checker found this run from ${origin}: step back to see why.`,
   });
 }
 
-/** Finds the step at which a violation became likely, and plots the probabilities as they arrive. */
+/**
+ * Finds the step at which a violation became likely, and plots the probabilities as they arrive. It looks at the steps
+ * before the branch's violation, or else at those up to the current one.
+ */
 export async function findCause(session: Session): Promise<void> {
   const { branch, at: asked } = session.run;
+  const { trace, violations } = branch;
+  const [violation] = violations;
+  const end = violation === undefined ? asked : (positionAfterStep(trace, stepNumberAt(trace, violation.at) - 1) ?? 0);
   session.odds.value = null;
-  const work = findOdds(session.run, ({ at, failures, runs }) => {
+  const work = findOdds({ branch, at: end }, ({ at, failures, runs }) => {
     const points = [...(session.odds.value?.points ?? []), { at, share: failures / runs }].sort((a, b) => a.at - b.at);
     session.odds.value = { about: scopeOf(branch), points };
   });
   showProgress(session, work, 'Sampling random runs from earlier steps …');
   const odds = await work.result;
-  const known = new Map(odds.map((each) => [each.at, each]));
-  const jump = findLargestJump(known);
-  if (jump === null) {
-    const text = `No step so far makes a violation more likely: ${shareOf(known.get(0))} of random runs from the start fail.`;
-    session.report({ text }, branch, asked);
-    return;
-  }
-  const { from, to } = jump;
-  const step = session.numberOf(to, branch);
-  session.report(
-    {
-      text: `Step ${step} is the likely cause: ${shareOf(known.get(from))} of random runs fail before it, and ${shareOf(known.get(to))} after it.`,
-      link: { label: `Go to step ${step}`, follow: () => session.goTo(to) },
-    },
-    branch,
-    asked,
-  );
+  const cause = findLargestJump(odds)?.to;
+  const link = cause && { label: `Go to step ${count(cause.step)}`, follow: () => session.goTo(cause.at) };
+  session.report({ text: describeOdds(odds, violation !== undefined), ...(link && { link }) }, branch, asked);
 }
 
 function showProgress(session: Session, { stop }: Pick<WorkerTask<unknown>, 'stop'>, text: string): void {
   session.notice.value = { text, stop };
 }
 
-function count(states: number): string {
-  return states.toLocaleString('en');
-}
-
-function shareOf(odds: OddsAt | undefined): string {
-  return odds === undefined ? '' : `${Math.round((100 * odds.failures) / odds.runs)} %`;
+function count(number: number): string {
+  return number.toLocaleString('en');
 }

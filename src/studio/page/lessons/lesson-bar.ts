@@ -1,28 +1,37 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import { useEffect } from 'preact/hooks';
-import { successAt } from '../../lessons/lesson.ts';
+import { useEffect, useMemo } from 'preact/hooks';
+import { reproductionIn } from '../../lessons/reproduction.ts';
 import type { Session } from '../debugger/session.ts';
-import { lessonLink, lessonOfRun } from './lesson-links.ts';
-import { markDone } from './progress.ts';
+import { type LessonPlace, lessonLink, lessonOfRun } from './lesson-links.ts';
+import { isDone, markDone } from './progress.ts';
 
-/** In the debugger, leads back to the lesson from which the run was opened, and says when its bug is reproduced. */
+/** In the debugger, leads to the run's lesson, and says when its bug is reproduced. */
 export function LessonBar({ session }: { readonly session: Session }): VNode | null {
-  const { at, branch, moment, choices } = session;
-  const place = lessonOfRun(branch.value.trace);
-  const isBug = place?.part === 'bug';
-  const success = isBug
-    ? successAt({ at: at.value, branch: branch.value, moment: moment.value, choices: choices.value })
-    : null;
-  useEffect(() => {
-    if (place !== null && success !== null) markDone(place.name, 'broken');
-  }, [success, place?.name]);
+  const place = session.run.whyNotExecuted === null ? lessonOfRun(session.branch.value.trace) : null;
   if (place === null) return null;
-  const task = isBug
-    ? 'To reproduce the bug, choose events under Next events until a property is violated.'
-    : 'Step with ← and →, or choose another event under Next events to see what else could happen.';
   return html`<section class="lesson-bar" aria-label="Lesson">
-    <a href=${lessonLink(place.name, place.part, place.page)}>Back to the lesson</a>
-    <p role="status">${success === null ? task : html`<b>${success}</b>`}</p>
+    <a href=${lessonLink(place.name, place.part, place.page ?? 1)}>${place.page === null ? 'Go to the lesson' : 'Back to the lesson'}</a>
+    <p role="status">${
+      place.part === 'bug'
+        ? html`<${Reproduction} session=${session} name=${place.name} />`
+        : 'Step with ← and →, or choose another event under Next events to see what else could happen.'
+    }</p>
   </section>`;
+}
+
+function Reproduction({ session, name }: { readonly session: Session } & Pick<LessonPlace, 'name'>): VNode | string {
+  const [at, { trace }, hasActed] = [session.at.value, session.branch.value, session.hasActed.value];
+  const reproduction = useMemo(() => reproductionIn(session.run), [trace, at]);
+  // A link that opens at the violation earns nothing until the student has done something.
+  const isEarned = reproduction === 'bug' && (hasActed || isDone(name, 'broken'));
+  useEffect(() => {
+    if (isEarned) markDone(name, 'broken');
+  }, [isEarned, name]);
+  if (isEarned) return html`<b>You reproduced the bug.</b>`;
+  if (reproduction === 'bug')
+    return 'This run shows the bug. To reproduce it, step back and choose the events yourself.';
+  return reproduction === 'otherViolation'
+    ? "This violation is not the lesson's bug: it needs a fault that the correct protocol does not tolerate either."
+    : 'To reproduce the bug, choose events under Next events until a property is violated.';
 }

@@ -12,17 +12,26 @@ export const STAGE_LABELS: Readonly<Record<Stage, string>> = {
 
 const KEY = 'coterie-course';
 
-/** The completed stages of each lesson. Saved in local storage and never sent to a server. */
-export const progress: Signal<Readonly<Record<string, readonly Stage[]>>> = signal(
-  JSON.parse(localStorage.getItem(KEY) ?? '{}'),
-);
+type Progress = Readonly<Record<string, readonly Stage[]>>;
+
+const stored = (): Progress => JSON.parse(localStorage.getItem(KEY) ?? '{}');
+
+/** The completed stages of each lesson. Saved in local storage, which all tabs share, and never sent to a server. */
+const progress: Signal<Progress> = signal(stored());
+
+// A page that returns from the browser's back/forward cache has missed the events of other tabs.
+for (const type of ['storage', 'pageshow']) {
+  addEventListener(type, () => {
+    progress.value = stored();
+  });
+}
 
 export function isDone(name: string, stage: Stage): boolean {
   return progress.value[name]?.includes(stage) === true;
 }
 
 export function markDone(name: string, stage: Stage): void {
-  if (isDone(name, stage)) return;
-  progress.value = { ...progress.value, [name]: [...(progress.value[name] ?? []), stage] };
+  const latest = stored();
+  progress.value = { ...latest, [name]: [...new Set(latest[name]).add(stage)] };
   localStorage.setItem(KEY, JSON.stringify(progress.value));
 }

@@ -10,11 +10,12 @@ export function Branches({ session }: { readonly session: Session }): VNode {
   return html`<section class="branches" aria-label="Branches"><ul>
     ${session.branches.value.map((branch) => {
       const isHere = branch === here;
+      const [violation] = branch.violations;
       return html`<li key=${branch.name} style=${{ '--depth': depthOf(branch) }}>
         <button type="button" aria-current=${isHere ? 'true' : null} onClick=${() => session.goTo(endOf(branch), branch)}>
           ${branch.parent !== null && icon('branch')}<b>${branch.name}</b>
           <span class="quiet">${branch.parent === null ? '' : `from step ${session.numberOf(branch.from, branch)}, `}${session.numberOf('last', branch)} steps</span>
-          ${branch.violations.length > 0 && html`<span class="broken">✕ ${branch.violations[0]?.property}</span>`}
+          ${violation !== undefined && html`<span class="broken">✕ ${violation.property} at step ${session.numberOf(violation.at, branch)}</span>`}
         </button>
         ${!isHere && html`<button type="button" aria-pressed=${session.other.value === branch} onClick=${() => session.compareWith(branch)}>Compare</button>`}
       </li>`;

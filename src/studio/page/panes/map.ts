@@ -17,7 +17,12 @@ export function NodeMap({ session }: { readonly session: Session }): VNode {
     if (choice !== undefined) session.take(choice);
     else if (typeof node === 'string') session.node.value = node;
   };
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key !== 'Enter' && event.key !== ' ') return;
+    event.preventDefault();
+    press(event.target);
+  };
   return html`<div class="map" dangerouslySetInnerHTML=${{ __html: drawn }}
     onClick=${({ target }: MouseEvent) => press(target)}
-    onKeyDown=${({ key, target }: KeyboardEvent) => key === 'Enter' && press(target)}></div>`;
+    onKeyDown=${onKeyDown}></div>`;
 }

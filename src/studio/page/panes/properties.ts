@@ -30,17 +30,18 @@ export function Properties({ session }: { readonly session: Session }): VNode {
   </section>`;
 }
 
-function classOf({ kind, holds }: PropertyMoment): string {
-  if (holds) return 'holds';
-  return kind === 'always' ? 'broken' : 'open';
+function classOf({ holds, reason }: PropertyMoment): string {
+  if (reason !== null) return 'broken';
+  return holds ? 'holds' : 'open';
 }
 
-function markOf({ kind, holds }: PropertyMoment): string {
-  if (holds) return '✓';
-  return kind === 'always' ? '✕' : '○';
+function markOf({ holds, reason }: PropertyMoment): string {
+  if (reason !== null) return '✕';
+  return holds ? '✓' : '○';
 }
 
-function statusOf({ kind, holds }: PropertyMoment): string {
-  if (kind === 'always') return holds ? 'holds' : 'violated';
+function statusOf({ kind, holds, reason }: PropertyMoment): string {
+  if (reason !== null) return 'violated';
+  if (kind === 'always') return 'holds';
   return holds ? 'reached' : 'not reached yet';
 }

@@ -65,9 +65,9 @@ export function Comparison({ session }: { readonly session: Session }): VNode | 
   if (other === null) return null;
   const style = { '--lanes': session.timeline.value.nodes.length };
   return html`<section class="comparison" aria-label=${`Compared with ${other.name}`}>
-    <p><span>Comparing with <b>${other.name}</b> (below). They are identical up to step <b>${session.numberOf(common)}</b>.</span>
-      <button type="button" onClick=${() => session.goTo(common + 1)}>First difference in this branch</button>
-      <button type="button" onClick=${() => session.goTo(common + 1, other)}>In the other branch</button>
+    <p><span>Below: <b>${other.name}</b>, identical up to step <b>${session.numberOf(common)}</b>. First difference:</span>
+      <button type="button" aria-label="First difference in this branch" onClick=${() => session.goTo(common + 1)}>in this branch</button>
+      <button type="button" aria-label="First difference in the other branch" onClick=${() => session.goTo(common + 1, other)}>in the other</button>
       <button type="button" onClick=${() => session.compareWith(null)}>Close</button></p>
     <div class="space" style=${style}><canvas ref=${canvas} aria-hidden="true"></canvas></div>
   </section>`;

@@ -5,6 +5,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import { equal } from '../../../kernel/data/equal.ts';
 import { print } from '../../../kernel/data/print.ts';
 import { APP } from '../../../lab/course/lab.ts';
+import { CLIENTS } from '../../../lab/scenarios/protocol.ts';
 import { LabRun } from '../../lab/lab-run.ts';
 import type { NodeMoment, ProcessMoment } from '../../runs/run.ts';
 import { ABSENT, type Pair, pairsOf, partsOf } from '../../views/state-parts.ts';
@@ -36,7 +37,7 @@ export function State({ session }: { readonly session: Session }): VNode {
         session.areAllNodesShown.value = true;
       }}>All nodes</button>
     </div>
-    ${areAll ? html`<${Table} session=${session} nodes=${nodes} />` : selected && html`<${Node} session=${session} moment=${selected} />`}
+    ${areAll ? html`<${Tables} session=${session} nodes=${nodes} />` : selected && html`<${Node} session=${session} moment=${selected} />`}
   </section>`;
 }
 
@@ -153,13 +154,14 @@ interface TableProps {
   readonly nodes: readonly NodeMoment[];
 }
 
-/** A table with one row per field and one column per node. */
-function Table({ session, nodes }: TableProps): VNode {
-  const processes = new Set(nodes.flatMap((each) => each.processes.map(({ name }) => name)));
-  return html`<div class="table"><table>
-    <thead><tr><th></th>${nodes.map(({ node }) => html`<th scope="col">${node}</th>`)}</tr></thead>
-    ${Array.from(processes, (name) => html`<${TableOfProcess} session=${session} name=${name} nodes=${nodes} />`)}
-  </table></div>`;
+/** A table for each name of a process, with one row per field and one column per node that runs such a process. */
+function Tables({ session, nodes }: TableProps): VNode {
+  const serversFirst = nodes.toSorted((a, b) => Number(a.node === CLIENTS) - Number(b.node === CLIENTS));
+  const names = new Set(serversFirst.flatMap((each) => each.processes.map(({ name }) => name)));
+  return html`<div class="table">${Array.from(names, (name) => {
+    const running = serversFirst.filter(({ processes }) => processes.some((each) => each.name === name));
+    return html`<${TableOfProcess} key=${name} session=${session} name=${name} nodes=${running} />`;
+  })}</div>`;
 }
 
 function TableOfProcess({ session, name, nodes }: TableProps & { readonly name: string }): VNode {
@@ -169,16 +171,16 @@ function TableOfProcess({ session, name, nodes }: TableProps & { readonly name: 
     return new Map(pairs.map((pair) => [pair.part, pair]));
   });
   const fields = new Set(columns.flatMap((pairs) => [...pairs.keys()]));
-  return html`<tbody>
-    ${name !== '' && html`<tr><th class="process" colspan=${nodes.length + 1}>${name}</th></tr>`}
-    ${Array.from(fields, (field) => {
+  return html`<table>
+    <thead><tr><th>${name}</th>${nodes.map(({ node }) => html`<th scope="col">${node}</th>`)}</tr></thead>
+    <tbody>${Array.from(fields, (field) => {
       const cells = nodes.map(({ node }, index) => {
         const onClick = (): void => session.toLastChange({ node, process: name, path: [field] });
         return html`<${Cell} pair=${columns[index]?.get(field)} onClick=${onClick} />`;
       });
       return html`<tr><th scope="row">${field}</th>${cells}</tr>`;
-    })}
-  </tbody>`;
+    })}</tbody>
+  </table>`;
 }
 
 function Cell({ pair, onClick }: { readonly pair: Pair | undefined; readonly onClick: () => void }): VNode {

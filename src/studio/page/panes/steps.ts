@@ -100,7 +100,7 @@ export function Steps({ session }: { readonly session: Session }): VNode {
     <div class="filter">
       ${icon('search')}
       <input id="filter" type="search" placeholder="Filter: text, node, timer, lost …" aria-label="Filter the steps"
-        value=${session.filter.value} onInput=${(event: InputEvent) => {
+        onKeyDown=${leaveOnEscape} value=${session.filter.value} onInput=${(event: InputEvent) => {
           session.filter.value = (event.target as HTMLInputElement).value; // the cast is safe: this handler is on an input element
         }} />
       <output>${session.filter.value === '' ? '' : rows.value.length.toLocaleString('en')}</output>
@@ -114,6 +114,13 @@ export function Steps({ session }: { readonly session: Session }): VNode {
       </ol>
     </div>
   </section>`;
+}
+
+/** Gives the keys back to the run, and keeps the filter. */
+function leaveOnEscape(event: KeyboardEvent & { readonly currentTarget: HTMLElement }): void {
+  if (event.key !== 'Escape') return;
+  event.preventDefault();
+  event.currentTarget.blur();
 }
 
 /** Moves the focus between rows with the up and down arrow keys. */
