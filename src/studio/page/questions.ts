@@ -181,11 +181,13 @@ const VERDICTS = {
 
 function Verdict({ question: { asks }, result, chosen }: ResultProps & { readonly chosen: readonly string[] }): VNode {
   const { verdict, missing, impossible } = mark(chosen, result);
+  const listed = (outcomes: readonly string[]): string =>
+    outcomes.map((each) => (each.includes(',') ? `(${each})` : each)).join(', ');
   const line = (label: string, outcomes: readonly string[]): VNode | false =>
-    outcomes.length > 0 && html`<p>${label}: ${outcomes.join('; ')}</p>`;
+    outcomes.length > 0 && html`<p>${label}: ${listed(outcomes)}</p>`;
   return html`<div class=${`verdict ${verdict}`} role="status">
-    <p><b>${VERDICTS[verdict]}</b> Your answer: ${chosen.join('; ') || 'none'}</p>
-    ${asks !== 'generals' && [line('Also possible', missing), line('Not possible', impossible)]}
+    <p><b>${VERDICTS[verdict]}</b> Your answer: ${listed(chosen) || 'none'}</p>
+    ${asks !== 'generals' && [line('Missing', missing), line('Not possible', impossible)]}
   </div>`;
 }
 

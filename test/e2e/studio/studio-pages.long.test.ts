@@ -177,13 +177,13 @@ test('the questions page marks an answer, and shows no result before it', { skip
   await press(page, /two of three messages/);
   await answer('Wrong. Your answer: no', 'no');
   await press(page, /^At most once, and both PUTs succeed/);
-  await answer('Wrong. Your answer: 100 | Also possible: 1 | Not possible: 100', '100');
+  await answer('Wrong. Your answer: 100 | Missing: 1 | Not possible: 100', '100');
   await page.getByLabel('Caller deadline').selectOption('may time out');
   await answer('Right. Your answer: 1', '1');
 
   await page.getByLabel('Call semantics').selectOption('maybe');
   await page.getByLabel('Call semantics').selectOption('at least once');
-  await answer('Right. Your answer: 100; 1', '1', '100');
+  await answer('Right. Your answer: 100, 1', '1', '100');
   await page.getByRole('button', { name: '100 new' }).waitFor();
   await press(page, 'Reset');
   assert.equal(await result.count(), 0);

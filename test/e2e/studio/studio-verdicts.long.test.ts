@@ -88,7 +88,9 @@ test('a lesson gives credit for its bug, and not for another violation or for op
   await page.getByText("This violation is not the lesson's bug").waitFor();
 
   await page.goto(`${address}#run=mailbox/mistake`);
-  await page.getByText('This run shows the bug').waitFor();
+  await page.getByText(/This run shows the bug|You reproduced/).waitFor();
+  await page.waitForURL(/edits=/);
+  assert.match(await page.locator('.lesson-bar p').textContent(), /^This run shows the bug/);
   const stages = { 'two-generals': ['predicted', 'broken'], 'dining-philosophers': ['predicted'] };
   assert.deepEqual(await storedProgress(page), stages);
   await goToStep(page, 0);

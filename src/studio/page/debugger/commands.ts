@@ -112,7 +112,7 @@ export function commandsOf(session: Session, page: PageActions): Commands {
       run: () => session.toNotable(-1),
     },
     next: { key: 'n', description: 'Next fault or violation', sign: 'next', run: () => session.toNotable(1) },
-    first: { key: 'Home', description: 'Go to the start', sign: 'first', run: () => session.goTo(0) },
+    first: { key: 'Home', description: 'Go to the start', sign: 'first', run: () => session.toStart() },
     last: { key: 'End', description: 'Go to the end', sign: 'last', run: () => session.goTo(Number.POSITIVE_INFINITY) },
     play: { key: ' ', description: 'Play or pause', sign: 'play', run: () => session.play() },
     choose: {

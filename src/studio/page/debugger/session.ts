@@ -97,7 +97,7 @@ export class Session {
   readonly diagram: Signal<Diagram | null> = signal(null);
   /** The branch being compared with the current branch, or null. */
   readonly other: Signal<Branch | null> = signal(null);
-  /** Whether the user has navigated or chosen an event yet. */
+  /** Whether the user has navigated, chosen an event or started a search yet. */
   readonly hasActed: Signal<boolean> = signal(false);
   /** The fields of a studio link that restore the branches and the current view. */
   readonly place: ReadonlySignal<LinkedPlace>;
@@ -205,6 +205,11 @@ export class Session {
     if (node !== null) this.node.value = node;
   }
 
+  /** Goes to step 0. In a run of the model checker, the nodes have started by then. */
+  toStart(): void {
+    this.goTo(positionAfterStep(this.run.branch.trace, 0) ?? 0);
+  }
+
   /** Goes to the end of the next or previous step. */
   step(by: -1 | 1): void {
     const {
@@ -252,11 +257,16 @@ export class Session {
     return hasSucceeded;
   }
 
-  /** Executes a sequence of events, each given by its `Choice.name`, such as `deliver:a.17`. */
-  takeAll(names: readonly string[]): void {
-    if (names.length > 0) this.rememberForUndo();
-    this.#change(() => {
-      for (const name of names) this.run.take({ name });
+  /** Executes the events that a search has found, each given by its `Choice.name`, such as `deliver:a.17`. */
+  showCounterexample(from: Position, names: readonly string[]): void {
+    const hadActed = this.hasActed.value;
+    if (names.length > 0) this.#beforeChoices.push(from);
+    batch(() => {
+      this.#change(() => {
+        this.run.goTo(from.at, from.branch);
+        for (const name of names) this.run.take({ name });
+      });
+      this.hasActed.value = hadActed; // the first search of a buggy protocol starts by itself
     });
   }
 

@@ -43,8 +43,7 @@ export async function check(session: Session): Promise<void> {
     return;
   }
   const { choices, property, isPruned } = result;
-  session.goTo(at, branch);
-  session.takeAll(choices);
+  session.showCounterexample({ branch, at }, choices);
   // A run that already ends in its violation may come from the simulator, and need not be a shortest one.
   const found = choices.length === 0 ? '' : `. This is a ${isPruned ? '' : 'shortest '}counterexample from ${origin}`;
   session.report({

@@ -66,8 +66,8 @@ export function Comparison({ session }: { readonly session: Session }): VNode | 
   const style = { '--lanes': session.timeline.value.nodes.length };
   return html`<section class="comparison" aria-label=${`Compared with ${other.name}`}>
     <p><span>Below: <b>${other.name}</b>, identical up to step <b>${session.numberOf(common)}</b>. First difference:</span>
-      <button type="button" aria-label="First difference in this branch" onClick=${() => session.goTo(common + 1)}>in this branch</button>
-      <button type="button" aria-label="First difference in the other branch" onClick=${() => session.goTo(common + 1, other)}>in the other</button>
+      <button type="button" aria-label="First difference above" onClick=${() => session.goTo(common + 1)}>above</button>
+      <button type="button" aria-label="First difference below" onClick=${() => session.goTo(common + 1, other)}>below</button>
       <button type="button" onClick=${() => session.compareWith(null)}>Close</button></p>
     <div class="space" style=${style}><canvas ref=${canvas} aria-hidden="true"></canvas></div>
   </section>`;
