@@ -44,6 +44,12 @@ test('a reload and a shared link keep every branch, and the comparison', { skip 
   await page.goto('about:blank');
   await page.goto(link);
   assert.deepEqual(await view(), before);
+
+  // An address from before the branches, as after the Back button, loses none of them.
+  await page.goto(new URL('#run=paxos/mistake&step=0', link).href);
+  await page.waitForURL(/branches=/);
+  await page.reload();
+  await page.locator('.branches li').nth(2).waitFor();
 });
 
 test('a reload during the first search searches again', { skip }, async (t) => {
@@ -67,6 +73,7 @@ test('an address that cannot be opened says why, and the next address opens', { 
   const address = page.url();
   await page.goto(address.replace(/step=\d+/, 'step=99'));
   await page.getByRole('alert').getByText('step must be between 0 and 16').waitFor();
+  assert.match(page.url(), /step=99/);
   await page.goto(address.replace(/step=\d+/, 'step=5'));
   await waitForCount(page, '5 of 16');
   await page.goto(new URL('#trace=AAAA', address).href);

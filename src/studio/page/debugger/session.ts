@@ -159,13 +159,15 @@ export class Session {
     });
     this.annotations = computed(() => {
       const { value: odds } = this.odds;
+      const hasOdds = odds !== null && this.isShowing(odds.about);
       return {
         violations: this.violations.value,
         watched: watched.value,
         roles: this.roles.value,
         timestamps: timestamps.value,
-        ...(odds !== null && this.isShowing(odds.about) && { odds: odds.points }),
-        ...(this.common.value !== null && { common: this.common.value }),
+        ...(hasOdds && { odds: odds.points }),
+        // Two diagrams need the room, but the odds are plotted in the strip.
+        ...(this.common.value !== null && { common: this.common.value, hidesStrip: !hasOdds }),
       };
     });
     this.node = signal(this.#nodeAt(run.at) ?? run.timeline.nodes[0] ?? '');
@@ -190,7 +192,7 @@ export class Session {
 
   /** Navigates to the branch, step and selection that a link names within this run. */
   async open(place: LinkedPlace): Promise<void> {
-    await this.#executing;
+    while (this.#executing !== null) await this.#executing;
     const going = goToPlace(this.run, place);
     await this.execute(() => going);
     await going; // as on a first visit, an address that cannot be followed is an error of the whole page

@@ -58,7 +58,7 @@ export function Comparison({ session }: { readonly session: Session }): VNode | 
       onMessage: () => {},
       titleOf: (hit) => (hit.type === 'step' ? session.numberOf(hit.at, other) : ''),
     });
-    const annotations: Annotations = { violations: other.violations, common };
+    const annotations: Annotations = { violations: other.violations, common, hidesStrip: true };
     drawn.show(timeline, common, annotations, session.order.value);
     return () => drawn.close();
   }, [other, common, session.order.value]);
