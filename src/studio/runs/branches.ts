@@ -149,11 +149,11 @@ export class Branches implements Run {
     if (seen.state === null) return;
     const { subject, seed = 0 } = this.branch.trace.header;
     const edit = { at: seen.at, name: `on:${steps}` };
-    const known = this.branches.find(
-      (branch) => branch.edits.some((each) => equal(each, edit)) && this.compare(branch).common >= seen.at,
-    );
-    if (known !== undefined) {
-      this.goTo(known.edits.find(({ at }) => at > edit.at)?.at ?? known.length, known);
+    // The schedule is deterministic, so a branch may have its steps already.
+    for (const known of this.branches) {
+      const index = known.edits.findIndex((each) => equal(each, edit));
+      if (index === -1 || this.compare(known).common < seen.at) continue;
+      this.goTo(known.edits[index + 1]?.at ?? known.length, known);
       return;
     }
     this.#openAt(seen, 'random');

@@ -183,7 +183,7 @@ function offered(commands: Commands): readonly Command[] {
 }
 
 /** Whether the key has its usual meaning where the focus is: it types, presses a control or scrolls. */
-function isBrowsersKey({ key, target }: KeyboardEvent): boolean {
+function isLeftToBrowser({ key, target }: KeyboardEvent): boolean {
   if (!(target instanceof Element)) return false;
   if (target.matches('input, textarea, select, dialog *, [popover] *')) return true;
   if (key === ' ' && target.matches('button, summary, [role="button"]')) return true;
@@ -205,7 +205,7 @@ function isInScrollingArea(element: Element): boolean {
 
 /** Runs the command bound to a key, unless a modifier is held or the browser needs the key. */
 export function onKey(event: KeyboardEvent, commands: Commands): void {
-  if (event.ctrlKey || event.metaKey || event.altKey || isBrowsersKey(event)) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || isLeftToBrowser(event)) return;
   const key = event.shiftKey && event.key.startsWith('Arrow') ? `Shift+${event.key}` : event.key;
   const command = offered(commands).find((each) => each.key === key);
   if (command === undefined) return;
