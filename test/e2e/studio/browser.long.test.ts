@@ -16,12 +16,15 @@ import { tracedSeed } from './traced-seed.ts';
 const ROOT = new URL('../../../', import.meta.url);
 const SCENARIO = 'scenarios/everything.jsonc';
 const SEEDS = sample([3, 12], (seed) => seed === 3);
-/** Scenarios need this package, and no other. */
-const PARSER = '/node_modules/@humanwhocodes/momoa/dist/momoa.js';
+/** Scenarios need these packages, and no others. */
+const PACKAGES = {
+  '@humanwhocodes/momoa': '/node_modules/@humanwhocodes/momoa/dist/momoa.js',
+  leven: '/node_modules/leven/index.js',
+};
 
 /** Runs the seeds in the browser, and Node's traces of them too, and sends both back. */
 const PAGE = `<!doctype html><meta charset="utf-8">
-<script type="importmap">{ "imports": { "@humanwhocodes/momoa": "${PARSER}" } }</script>
+<script type="importmap">${JSON.stringify({ imports: PACKAGES })}</script>
 <script type="module">
 const send = (path, body) => fetch(path, { method: 'POST', body });
 try {
@@ -103,7 +106,10 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
 
 /** Serves the sources as they are, but for their types: nothing of Node is behind them. */
 function serveSource(path: string, response: ServerResponse): void {
-  if (path !== PARSER && (!/^\/(?:src|scenarios|test)\/[\w/.-]+\.(?:ts|jsonc)$/.test(path) || path.includes('..'))) {
+  if (
+    !Object.values(PACKAGES).includes(path) &&
+    (!/^\/(?:src|scenarios|test)\/[\w/.-]+\.(?:ts|jsonc)$/.test(path) || path.includes('..'))
+  ) {
     response.writeHead(404).end();
     return;
   }
