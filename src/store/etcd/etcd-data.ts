@@ -3,6 +3,7 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
 import { ownerOf } from '../../runtimes/host/directory/directory.ts';
+import { ETCD_MARKER } from '../../runtimes/host/directory/etcd-marker.ts';
 import { checkNewStorePath } from '../../runtimes/host/directory/new-store-path.ts';
 import { isMissing } from '../../runtimes/host/disk.ts';
 import { flagWords } from '../../runtimes/host/shell/words.ts';
@@ -77,7 +78,7 @@ export async function blockEtcd(directory: string): Promise<void> {
     "This directory holds Coterie's data, which etcd cannot read. This file keeps etcd from starting here with an empty store.\n" +
     "To go back to etcd, run 'etcdctl snapshot save' against Coterie, and restore that file into a new directory.\n";
   // The file usually exists already, and a full disk must not stop the member.
-  await writeFile(join(directory, 'member'), text, { flag: 'wx', mode: 0o600 }).catch(() => undefined);
+  await writeFile(join(directory, ETCD_MARKER), text, { flag: 'wx', mode: 0o600 }).catch(() => undefined);
 }
 
 /** Also recognizes etcd's `member` directory itself, which is easily mistaken for the data directory. */

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { fromPem } from '../../../src/runtimes/host/tls/der.ts';
+import { CLOCK_ID, deadlineIdAfter, ttlId } from '../../../src/store/api/deadline.ts';
 import { fixture } from '../../etcd-snapshots/snapshots.ts';
 import { unpack } from '../../releases/archives.ts';
 import { MAIN } from '../../support/paths.ts';
@@ -203,6 +204,26 @@ describe('coterie etcd', () => {
     const words = wordsOf({ ...flags, 'initial-cluster': clusterOf(flags) });
     assert.match(spawnSync(tool('etcd'), words, { encoding: 'utf8', timeout: 60_000 }).stderr, /not a directory/);
     await start(t, flags);
+  });
+
+  it('grants the lease ids of deadlines, even after other commands have opened its directory', async (t) => {
+    const flags = await flagsOf('a');
+    const [url, directory] = [flags['listen-client-urls'], flags['data-dir']];
+    const commands = [
+      ['backup', `${directory}.backup`, '--from', directory],
+      ['put', 'key', 'value', '--ttl', '1h', '--data', directory],
+    ];
+    await (await start(t, flags)).stop();
+    for (const words of commands) {
+      const { code, stderr } = await runRecorded(words);
+      assert.equal(code, 0, stderr);
+      const member = await start(t, flags);
+      for (const id of [CLOCK_ID, ttlId(5), deadlineIdAfter(0)].map(String)) {
+        assert.equal((await call(url, 'lease/grant', { ID: id, TTL: 100 })).ID, id, words[0]);
+        await call(url, 'lease/revoke', { ID: id });
+      }
+      await member.stop();
+    }
   });
 
   it('asks for an empty directory if a joining member first tried to found a cluster', async (t) => {
