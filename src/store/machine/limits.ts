@@ -66,6 +66,11 @@ export interface StoreLimits {
    * clock.
    */
   readonly leaseClockIntervalMs: number;
+  /**
+   * The same interval while any key has a deadline. A crash delays each deadline by up to this time beyond the outage.
+   * Together with the rounding of deadlines and two heartbeat intervals, that must stay below a second.
+   */
+  readonly deadlineClockIntervalMs: number;
 
   /**
    * Maximum number of events and of bytes in a watch's buffer, and in one watch response. A watch that overflows its
@@ -95,6 +100,7 @@ export const DEFAULT_STORE_LIMITS: StoreLimits = {
   leaseFirstCheckpointMs: 500,
   leaseRenewedCheckpointMs: 5_000,
   leaseClockIntervalMs: 1_000,
+  deadlineClockIntervalMs: 500,
   watchEventsMax: 1_000,
   watchBytesMax: 1024 * 1024,
 };

@@ -86,3 +86,18 @@ test('leadership transfers in an idle store delay a deadline by less than a seco
   const lateMs = store.untilExpired() - writtenMs - TTL_MS;
   assert.ok(lateMs >= 0 && lateMs < 1_000, `${lateMs}`);
 });
+
+test('a crash of an idle leader delays a deadline by less than a second beyond the outage', () => {
+  for (let idleMs = 2_000; idleMs < 3_100; idleMs += 100) {
+    const store = new Store();
+    store.wait(idleMs % 250);
+    const writtenMs = store.writeExpiring();
+    store.wait(idleMs);
+    const [leader, crashedMs] = [store.leaderOf(CORE), store.simulation.nowMs];
+    store.simulation.crash(leader);
+    store.leaderOf(CORE, leader);
+    const outageMs = store.simulation.nowMs - crashedMs;
+    const lateMs = store.untilExpired() - writtenMs - TTL_MS - outageMs;
+    assert.ok(lateMs < 1_000, `${lateMs} ms late after ${idleMs} ms without a write`);
+  }
+});

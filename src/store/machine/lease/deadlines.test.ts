@@ -235,7 +235,7 @@ test('deadlines survive a reload', () => {
 test('an idle store logs its clock only while a key has a deadline', () => {
   const store = new Leader();
   store.run(expiring('a', 86_400_000));
-  assert.equal(store.machine.nextDueMs(12), 1_000);
+  assert.equal(store.machine.nextDueMs(12), 500);
   store.run(remove(bytes('a')));
   store.advanceTo(1_000);
   assert.equal(store.machine.nextDueMs(12), Number.POSITIVE_INFINITY);

@@ -2,11 +2,15 @@ import { address, type NodeId } from '../../../kernel/address.ts';
 import { type AnyProcess, type Boot, type NodeDefinition, processesOf } from '../../../kernel/process.ts';
 import { membershipOf } from '../../../replication/membership/membership.ts';
 import { BASE_FORMAT, FORMAT_0_11 } from '../../../runtimes/host/directory/format.ts';
+import { DEFAULT_STORE_LIMITS } from '../../machine/limits.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { type ShardableNodeOptions, shardableNode } from '../../sharding/node.ts';
 import { MEMBERSHIP_CLIENT, MembershipClient } from '../membership/membership-client.ts';
 import { planMemory } from '../memory/plan.ts';
 import type { MemberOptions } from './options.ts';
+
+/** A crash costs an embedded store no time (`closed-time.ts`), so it logs its clock no more often than for leases. */
+const EMBEDDED_LIMITS = { deadlineClockIntervalMs: DEFAULT_STORE_LIMITS.leaseClockIntervalMs };
 
 /** @throws RangeError  if `cluster` does not include this member */
 export function initialVoters({ name, cluster }: MemberOptions): NodeId[] {
@@ -36,7 +40,8 @@ export function defineMemberNode(
   const mayLockOut = voters.length > 1 || options.hasOlderFounder;
   const formats = mayLockOut ? { format: BASE_FORMAT } : { format: FORMAT_0_11, foundingFormat: FORMAT_0_11 };
   const initial = clusterExists ? null : { ...membershipOf(voters, null, addresses), ...formats };
-  const { core: limits, group: groupLimits } = planMemory(options.memoryBytes);
+  const { core, group: groupLimits } = planMemory(options.memoryBytes);
+  const limits = options.kind?.type === 'embedded' ? { ...core, ...EMBEDDED_LIMITS } : core;
   const store = shardableNode({
     initial,
     domain,

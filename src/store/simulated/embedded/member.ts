@@ -75,7 +75,8 @@ export class EmbeddedMember implements Backend {
     const keepsTime = options.cluster === null && options.directory !== null;
     const closedTime = keepsTime ? new ClosedTime(directory.clockRecords(incarnation), 'open') : undefined;
     const resumptionOf = (process: string) => closedTime?.resumptionOf(process);
-    directory.open(defineMemberNode(options, false, { resumptionOf }), {
+    const defined: MemberOptions = options.cluster === null ? { ...options, kind: { type: 'embedded' } } : options;
+    directory.open(defineMemberNode(defined, false, { resumptionOf }), {
       onOutput: (process, output) => this.#notify(() => this.member.onOutput(process, output)),
       onLogWritten: () => {
         if (this.#isRunning) this.member.onLogWritten();
