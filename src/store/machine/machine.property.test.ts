@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { clone } from '../../kernel/data/clone.ts';
 import { hashHex } from '../../kernel/data/hash.ts';
 import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
-import { afterPrefix, DamagedRowError } from '../../kernel/storage/storage.ts';
+import { afterPrefix } from '../../kernel/storage/storage.ts';
 import type { Outcome } from '../../replication/state-machine.ts';
 import { StoreRequest } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';
@@ -15,6 +15,7 @@ import { StoreMachine } from './machine.ts';
 import { INDEX } from './mvcc/index-nodes.ts';
 import type { StoreResult, Unfinished } from './outcome.ts';
 import { EVERYTHING, range, txn } from './requests.ts';
+import { RottingStorage } from './rotting-storage.fixture.ts';
 import { someRequest } from './some-request.fixture.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
@@ -39,39 +40,6 @@ const incident = fc.constantFrom<Incident>(
 const someHistory = fc.array(fc.record({ request: aRequest, incident }), { maxLength: 60, size: 'max' });
 
 const RUNS = 400;
-
-/** Some of its rows can't be read until they are written again. */
-class RottingStorage extends MemoryStorage {
-  private rotten = new Set<string>();
-
-  /** Damages all rows from a key on, and up to another. */
-  rot(from: string, to: string): void {
-    this.rotten = new Set(Array.from(super.entries(from, to), ([key]) => key));
-  }
-
-  override get(key: string): Uint8Array | undefined {
-    return this.sound(key, super.get(key));
-  }
-
-  override *entries(...of: Parameters<MemoryStorage['entries']>): Iterable<readonly [string, Uint8Array]> {
-    for (const [key, value] of super.entries(...of)) yield [key, this.sound(key, value)];
-  }
-
-  private sound<T>(key: string, value: T): T {
-    if (this.rotten.has(key)) throw new DamagedRowError(key, `${key} is damaged`);
-    return value;
-  }
-
-  override set(key: string, value: Uint8Array): void {
-    this.rotten.delete(key);
-    super.set(key, value);
-  }
-
-  override delete(key: string): void {
-    this.rotten.delete(key);
-    super.delete(key);
-  }
-}
 
 /** Deletes a key at a time, and compares as many. */
 class PartlyMachine extends StoreMachine {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytes, text } from '../../../../test/support/values.ts';
-import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
+import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { CLOCK_ID, deadlineIdAfter, deadlineOf, ttlId } from '../../api/deadline.ts';
 import {
@@ -12,8 +12,12 @@ import {
 } from '../../api/lease_pb.ts';
 import { RESERVED_LEASE } from '../../api/refusal.ts';
 import { StoreMachine } from '../machine.ts';
+import { INDEX } from '../mvcc/index-nodes.ts';
+import { ROWS } from '../mvcc/row.ts';
 import { EVERYTHING, put, range, remove, txn } from '../requests.ts';
+import { RottingStorage } from '../rotting-storage.fixture.ts';
 import { hasUsedDeadlines } from './deadlines.ts';
+import { internalCommand } from './leases.ts';
 
 /** A machine that leads, and whose clock the test sets. */
 class Leader {
@@ -21,7 +25,7 @@ class Leader {
 
   constructor({ format = 12, ...options } = {}) {
     this.format = format;
-    this.storage = new MemoryStorage();
+    this.storage = new RottingStorage();
     this.machine = new StoreMachine(this.storage, options);
     this.machine.lead(0);
     this.executeDue();
@@ -230,6 +234,34 @@ test('deadlines survive a reload', () => {
   assert.equal(store.machine.leases.deadlines.earliestMs, deadlineOf(store.leaseOf('a')));
   store.advanceTo(10_250);
   assert.deepEqual(store.keys, []);
+});
+
+test('neither a reload nor an index repair in any step changes what an expiry deletes', () => {
+  const limits = { keysPerStep: 4, indexNodeEntriesMax: 8 };
+  const expire = internalCommand({ expireKeys: true });
+  const expireAll = (faultyStep) => {
+    const store = new Leader({ limits });
+    for (let write = 0; write < 12; write += 1) {
+      const puts = Array.from({ length: 3 }, (_, index) => expiring(`${index}/${write}`, 500 * (1 + (write % 4))));
+      store.run(txn([], puts));
+    }
+    store.run(remove(bytes('0/0')));
+    let steps = 0;
+    for (let batch = 0; batch < 6; batch += 1) {
+      do {
+        const { machine, storage } = store;
+        if (steps++ !== faultyStep) continue;
+        while (!machine.save());
+        if (machine.isMidCommand) machine.trim();
+        else while (!machine.reload());
+        storage.rot(`${INDEX}0`, afterPrefix(INDEX));
+      } while (store.machine.apply(expire, { slot: 1, timeMs: 1_750, principal: '' }) === null);
+    }
+    assert.equal(store.keys.length, 9);
+    return { steps, rows: [...store.storage.entries(ROWS, afterPrefix(ROWS))] };
+  };
+  const expected = expireAll(null);
+  for (let step = 0; step < expected.steps; step += 1) assert.deepEqual(expireAll(step), expected, `step ${step}`);
 });
 
 test('an idle store logs its clock only while a key has a deadline', () => {
