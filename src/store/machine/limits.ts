@@ -62,13 +62,13 @@ export interface StoreLimits {
   /** Maximum time after a lease's last renewal until the leader logs its deadline again. */
   readonly leaseRenewedCheckpointMs: number;
   /**
-   * While any lease has a logged deadline, an idle leader writes a log entry at this interval to advance the replicated
-   * clock.
+   * While any lease or key has a logged deadline, an idle leader writes a log entry at this interval to advance the
+   * replicated clock.
    */
   readonly leaseClockIntervalMs: number;
   /**
-   * The same interval while any key has a deadline. A crash delays each deadline by up to this time beyond the outage.
-   * Together with the rounding of deadlines and two heartbeat intervals, that must stay below a second.
+   * Upper bound on that interval while any key has a deadline. A crash delays each deadline by up to this time beyond the
+   * outage. Together with the rounding of deadlines and two heartbeat intervals, that must stay below a second.
    */
   readonly deadlineClockIntervalMs: number;
 

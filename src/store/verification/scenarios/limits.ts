@@ -37,7 +37,7 @@ const REPLICATION_CHOICES: Choices<Required<Limits>> = {
   quiescentLogBytes: [0, 500],
 };
 
-const STORE_CHOICES: Choices<StoreLimits> = {
+const STORE_CHOICES: Choices<Omit<StoreLimits, 'deadlineClockIntervalMs'>> = {
   longCommandSteps: [1, 2],
   keysPerStep: [1, 1, 2, 3],
   writeRowsPerStep: [3, 20],
