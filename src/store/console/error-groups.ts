@@ -15,24 +15,35 @@ const EMAIL_ADDRESS = /(?<![\w.+-])[\w.+-]+@[\w-]+(?:\.[\w-]+)+/g;
 /** What is left of a time, an address, a decimal or a list of ids. */
 const PLACEHOLDERS = /(?:(?<![\w#])-)?#(?:(?:[.:/+-]|, ?| )#)*/g;
 
-/** A status of HTTP or SMTP, at the start of a message or after a word that announces it. */
-const STATUS =
-  /(?<=^|(?:http(?:\/[\d.]{1,3})?|smtp|status|code|error|response|returned|responded|failed)(?: with)?[ :="'([]{1,4})[1-5]\d\d/;
-/** A number after a word that announces it, or one that is the whole message or its label. */
-const NUMERIC_CODE =
-  /(?<=\b(?:(?<!(?:zip|postal) )code|(?:exit|error|with)[ _]?(?:code|status)|errno|err|error|sqlstate|msg|signal|port)[ :="'([]{1,4})-?\d[\dA-Z]{0,5}|^-?\d+(?=$|:)/;
-/** Codes that are known by their form: `ORA-00001`, `E11000`, `SQL0803N`, `0x80070005`, and SMTP's `5.1.1`. */
-const NAMED_CODE =
-  /(?<![\w-])(?:[A-Z]{2,8}[-_]\d{2,6}|[A-Z]{1,5}\d{3,5}[A-Z]?|0x[\dA-Fa-f]{8}|(?<!\.)[45]\.\d\.\d{1,3})/;
-/** The port of a host name or an IP address. In `A:1->B:2`, the first is a client's, which differs each time. */
-const PORT = /(?<=(?:(?<![\w-])[a-z][\w.-]{0,80}|\d\.\d{1,3}\.\d{1,3}|\]|::1):)\d{2,5}(?!->)/;
+/** A word with a digit, or a status of SMTP such as `5.1.1`. In `A:1->B:2`, a client's port keeps its hyphen. */
+const CANDIDATE = /(?<![\w-])(?:(?<!\.)[45]\.\d\.\d{1,3}|[\w-]*\d[\w-]*)/g;
+/** How much of the text before a candidate can say what it is. */
+const CONTEXT_CHARACTERS = 40;
 /** `order ORD-17` and `user:17` are ids, despite their form. In `cannot save order: ORA-00001`, a cause follows. */
-const AFTER_RECORD =
-  /(?<!\b(?:id|key|job|order|invoice|user|customer|account|item|product|sku|ticket)(?:[:=]| ["'#]?))/;
-/** Matches a code that is neither the start of a longer number or id, nor a quantity. */
-const CODE = new RegExp(
-  `(?=[\\dA-Z-])(?i:${AFTER_RECORD.source})((?i:${STATUS.source}|${NUMERIC_CODE.source}|${PORT.source})|${NAMED_CODE.source})(?![\\w-]|[.,:]\\d| (?:ms|bytes)\\b)`,
-);
+const BEFORE_ID = /\b(?:id|key|job|order|invoice|user|customer|account|item|product|sku|ticket)(?:[:=]| ["'#]?)$/i;
+/** The rest of a longer number, or a unit. */
+const AFTER_QUANTITY = /^(?:[.,:]\d| (?:ms|seconds|bytes|rows|items|results)\b)/;
+
+/** A candidate is a code if it has one of these forms. */
+const CODES: readonly { readonly word: RegExp; readonly before?: RegExp; readonly after?: RegExp }[] = [
+  // ORA-00001, ERR_HTTP_404, E11000, SQL0803N, 40P01, 0x80070005, 5.1.1
+  { word: /^(?:(?:[A-Z]{2,10}[-_]){1,3}\d{2,6}|[A-Z]{1,6}\d{2,6}[A-Z]?|\d\d[A-Z]\d\d|0x[\dA-Fa-f]{8}|\d\.\d\.\d+)$/ },
+  // SQLCODE=-803, exited with 137, HTTP/1.1 404
+  {
+    word: /^-?\d[\dA-Z]{0,5}$/i,
+    before:
+      /(?:(?<!zip ?|postal ?|bar)code|status|error|http(?:\/[\d.]+)?|\b(?:err|errno|rc|sqlstate|msg|smtp|signal|port|exit|exited|returned))(?: with)?[ :="'([#]{1,4}$/i,
+  },
+  // A status of HTTP, where another number could be anything: got 404, rejected (413)
+  {
+    word: /^[1-5]\d\d$/,
+    before: /(?:^|\(|-> |(?:response|responded|answered|received|got|failed)(?: with)?[ :="'[]{1,4})$/i,
+  },
+  // The whole message, or its label: 23505, [1062] query failed
+  { word: /^-?\d+$/, before: /^\[?$/, after: /^(?:$|[:\]])/ },
+  // A port: db-1:5432, 10.0.0.1:5432, [fe80::2]:5432, ::1:5432, tcp :8080
+  { word: /^\d{2,5}$/, before: /(?:(?<![\w-])\d*[a-z][\w.-]*|\d\.\d+\.\d+|\]|::[\da-f:]*| ):$/i },
+];
 
 /** Returns null if no attempt has failed. Workers of 0.2 may store an error that is not a string. */
 export function errorOf({ progress: { error } }: StateKey): string | null {
@@ -42,9 +53,22 @@ export function errorOf({ progress: { error } }: StateKey): string | null {
 
 /** Replaces ids, email addresses and numbers other than codes and ports with `#`. */
 export function errorPattern(message: string): string {
-  const parts = message.slice(0, COMPARED_CHARACTERS_MAX).split(CODE);
-  // The codes are at the odd indexes.
-  return parts.map((part, at) => (at % 2 === 1 ? part : maskAll(part))).join('');
+  const text = message.slice(0, COMPARED_CHARACTERS_MAX);
+  let [pattern, end] = ['', 0];
+  for (const { 0: word, index } of text.matchAll(CANDIDATE)) {
+    const before = text.slice(Math.max(0, index - CONTEXT_CHARACTERS), index);
+    if (!isCode(before, word, text.slice(index + word.length))) continue;
+    pattern += maskAll(text.slice(end, index)) + word;
+    end = index + word.length;
+  }
+  return pattern + maskAll(text.slice(end));
+}
+
+function isCode(before: string, word: string, after: string): boolean {
+  const hasForm = CODES.some(
+    (code) => code.word.test(word) && (code.before?.test(before) ?? true) && (code.after?.test(after) ?? true),
+  );
+  return hasForm && !BEFORE_ID.test(before) && !AFTER_QUANTITY.test(after);
 }
 
 function maskAll(text: string): string {
