@@ -91,7 +91,7 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
     if (principal !== null) return serve(principal);
     countRefusal('http', 'unauthenticated');
     // A challenge would make the browser hold back a page's update behind a password dialog. The page asks instead.
-    return request.header('x-requested-with') === undefined ? UNAUTHORIZED : { ...UNAUTHORIZED, headers: {} };
+    return request.header('x-requested-with') === 'XMLHttpRequest' ? { ...UNAUTHORIZED, headers: {} } : UNAUTHORIZED;
   };
   // A page's own GET requests have no `Origin`, so the host is always checked as that of a web page.
   const checkBrowser = (request: HttpRequest): string | null =>
