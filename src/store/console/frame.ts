@@ -108,18 +108,17 @@ body:has(.entries .clipped) { max-width: 1400px; }
 ${QUEUE_STYLE}${LIVE_STYLE}`;
 
 /**
- * Sends each action once. The second click of a double click may land on the next page, whose button undoes the first.
- * A text that is too large is not sent, because the server could not return it.
+ * Sends each action once, but does not hold up a different one. The second click of a double click may land on the
+ * next page, whose button undoes the first. A text that is too large is not sent, because the server could not return it.
  */
 const FORM_SCRIPT = `
-let sentAtMs = 0;
-addEventListener('pageshow', () => (sentAtMs = 0));
+let pending = null;
+addEventListener('pageshow', () => (pending = null));
 addEventListener('click', (event) => {
   if (event.detail > 1 && event.target.form?.method === 'post') event.preventDefault();
 });
-function maySend(form) {
-  if (Date.now() - sentAtMs < 10000) return false;
-  const text = form.elements.value?.value ?? '';
+function maySend(form, text) {
+  if (pending?.action === form.action && pending.text === text && Date.now() - pending.atMs < 10000) return false;
   if (new Blob(['value=', (text + '\\n').replaceAll('\\n', '\\r\\n')]).size <= ${CONSOLE_BODY_BYTES_MAX})
     return form.dataset.confirm === undefined || confirm(form.dataset.confirm);
   document.querySelector('main > [role=alert]')?.remove();
@@ -129,8 +128,10 @@ function maySend(form) {
   return false;
 }
 addEventListener('submit', (event) => {
-  if (event.target.method !== 'post') return;
-  if (maySend(event.target)) sentAtMs = Date.now();
+  const form = event.target;
+  if (form.method !== 'post') return;
+  const text = form.elements.value?.value ?? '';
+  if (maySend(form, text)) pending = { action: form.action, text, atMs: Date.now() };
   else event.preventDefault();
 });`;
 

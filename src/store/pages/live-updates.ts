@@ -56,9 +56,12 @@ function describeFailure(response) {
 }
 
 function controlsOf(root) {
-  const top = (element) => element.getBoundingClientRect().top;
-  const target = ({ href, form }) => href ?? form.dataset.confirm ?? form.action;
-  return [...root.querySelectorAll('a, button')].map((each) => Math.round(top(each) - top(root)) + ' ' + target(each));
+  const origin = root.getBoundingClientRect();
+  return [...root.querySelectorAll('a, button')].map((each) => {
+    const { x, y } = each.getBoundingClientRect();
+    const target = each.href ?? each.form.dataset.confirm ?? each.form.action;
+    return [Math.round(x - origin.x), Math.round(y - origin.y), target].join(' ');
+  });
 }
 
 function tryToShow(next) {

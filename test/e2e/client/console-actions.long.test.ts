@@ -74,6 +74,20 @@ testBoth('a page under the pointer takes the updates that move nothing, and the 
   await sees(page, 'inserted');
 });
 
+test('a new button does not take the place of the one under the pointer', { skip }, async (t) => {
+  await using store = await open(':memory:');
+  await failJob(store, 'mail', 'failed', 1, 'refused');
+  const page = await newPage(t);
+  await page.setViewportSize({ width: 1_366, height: 768 });
+  await page.goto(`${await mount(t, store)}queue?name=mail`);
+  await button(page, 'Pause').hover();
+  await store.queue('mail').add(2, { delayMs: 3_600_000 });
+  await twoUpdates(page);
+  assert.equal(await button(page, 'Drain').count(), 0);
+  await leave(page);
+  await button(page, 'Drain').waitFor();
+});
+
 testBoth('the questions and notices of crons and queues name them', async ({ store, base, page }) => {
   await (await store.cron('old $& report', NEVER, () => {})).close();
   await using _cron = await store.cron('backup', NEVER, () => {});
@@ -144,6 +158,25 @@ test('a double click acts once, on a slow server and on a fast one', { skip }, a
   await button(page, 'Resume').dispatchEvent('click', { detail: 2 });
   await twoUpdates(page);
   assert.equal(await store.queue('mail').isPaused(), true);
+});
+
+test('an action is sent while another still waits for its response', { skip }, async (t) => {
+  await using store = await open(':memory:');
+  const queue = store.queue('mail');
+  for (const id of ['first', 'second']) await queue.add(1, { id });
+  const handler = consoleForAll(store, { allowWrites: true });
+  const base = await listen(t, async (request, response) => {
+    if (!/do=cancel.*id=first/.test(request.url ?? '')) await handler(request, response);
+  });
+  const page = await newPage(t);
+  await page.goto(`${base}queue?name=mail`);
+  page.on('dialog', (dialog) => dialog.accept());
+  // A driver waits for a pending navigation, so the page clicks the buttons itself.
+  await page.locator('.job button').evaluateAll(([first, second]: HTMLElement[]) => {
+    first?.click();
+    setTimeout(() => second?.click(), 500);
+  });
+  await sees(page, 'The job second was cancelled.');
 });
 
 testBoth('a deleted key has its history, and a revision can be copied from it', async ({ store, base, page }) => {
@@ -350,5 +383,7 @@ test('an open page asks for a login after its password has changed', { skip }, a
   const challenge = async (headers: Record<string, string>) =>
     (await send(`http://${served.address}/keys`, headers)).headers['www-authenticate'];
   assert.match(String(await challenge({})), /^Basic/);
+  // Android's WebView sends this header with every request.
+  assert.match(String(await challenge({ 'x-requested-with': 'com.example.app' })), /^Basic/);
   assert.equal(await challenge({ 'x-requested-with': 'XMLHttpRequest' }), undefined);
 });
