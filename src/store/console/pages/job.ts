@@ -24,6 +24,7 @@ import { jobParameters, jobSearch, jobUrl, queueKeys, resolveJobId } from '../jo
 import { keyParameters } from '../key-links.ts';
 import { findSubprefixes, readableParts, scanKeys } from '../key-scan.ts';
 import { fromCursor, toCursor } from '../named.ts';
+import { searchOn } from '../search-on.ts';
 import { block, inline, unescapeBytes, valueBlock } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 import { blockerOf, holder, jobButtons, STACK_BYTES_SHOWN, valueIn, workerLabel } from './job-list.ts';
@@ -58,11 +59,23 @@ function readings(given: string): string[] {
 }
 
 async function searchQueues(context: PageContext): Promise<Content> {
-  const { store, query } = context;
-  const id = requiredParameter(query, 'id');
+  const id = requiredParameter(context.query, 'id');
   if (readableParts(context, 'queue/').length === 0)
     return html`<p class="empty">Your roles do not allow reading queues.</p>`;
-  const after = query.get('after') ?? '';
+  const { names, next } = await searchOn(context, findQueuesWithJob, (found) => found.names.length > 0);
+  const more = next !== null && note(link(url('job', next), 'Search more queues →'));
+  const only = names.length === 1 && names[0] !== undefined ? await showJob(context, names[0]) : null;
+  const rows = names.map((name) => [link(url('job', { name, id }), inline(name))]);
+  const isWhole = next === null && !context.query.has('after');
+  const scope = isWhole ? 'No queue that you may read' : 'None of the queues searched for this page';
+  return [only ?? table(['Queues with this job'], rows, `${scope} has a job with this id. ${EXPIRY}`), more];
+}
+
+async function findQueuesWithJob(
+  context: PageContext,
+): Promise<{ readonly names: readonly string[]; readonly next: Parameters | null }> {
+  const { store, query } = context;
+  const [id, after] = [requiredParameter(query, 'id'), query.get('after') ?? ''];
   const { prefixes, next } = await findSubprefixes(context, 'queue/', QUEUES_SEARCHED_MAX, fromCursor(after));
   const names: string[] = [];
   for (const name of prefixes.flatMap((each) => nameIn('queue', each) ?? [])) {
@@ -73,12 +86,7 @@ async function searchQueues(context: PageContext): Promise<Content> {
     if (read !== 'permissionDenied' && read.results.some((each) => each.type === 'get' && each.count > 0))
       names.push(name);
   }
-  const more = next !== null && note(link(url('job', { id, after: toCursor(next) }), 'Search more queues →'));
-  const only = names.length === 1 && names[0] !== undefined ? await showJob(context, names[0]) : null;
-  const rows = names.map((name) => [link(url('job', { name, id }), inline(name))]);
-  const scope =
-    next === null && after === '' ? 'No queue that you may read' : 'None of the queues searched for this page';
-  return [only ?? table(['Queues with this job'], rows, `${scope} has a job with this id. ${EXPIRY}`), more];
+  return { names, next: next === null ? null : { id, after: toCursor(next) } };
 }
 
 /** Resolves with null if there is no such job. */

@@ -17,6 +17,7 @@ import { keyLink, leaseLink } from '../key-links.ts';
 import { keySpan } from '../key-scan.ts';
 import { type ShownLease as Lease, parseLeaseId, readLeasePage, readShownLease } from '../lease-reads.ts';
 import { noticeParameters } from '../notices.ts';
+import { searchOn } from '../search-on.ts';
 
 const LEASES_PER_PAGE = 50;
 const KEYS_IN_LIST = 3;
@@ -30,7 +31,11 @@ export function leasesHeader({ query }: PageContext): Html {
 }
 
 export async function leasesPage(context: PageContext): Promise<View> {
-  const { leases, total, next } = await readLeasePage(context, LEASES_PER_PAGE, KEYS_IN_LIST);
+  const { leases, total, next } = await searchOn(
+    context,
+    (from) => readLeasePage(from, LEASES_PER_PAGE, KEYS_IN_LIST),
+    (page) => page.leases.length > 0,
+  );
   const rows = leases.map(({ id, ttlSeconds, grantedTtlSeconds, keys }): Content[] => [
     leaseLink(id),
     formatDuration(1_000 * ttlSeconds, 0),
@@ -46,8 +51,10 @@ export async function leasesPage(context: PageContext): Promise<View> {
     isInNamespace(context) &&
       `Only leases with a key in this namespace${context.readable === null ? '' : ' that your roles may read'} are shown.`,
   ];
+  let ifEmpty = context.query.has('after') ? 'No more leases.' : 'No leases.';
+  if (next !== null) ifEmpty = 'The search for leases has not finished.';
   const main = html`${note(summary)}
-${table(['Lease', 'Expires in', 'TTL', 'Keys'], rows, total === 0 ? 'No leases.' : 'No live lease is on this page.')}
+${table(['Lease', 'Expires in', 'TTL', 'Keys'], rows, ifEmpty)}
 ${pager(context.query.has('after') ? 'leases' : null, next && url('leases', next))}`;
   return { title: 'Leases', header: leasesHeader(context), main };
 }

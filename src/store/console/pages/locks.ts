@@ -11,15 +11,14 @@ import { CANDIDATES } from '../../recipes/lock/holder.ts';
 import { isInNamespace, orRefusal, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { waiterReader } from '../holders.ts';
-import { link, type Parameters, pager, table, toQuery, url } from '../html.ts';
+import { link, type Parameters, pager, table, url } from '../html.ts';
 import { keyParameters, leaseLink, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
 import { resolveTyped, type Scan, scanKeys } from '../key-scan.ts';
 import { readLeasePage } from '../lease-reads.ts';
+import { searchOn } from '../search-on.ts';
 import { escapeBytes, inline } from '../text.ts';
 
 const LOCKS_PER_PAGE = 50;
-/** A page that is not full searches on for this long. */
-const SEARCH_MS_MAX = 3_000;
 const LEASES_PER_SCAN = 200;
 /** An etcd client may take several locks with one lease. */
 const KEYS_PER_LEASE = 32;
@@ -99,22 +98,20 @@ interface FoundWaiters {
 async function findLocks(
   context: PageContext,
 ): Promise<Omit<FoundWaiters, 'waiterKeys'> & { readonly names: ReadonlySet<string> }> {
-  const { clock } = context.store;
   const find = context.readable === null && !isInNamespace(context) ? findInLeases : findInKeys;
-  const endMs = clock.now() + SEARCH_MS_MAX;
   const names = new Set<string>();
-  let [query, isCut] = [context.query, false];
-  for (;;) {
-    const found = await find({ ...context, query });
+  let isCut = false;
+  const step = async (from: PageContext): Promise<FoundWaiters> => {
+    const found = await find(from);
     for (const key of found.waiterKeys) {
       const name = toByteString(key.subarray(0, key.lastIndexOf(SLASH)));
       if (!NOT_LOCKS.test(name)) names.add(name);
     }
     isCut ||= found.isCut;
-    if (found.next === null || names.size >= LOCKS_PER_PAGE || clock.now() > endMs)
-      return { names, next: found.next, isCut };
-    query = toQuery(found.next);
-  }
+    return found;
+  };
+  const { next } = await searchOn(context, step, () => names.size >= LOCKS_PER_PAGE);
+  return { names, next, isCut };
 }
 
 async function findInLeases(context: PageContext): Promise<FoundWaiters> {
