@@ -149,8 +149,9 @@ export interface StateMachine {
    *
    * @param format  the format number in the group's membership, or 0. All members can execute commands of this format.
    * @param isBusy  whether execution is behind, so that a command proposed now would wait
+   * @param isThrottled  whether the commands of clients wait for a flush. Bulk writes should then wait too.
    */
-  due(nowMs: number, format?: number, isBusy?: boolean): readonly Uint8Array[];
+  due(nowMs: number, format?: number, isBusy?: boolean, isThrottled?: boolean): readonly Uint8Array[];
 
   /**
    * Returns whether `due` has held back commands to keep its step short. The leader then calls it again as soon as the

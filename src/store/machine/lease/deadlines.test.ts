@@ -215,6 +215,15 @@ test('expiry overtakes any rate of writes', () => {
   assert.deepEqual(store.keys, []);
 });
 
+test('expiry waits while the writes of clients wait for a flush', () => {
+  const store = new Leader();
+  store.run(expiring('a', 100));
+  store.nowMs = 400;
+  assert.deepEqual(store.machine.due(400, 12, false, true), []);
+  store.executeDue();
+  assert.deepEqual(store.keys, []);
+});
+
 test('an expiry that is executed in an earlier slot deletes no key early', () => {
   const store = new Leader();
   store.run(expiring('a', 1_000));
