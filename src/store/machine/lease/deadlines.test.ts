@@ -215,6 +215,18 @@ test('expiry overtakes any rate of writes', () => {
   assert.deepEqual(store.keys, []);
 });
 
+test('no further expiry is proposed until the last batch of a slot has begun', () => {
+  const store = new Leader({ limits: { keysPerStep: 1 } });
+  for (const key of 'abcdefgh') store.run(expiring(key, 100));
+  store.executeDue();
+  store.nowMs = 400;
+  const [first, second] = store.machine.due(400, 12);
+  store.apply(first);
+  assert.deepEqual(store.machine.due(400, 12), []);
+  store.apply(second);
+  assert.equal(store.machine.due(400, 12).length, 2);
+});
+
 test('expiry waits while the writes of clients wait for a flush', () => {
   const store = new Leader();
   store.run(expiring('a', 100));

@@ -38,8 +38,8 @@ export class Deadlines {
   isUsed = false;
   /** No key has a lower deadline id. Null if no key has a deadline. Replicas may differ in how tight this bound is. */
   private earliest: bigint | null = null;
-  /** Whether this leader has proposed an `expireKeys` that is not yet executed. */
-  private isExpiryProposed = false;
+  /** Number of `expireKeys` commands that this leader has proposed, and not yet begun to execute. */
+  private pendingBatches = 0;
   /** Number of deadlines that were given since this leader last checked for due keys. */
   private recentPuts = 0;
 
@@ -96,7 +96,7 @@ export class Deadlines {
    * ids may have further keys, which end with them.
    */
   nextBatch(timeMs: number, versions: Versions): LeaseIdRange | null {
-    this.isExpiryProposed = false;
+    if (this.pendingBatches > 0) this.pendingBatches -= 1;
     if (this.earliest === null || this.earliestMs > timeMs) return null;
     const due = { from: this.earliest, to: deadlineIdAfter(timeMs) };
     const last = versions.lastLeaseWithin(due, versions.limits.keysPerStep);
@@ -106,20 +106,21 @@ export class Deadlines {
   // ----------------------------------------------------------------------------------------------- at the leader
 
   lead(): void {
-    this.isExpiryProposed = false;
+    this.pendingBatches = 0;
     this.recentPuts = 0;
   }
 
   isExpiryDue(timeMs: number): boolean {
-    return !this.isExpiryProposed && this.earliestMs <= timeMs;
+    return this.pendingBatches === 0 && this.earliestMs <= timeMs;
   }
 
-  /** Returns how many `expireKeys` commands to propose now. One slot of them is in flight at a time. */
+  /** Returns how many `expireKeys` commands to propose now. Only one slot of them waits at a time, so clients get the others. */
   takeDueBatches(timeMs: number, keysPerBatch: number): number {
-    if (this.isExpiryProposed) return 0;
+    if (this.pendingBatches > 0) return 0;
     const puts = this.recentPuts;
     this.recentPuts = 0;
-    this.isExpiryProposed = this.isExpiryDue(timeMs);
-    return this.isExpiryProposed ? BATCHES_MIN + Math.floor((EXPIRIES_PER_PUT * puts) / keysPerBatch) : 0;
+    if (this.isExpiryDue(timeMs))
+      this.pendingBatches = BATCHES_MIN + Math.floor((EXPIRIES_PER_PUT * puts) / keysPerBatch);
+    return this.pendingBatches;
   }
 }
