@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { open } from '../../../exports/coterie.ts';
+import { OverloadedError } from '../../api/calls/errors.ts';
 import { ttlId } from '../../api/deadline.ts';
 import { DeadlineWriter } from './deadline-writer.ts';
 import { RefusedError, UnavailableError } from './errors.ts';
@@ -70,6 +71,39 @@ test('a failed query fails the writes that wait for it, and the next write asks 
   await Promise.all(failures);
   void write('c');
   assert.deepEqual(await requests(), ['query', 'query']);
+});
+
+test('over gRPC, a query that is refused at once leaves its writes to shared leases, and the next one asks again', async () => {
+  const { sent, write, requests } = byHand({ grpcTimeoutMs: 5_000 });
+  void write('a');
+  sent.query.reject(new UnavailableError('Received HTTP status code 403'));
+  assert.deepEqual(await requests(), ['query', 'a with a lease']);
+  void write('b');
+  sent.query.resolve({ takesTtls: true });
+  assert.deepEqual(await requests(), ['query']);
+  sent['a with a lease'].resolve();
+  assert.deepEqual(await requests(), ['b with a deadline']);
+
+  sent['b with a deadline'].reject(leaseNotFound());
+  await turn();
+  sent.query.reject(new UnavailableError('Received HTTP status code 502'));
+  assert.deepEqual(await requests(), ['query', 'b with a lease']);
+  void write('c');
+  assert.deepEqual(await requests(), ['c with a deadline']);
+});
+
+test('over gRPC, a query that times out or is shed still fails its writes', async () => {
+  const { clock, sent, write, requests } = byHand({ grpcTimeoutMs: 5_000 });
+  for (const [tookMs, error] of [
+    [5_000, new UnavailableError('not executed')],
+    [0, new OverloadedError('too many requests')],
+  ]) {
+    const failure = assert.rejects(write('a'), { code: 'unavailable' });
+    clock.nowMs += tookMs;
+    sent.query.reject(error);
+    await failure;
+    assert.deepEqual(await requests(), ['query']);
+  }
 });
 
 test('an abort ends the wait for the query, and affects no other write', async () => {

@@ -7,8 +7,11 @@
  *   3. Otherwise a write uses shared leases, which work in every store. The writer asks again in the background from
  *      time to time, because the store's format may rise.
  *
- * When the answer changes, new writes wait for those in progress, so that they do not overtake them.
+ * A proxy may block the query. The writes that wait for it then use shared leases, and the next write asks again.
+ *
+ * When the answer changes, new writes wait for those in progress, because `key-write-order.ts` relies on their order.
  */
+import { OverloadedError } from '../../api/calls/errors.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { ttlId } from '../../api/deadline.ts';
 import type { Operation } from '../../api/kv_pb.ts';
@@ -28,34 +31,47 @@ export interface TtlWrite<Response> {
   sendWithSharedLeases(): Promise<Response>;
 }
 
+type WriterBackend = Pick<Backend, 'clock' | 'takesTtls' | 'grpcTimeoutMs'>;
+
 export class DeadlineWriter {
-  readonly #backend: Pick<Backend, 'clock' | 'takesTtls'>;
+  readonly #backend: WriterBackend;
   readonly #readClock: () => Promise<DeadlineClock | null>;
   /** Undefined until it is known. */
   #takesTtls: boolean | undefined;
   #askedAtMs = 0;
-  /** New writes wait for this: the first query, or the writes that began before the answer changed. */
-  #barrier: Promise<unknown> | null = null;
+  /** The query that new writes wait for, while the answer is unknown. */
+  #firstQuery: Promise<unknown> | null = null;
+  /** Resolves when the writes that began before the answer changed have ended. New writes wait for it. */
+  #drained: PromiseWithResolvers<void> | null = null;
   #writesInProgress = 0;
-  #onIdle: (() => void) | null = null;
 
-  constructor(backend: Pick<Backend, 'clock' | 'takesTtls'>, readClock: () => Promise<DeadlineClock | null>) {
+  constructor(backend: WriterBackend, readClock: () => Promise<DeadlineClock | null>) {
     this.#backend = backend;
     this.#readClock = readClock;
   }
 
   write<Response>(write: TtlWrite<Response>): Promise<Response> {
-    const { signal } = write;
+    if (write.signal?.aborted) return Promise.reject(write.signal.reason);
     this.#takesTtls ??= this.#backend.takesTtls;
-    if (this.#barrier === null && this.#takesTtls !== undefined) return this.#send(write);
-    if (signal?.aborted) return Promise.reject(signal.reason);
-    const barrier = this.#barrier ?? this.#holdWritesUntil(this.#ask());
-    // The callbacks of one promise run in a row, so no later write comes between those that have waited.
+    if (this.#takesTtls === undefined && this.#firstQuery === null) {
+      this.#firstQuery = this.#ask();
+      const release = (): void => {
+        this.#firstQuery = null;
+      };
+      this.#firstQuery.then(release, release);
+    }
+    return this.#sendInTurn(write);
+  }
+
+  /** The callbacks of one promise run in a row, so no later write comes between those that have waited. */
+  #sendInTurn<Response>(write: TtlWrite<Response>): Promise<Response> {
+    const barrier = this.#firstQuery ?? this.#drained?.promise;
+    if (barrier === undefined) return this.#send(write);
     const response = barrier.then(
-      () => this.write(write),
-      (error: unknown) => rejectForCaller(error, signal),
+      () => this.#sendInTurn(write),
+      (error: unknown) => rejectForCaller(error, write.signal),
     );
-    return untilAborted(response, signal);
+    return untilAborted(response, write.signal);
   }
 
   async #send<Response>(write: TtlWrite<Response>): Promise<Response> {
@@ -66,15 +82,14 @@ export class DeadlineWriter {
           return await write.send(withLeases(write.request, ttlId));
         } catch (error) {
           if (!(error instanceof RefusedError && error.code === 'leaseNotFound')) throw error;
-          if (this.#takesTtls) await untilAborted(this.#ask(), write.signal);
-          if (this.#takesTtls) throw error;
+          if (this.#takesTtls && (await untilAborted(this.#ask(), write.signal))) throw error;
         }
       }
       this.#recheckIfDue();
       return await write.sendWithSharedLeases();
     } finally {
       this.#writesInProgress -= 1;
-      if (this.#writesInProgress === 0) this.#onIdle?.();
+      if (this.#writesInProgress === 0) this.#drained?.resolve();
     }
   }
 
@@ -83,28 +98,37 @@ export class DeadlineWriter {
     this.#ask().catch(() => {}); // shared leases work meanwhile
   }
 
-  /** The query is a read, so its errors say truly that the writes which wait for it were not executed. */
-  async #ask(): Promise<void> {
-    this.#askedAtMs = this.#backend.clock.now();
-    const takesTtls = (await this.#readClock())?.takesTtls ?? false;
-    if (takesTtls !== this.#takesTtls && this.#writesInProgress > 0 && this.#onIdle === null)
-      void this.#holdWritesUntil(this.#idle());
+  /**
+   * Resolves with whether the store says that it takes TTLs. The query is a read, so its errors say truly that the writes
+   * which wait for it were not executed.
+   */
+  async #ask(): Promise<boolean> {
+    const startMs = this.#backend.clock.now();
+    this.#askedAtMs = startMs;
+    let takesTtls: boolean;
+    try {
+      takesTtls = (await this.#readClock())?.takesTtls ?? false;
+    } catch (error) {
+      if (this.#mayBeBlocked(error, startMs)) return false;
+      throw error;
+    }
+    if (takesTtls !== this.#takesTtls && this.#writesInProgress > 0) this.#drain();
     this.#takesTtls = takesTtls;
+    return takesTtls;
   }
 
-  async #idle(): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.#onIdle = resolve;
+  /** A proxy refuses a method at once. After a timeout or in an overload, a grant would only delay the same error. */
+  #mayBeBlocked(error: unknown, startMs: number): boolean {
+    const { clock, grpcTimeoutMs } = this.#backend;
+    if (grpcTimeoutMs === undefined || error instanceof OverloadedError) return false;
+    return clock.now() - startMs < grpcTimeoutMs / 2;
+  }
+
+  #drain(): void {
+    if (this.#drained !== null) return;
+    this.#drained = Promise.withResolvers();
+    void this.#drained.promise.then(() => {
+      this.#drained = null;
     });
-    this.#onIdle = null;
-  }
-
-  #holdWritesUntil(barrier: Promise<void>): Promise<void> {
-    const release = (): void => {
-      if (this.#barrier === barrier) this.#barrier = null;
-    };
-    barrier.then(release, release);
-    this.#barrier = barrier;
-    return barrier;
   }
 }
