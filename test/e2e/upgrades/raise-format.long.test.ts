@@ -32,6 +32,11 @@ test('a cluster is raised only once all its members are up and run this release'
     assert.notEqual(code, 0);
     return pattern.test(stderr);
   };
+  await using running = connect(
+    cluster.nodes.map((node) => node.client),
+    OPTIONS,
+  );
+  assert.equal(await getsDeadline(running), false);
   assert.ok(await refusal(a, /does not run Coterie 0\.11/));
   for (const node of [a, b]) {
     await node.stop();
@@ -39,6 +44,10 @@ test('a cluster is raised only once all its members are up and run this release'
     await node.start();
   }
   await eventually(() => refusal(a, /member "c" runs an earlier release: upgrade it/));
+  for (const node of cluster.nodes) {
+    await using store = connect(node.client, { ...OPTIONS, discover: false });
+    assert.equal(await getsDeadline(store), false);
+  }
   await c.stop();
   await eventually(() => refusal(a, /member "c" is not connected/));
   c.program = MAIN;
@@ -49,7 +58,14 @@ test('a cluster is raised only once all its members are up and run this release'
   }
   for (const node of cluster.nodes) assert.equal(await node.format(), 11);
 
-  await eventually(async () => (await raise(b)).code === 0);
+  const writing = Promise.all(
+    ['w', 'x', 'y', 'z'].map(async (prefix) => {
+      let count = 1;
+      while (!(await getsDeadline(running, `${prefix}/${count}`))) count += 1;
+      assert.equal(await running.count({ prefix: `${prefix}/` }), count);
+    }),
+  );
+  await Promise.all([writing, eventually(async () => (await raise(b)).code === 0)]);
   const again = await raise(c);
   assert.match(again.stdout, /format 12\. There is no way back to 0\.10\.\nFrom now on/);
   for (const node of cluster.nodes) await eventually(async () => (await node.format()) === 12);

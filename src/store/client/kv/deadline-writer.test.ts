@@ -147,18 +147,18 @@ test('when the store stops taking TTLs, the refused writes take leases before an
   assert.deepEqual(await requests(), ['c with a lease']);
 });
 
-test('a client without deadlines asks again after a minute, and no write waits for that query', async () => {
+test('a client without deadlines asks again after ten seconds, and no write waits for that query', async () => {
   const { clock, sent, write, requests } = byHand();
   void write('a');
   sent.query.resolve(null);
   await requests();
-  clock.nowMs = 60_000;
+  clock.nowMs = 10_000;
   void write('b');
   sent.query.reject(new UnavailableError('not executed'));
   void write('c');
   assert.deepEqual(await requests(), ['query', 'b with a lease', 'c with a lease']);
 
-  clock.nowMs = 120_000;
+  clock.nowMs = 20_000;
   void write('d');
   sent.query.resolve({ takesTtls: true });
   await turn();

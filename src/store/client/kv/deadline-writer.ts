@@ -21,7 +21,7 @@ import { rejectForCaller } from './caller-stack.ts';
 import { RefusedError } from './errors.ts';
 import { withLeases } from './ttl.ts';
 
-const RECHECK_MS = 60_000;
+const RECHECK_MS = 10_000;
 
 /** The two ways to send a request that has puts with `ttlMs`. */
 export interface TtlWrite<Response> {
