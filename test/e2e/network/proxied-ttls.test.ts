@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../../src/exports/coterie.ts';
 import { deadlineOf } from '../../../src/store/api/deadline.ts';
+import { NativeBackend } from '../../../src/store/client/backends/native.ts';
 import { ANY_JSON } from '../../../src/store/recipes/collection/indexes/catalog.ts';
 import { exportEntries } from '../../../src/store/recipes/collection/transfer/export.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../src/store/server/served.fixture.ts';
@@ -64,4 +65,14 @@ test("etcd's gRPC proxy hides the clock, so its clients use leases", { skip: isE
     await assertLastsAnHour(store, `users/${key}`);
     assert.ok(Math.abs(Date.parse(expiresAt) - Date.now() - HOUR_MS) < 0.2 * HOUR_MS, expiresAt);
   }
+});
+
+test('a store that is down is not taken for a blocked query', async (t) => {
+  const { mock } = t.mock.method(NativeBackend.prototype, 'call');
+  await using store = connect(`127.0.0.1:${await freePorts(1)}`, LONG_TIMEOUT);
+  await assert.rejects(store.put('k', '', TTL), { code: 'unavailable' });
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[0].type),
+    ['leaseTimeToLive'],
+  );
 });
