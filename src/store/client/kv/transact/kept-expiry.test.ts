@@ -1,6 +1,9 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { Link } from '../../../../../test/support/servers/link.ts';
+import { eventually } from '../../../../../test/support/until.ts';
 import { runRecorded } from '../../../../cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../../../exports/coterie.ts';
 import { deadlineOf, isReplacementId } from '../../../api/deadline.ts';
@@ -82,6 +85,33 @@ test('writes that have read a deadline survive shards grow, as do puts with a TT
   await Promise.all(putting);
   const leases = await leasesIn(store.namespace('put/'));
   assert.deepEqual([leases.length, leases.filter((lease) => deadlineOf(lease) !== null)], [puts, []]);
+});
+
+test('a put with a TTL that is retried across shards grow is applied once', async () => {
+  await using served = await serveMember();
+  await using direct = connect(served.address, LONG_TIMEOUT);
+  await using link = await Link.open(served.port);
+  await using store = connect(link.address, { ...LONG_TIMEOUT, discover: false });
+  await store.put('first', '', TTL);
+  link.cut();
+  const lostReply = store.put('lost reply', '', TTL);
+  await eventually(async () => {
+    link.heal(); // delivers only what is already on its way
+    link.cut();
+    await setTimeout(200);
+    return await direct.get('lost reply');
+  });
+  const lostRequest = store.put('lost request', '', TTL);
+  await enableSharding([served], ['m']);
+  link.reset();
+  link.heal();
+  const revisions = (await Promise.all([lostReply, lostRequest])).map(({ revision }) => revision);
+  const kvs = await direct.getMany(['lost reply', 'lost request']);
+  assert.deepEqual(
+    kvs.map(({ version, modRevision, lease }) => [version, modRevision, lease > 0n]),
+    revisions.map((revision) => [1, revision, true]),
+  );
+  assert.ok(isReplacementId(kvs[0].lease) && !isReplacementId(kvs[1].lease));
 });
 
 test('a transaction that names a deadline which has passed fails after one more run', async () => {
