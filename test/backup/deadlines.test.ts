@@ -4,7 +4,12 @@ import { createWriteStream } from 'node:fs';
 import { test } from 'node:test';
 import { open } from '../../src/exports/coterie.ts';
 import { DAY_MS } from '../../src/kernel/duration.ts';
-import { deadlineIdAfter, isReservedId, leaseForDeadline, ttlId } from '../../src/store/api/deadline.ts';
+import {
+  deadlineIdAfter,
+  isReservedId,
+  leaseForDeadline,
+  ttlId,
+} from '../../src/store/api/deadline.ts';
 import { copyToNewDirectory } from '../../src/store/backup/copy/copy.ts';
 import {
   checkBackup,
@@ -210,6 +215,18 @@ test('a replacement lease avoids an id that the source or the target uses for ot
     assert.equal(own.id, takenInSource.id);
     assertLeft(own, 600);
   }
+});
+
+test('a copy does not give the replacement leases of its source the TTL that their ids have in the target', async () => {
+  await using source = await serveAtDay(10);
+  await writeKeys(source);
+  await enableSharding([source], ['m']);
+  const { month } = await leasesOf(source);
+  await using target = await serveAtDay(0);
+  // The id does not tell the TTL, because `shards grow` subtracts the time of its transfer.
+  await send(target, grant(month.id, 600), set('other', month.id));
+  await copy(source, target);
+  assertLeft((await assertConverted(target)).other, 600);
 });
 
 test('repeated copies reuse their empty leases', async () => {

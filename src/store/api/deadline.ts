@@ -76,8 +76,8 @@ export function deadlineOf(id: bigint): number | null {
 
 /**
  * Returns the lease that replaces a deadline when its key moves to another clock, or null for any other id. The TTL is
- * the remaining time, rounded up by at most a sixteenth, so that any number of deadlines needs few leases. Equal ids have
- * equal TTLs, and one deadline always gets one lease.
+ * the remaining time, rounded up by at most a sixteenth, so that any number of deadlines needs few leases. One deadline
+ * always gets one lease. An existing lease with that id may have a shorter TTL, as after `shards grow`.
  *
  * @param timeMs  the source's replicated time. It may lag, but must not be ahead.
  */

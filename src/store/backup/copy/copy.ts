@@ -3,7 +3,7 @@ import { AdminError, quoteKey } from '../../admin/errors.ts';
 import { unseenRevision } from '../../admin/start-revision.ts';
 import { authService } from '../../api/auth_pb.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
-import { CLOCK_ID, deadlineOf, isReservedId } from '../../api/deadline.ts';
+import { CLOCK_ID, deadlineOf, isReplacementId, isReservedId } from '../../api/deadline.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
 import { LEASES_MAX } from '../../api/lease-limit.ts';
@@ -31,8 +31,8 @@ type OnCopied = (keys: number, bytes: number) => void;
 interface CopiedLease {
   readonly id: bigint;
   readonly ttlSeconds: number;
-  /** Whether the id is not the source's. No client renews such a lease, so any other id will do as well. */
-  readonly hasNewId: boolean;
+  /** Whether a client may renew the lease, and so needs this id. Otherwise any id will do. */
+  readonly needsId: boolean;
 }
 
 /** Part of a store. A lease comes no later than the first of its keys. */
@@ -169,7 +169,8 @@ async function* readStore(
     });
     return unknown.flatMap((id) => {
       const ttlSeconds = granted.get(id);
-      return ttlSeconds === undefined ? [] : { id: convert(id), ttlSeconds, hasNewId: convert(id) !== id };
+      const needsId = convert(id) === id && !isReplacementId(id);
+      return ttlSeconds === undefined ? [] : { id: convert(id), ttlSeconds, needsId };
     });
   };
   yield { leases: await lookUp((await listLeases(store)).map(({ id }) => id)), kvs: [] };
@@ -184,7 +185,7 @@ async function* readStore(
         .filter(({ lease }) => lease === 0n || granted.has(lease) || isDeadline(lease))
         .map((kv) => ({ ...kv, lease: convert(kv.lease) }));
       for (const [id, ttlSeconds] of conversion.added.entries().drop(earlierReplacements))
-        leases.push({ id, ttlSeconds, hasNewId: true });
+        leases.push({ id, ttlSeconds, needsId: false });
       yield { leases, kvs };
     }
   } catch (error) {
@@ -214,9 +215,9 @@ class HeldLeases implements AsyncDisposable {
     this.#renewing = this.#renew();
   }
 
-  async grant({ id, ttlSeconds, hasNewId }: CopiedLease): Promise<void> {
+  async grant({ id, ttlSeconds, needsId }: CopiedLease): Promise<void> {
     let chosen = id;
-    if (hasNewId) {
+    if (!needsId) {
       while (!(await this.#claim(chosen, ttlSeconds))) chosen = alternativeId(chosen);
       this.#chosenIds.set(id, chosen);
     } else if (!(await this.#create(id, ttlSeconds))) {
