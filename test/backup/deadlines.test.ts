@@ -6,6 +6,7 @@ import { open } from '../../src/exports/coterie.ts';
 import { DAY_MS } from '../../src/kernel/duration.ts';
 import {
   deadlineIdAfter,
+  isReplacementId,
   isReservedId,
   leaseForDeadline,
   ttlId,
@@ -227,6 +228,18 @@ test('a copy does not give the replacement leases of its source the TTL that the
   await send(target, grant(month.id, 600), set('other', month.id));
   await copy(source, target);
   assertLeft((await assertConverted(target)).other, 600);
+});
+
+test('a second copy gives leases that clients still recognize as replacements', async () => {
+  await using source = await serveAtDay(0);
+  await writeKeys(source);
+  await using target = await serveAtDay(10);
+  await copy(source, target);
+  const first = await leasesOf(target);
+  await copy(source, target);
+  const { month } = await assertConverted(target);
+  assert.notEqual(month.id, first.month.id);
+  assert(isReplacementId(month.id));
 });
 
 test('repeated copies reuse their empty leases', async () => {

@@ -12,8 +12,11 @@ import type { RestoreRecord, RestoreSource, SourceClock } from './restore-source
 /** The TTL of a key whose lease or deadline ended between the restored revision and the backup. */
 export const UNKNOWN_LEASE_TTL_SECONDS = 60;
 
-/** Above the bits in which replacement leases differ, so that two of them never get the same alternative id. */
-const ALTERNATIVE_ID_STEP = 1n << 40n;
+/**
+ * Above the bits in which the replacement leases of TTLs differ, so that two of them never get the same alternative id.
+ * The first seven alternatives are still in the range of `isReplacementId`, whose leases any tenant can keep.
+ */
+const ALTERNATIVE_ID_STEP = 1n << 37n;
 
 /** Returns the positive id to try if `id` is taken. */
 export function alternativeId(id: bigint): bigint {
