@@ -138,6 +138,21 @@ for (const [producer, save] of Object.entries({
   });
 }
 
+test('a copy counts the days in which an embedded store was closed', async () => {
+  const data = newPath();
+  const store = await open(data);
+  await store.put('month', 'v', { ttlMs: 30 * DAY_MS });
+  await store.put('day', 'v', { ttlMs: DAY_MS });
+  await store.close();
+  passHours(data, 240);
+  const directory = newPath();
+  await coterie('copy', data, directory);
+  await using copied = await serveMember({ directory });
+  const leases = await leasesOf(copied);
+  assert.deepEqual(Object.keys(leases), ['month']);
+  assertLeft(leases.month, 20 * 86_400);
+});
+
 for (const [from, to] of DAYS) {
   test(`restore --at and a copy to a directory convert the deadlines of day ${from}`, async () => {
     await using source = await serveAtDay(from);

@@ -7,7 +7,11 @@ import { AdminError } from './errors.ts';
 const USE_ADDRESS = 'use its client address instead of the directory';
 
 /** Opens a member's data without contacting its peers, runs `use`, and closes the member. */
-export async function withOfflineMember<T>(directory: string, use: (member: Member) => Promise<T>): Promise<T> {
+export async function withOfflineMember<T>(
+  directory: string,
+  use: (member: Member) => Promise<T>,
+  countsClosedTime = false,
+): Promise<T> {
   const owner = await ownerAfterMigration(directory);
   if (owner === null) {
     await readIdentityFile(directory).catch((error) => {
@@ -18,12 +22,11 @@ export async function withOfflineMember<T>(directory: string, use: (member: Memb
   }
   // Imported lazily, so that callers that never open a directory do not load the storage engine.
   const { startMember } = await import('../server/index.ts');
-  const member = await startMember({ name: owner.node, directory, cluster: null, kind: { type: 'offline' } }).catch(
-    (error) => {
-      if (error?.code === 'directoryHeld') error.message += `. If that process is a server, ${USE_ADDRESS}`;
-      throw error;
-    },
-  );
+  const kind = { type: 'offline', countsClosedTime } as const;
+  const member = await startMember({ name: owner.node, directory, cluster: null, kind }).catch((error) => {
+    if (error?.code === 'directoryHeld') error.message += `. If that process is a server, ${USE_ADDRESS}`;
+    throw error;
+  });
   try {
     return await use(member);
   } finally {
@@ -31,13 +34,14 @@ export async function withOfflineMember<T>(directory: string, use: (member: Memb
   }
 }
 
-/** Opens a single-member store offline, runs `use`, and closes the store. */
+/** Opens a single-member store offline, runs `use`, and closes the store. An embedded store counts its closed time. */
 export function withOfflineStore<T>(directory: string, use: (member: Member) => Promise<T>): Promise<T> {
-  return withOfflineMember(directory, (member) => {
+  const useIfAlone = (member: Member): Promise<T> => {
     if (member.status().members.every(({ name }) => name === member.name)) return use(member);
     throw new AdminError(
       `"${directory}" holds only one member of a larger cluster, so it cannot be used offline: start the cluster, and ${USE_ADDRESS}. ` +
         "If this is a copy, the member was removed or its cluster is lost, see 'coterie member salvage --help'",
     );
-  });
+  };
+  return withOfflineMember(directory, useIfAlone, true);
 }

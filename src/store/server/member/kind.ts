@@ -6,7 +6,7 @@ export type MemberKind =
   /** The member of `coterie serve` or `coterie etcd`. */
   | { readonly type: 'server' }
   /** The member of a tool that reads or repairs a stopped member's directory. */
-  | { readonly type: 'offline' }
+  | { readonly type: 'offline'; readonly countsClosedTime?: boolean }
   /** The member of a plain `open()`. It runs in the application's own thread. */
   | { readonly type: 'embedded' }
   | SharedKind
@@ -52,8 +52,9 @@ export function occasionOf(kind: MemberKind = SERVER): Occasion | null {
       return 'open';
     case 'shared':
       return kind.occasion;
-    case 'server':
     case 'offline':
+      return kind.countsClosedTime ? 'command' : null;
+    case 'server':
     case 'instance':
       return null;
     default:
