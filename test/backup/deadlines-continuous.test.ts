@@ -185,3 +185,15 @@ test('members that restore one moment agree, whichever full backup and later seg
   assert.equal(idOf(await restore('b', ...start, '--at', `${revisions[1]}`)), idOf(atRevision));
   assert.notEqual(idOf(atRevision), idOf(latest));
 });
+
+test('a later full backup of the same revision moves the clock, and so gives another cluster', async () => {
+  const { path, manifests, revisions } = await writeLongChain();
+  const restore = async (days) => {
+    await using restored = await serveRestored(path, '--at', `${revisions[0]}`, '--revision', '1000000');
+    assertLeft((await leasesOf(restored)).month, days * DAY_SECONDS);
+    return restored.member.status().clusterId;
+  };
+  const later = await restore(20);
+  rmSync(manifests()[1]);
+  assert.notEqual(await restore(30), later);
+});

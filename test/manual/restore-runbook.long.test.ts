@@ -2,9 +2,9 @@
 /** Follows the pages on continuous backups and restores. Only the bucket and the time are replaced. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { renameSync, rmSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -12,7 +12,7 @@ import { z } from 'zod';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../src/exports/coterie.ts';
 import { patternOf } from '../support/page.ts';
-import { ROOT } from '../support/paths.ts';
+import { MAIN, ROOT } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { eventually } from '../support/until.ts';
 import { codeOf, stepsOf } from './pages.ts';
@@ -114,12 +114,19 @@ test('the runbook recovers from a dead disk and from a bad deploy, and restores 
       "'coterie'",
       JSON.stringify(import.meta.resolve('../../src/exports/coterie.ts')),
     );
+    writeFileSync('coterie', `#!/bin/sh\nexec "${process.execPath}" "${MAIN}" "$@"\n`, { mode: 0o755 });
+    const env = { ...process.env, PATH: `${root}${delimiter}${process.env.PATH}` };
     const { stderr } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script], {
+      env,
       signal,
     });
     assert.equal(stderr, '');
     assert.deepEqual(await Array.fromAsync(store.range({ prefix: 'tenants/acme2/' })), others);
     assert.deepEqual(await contents(store, 'tenants/acme/users/'), users);
+    const { lease } = await store.get('tenants/acme/users/bob');
+    const left = await runRecorded(['lease', 'ttl', lease.toString(16), '--data', './.data', '--json']);
+    const { ttlSeconds } = JSON.parse(left.stdout);
+    assert(ttlSeconds > 86_000 && ttlSeconds < 1.2 * 86_400, `${ttlSeconds} s are left`);
     const verified = await runRecorded('collection verify users/ --namespace tenants/acme/ --data ./.data'.split(' '));
     assert.deepEqual([verified.code, verified.stdout], [0, 'email: 2 entries, no faults\n']);
     const again = await store.namespace('tenants/acme/').lock('report', { ifAvailable: true });
