@@ -82,6 +82,12 @@ test('an uploader of 0.10 that is running at the first deadline records it as a 
   await follow(released, source, destination, () => writeKeys(source));
   await using restored = await serveRestored(destination);
   await assertConverted(restored);
+
+  const directory = newPath();
+  assert.partialDeepStrictEqual(await old('restore', destination, '--data', directory, '--name', 'a'), { code: 0 });
+  await using restoredByOld = await serveMember({ directory });
+  const leases = await leasesOf(restoredByOld);
+  for (const [key, seconds] of Object.entries(TTL_SECONDS)) assertLeft(leases[key], seconds);
 });
 
 test('the copy of 0.10 makes leases with reserved ids, which this version renumbers', async () => {

@@ -14,8 +14,8 @@ DIR is the data directory of a stopped member, such as one that 'recover' or 'me
 removed. No other member is needed, and DIR is not changed. NEW_DIR becomes a single-member store with the
 latest version of each key that the member had, to read with 'serve --data NEW_DIR', 'copy' or open().
 
-The keys keep their revisions, and may include writes that were never acknowledged. Leases, users and history
-are left out. A node of a sharded store has only some of the shards, and the command lists the others.
+The keys keep their revisions, and may include writes that were never acknowledged. Leases, TTLs, users and
+history are left out. A node of a sharded store has only some of the shards, and the command lists the others.
 If rows are damaged, the command lists the keys that may be outdated, deleted or missing in NEW_DIR.
 NEW_DIR needs space for two copies of DIR while the command runs.
 
