@@ -97,7 +97,7 @@ export class Session {
   readonly diagram: Signal<Diagram | null> = signal(null);
   /** The branch being compared with the current branch, or null. */
   readonly other: Signal<Branch | null> = signal(null);
-  /** Whether the user has navigated, chosen an event or started a search yet. */
+  /** Whether the user has moved to another step, chosen an event or started a search yet. */
   readonly hasActed: Signal<boolean> = signal(false);
   /** The fields of a studio link that restore the branches and the current view. */
   readonly place: ReadonlySignal<LinkedPlace>;
@@ -187,7 +187,11 @@ export class Session {
   }
 
   goTo(at: number, branch: Branch = this.run.branch): void {
-    this.#change(() => this.run.goTo(Math.max(0, Math.min(at, branch.trace.steps.length)), branch));
+    const to = Math.max(0, Math.min(at, branch.trace.steps.length));
+    this.#change(() => {
+      if (to !== this.run.at || branch !== this.run.branch) this.hasActed.value = true;
+      this.run.goTo(to, branch);
+    });
   }
 
   /** Navigates to the branch, step and selection that a link names within this run. */
@@ -259,16 +263,16 @@ export class Session {
     return hasSucceeded;
   }
 
-  /** Executes the events that a search has found, each given by its `Choice.name`, such as `deliver:a.17`. */
-  showCounterexample(from: Position, names: readonly string[]): void {
-    const hadActed = this.hasActed.value;
+  /**
+   * Executes the events that a search has found, each given by its `Choice.name`, such as `deliver:a.17`.
+   * @param wasRequested  false for the first search of a buggy protocol, which starts by itself and earns no credit
+   */
+  showCounterexample(from: Position, names: readonly string[], wasRequested: boolean): void {
     if (names.length > 0) this.#beforeChoices.push(from);
-    batch(() => {
-      this.#change(() => {
-        this.run.goTo(from.at, from.branch);
-        for (const name of names) this.run.take({ name });
-      });
-      this.hasActed.value = hadActed; // the first search of a buggy protocol starts by itself
+    this.#change(() => {
+      this.run.goTo(from.at, from.branch);
+      for (const name of names) this.run.take({ name });
+      this.hasActed.value = wasRequested;
     });
   }
 
@@ -281,7 +285,9 @@ export class Session {
 
   /** Call this before events are executed. */
   rememberForUndo(): void {
-    if (this.#executing === null) this.#beforeChoices.push({ branch: this.run.branch, at: this.run.at });
+    if (this.#executing !== null) return;
+    this.#beforeChoices.push({ branch: this.run.branch, at: this.run.at });
+    this.hasActed.value = true;
   }
 
   /** Returns to where the user made the last choice. The steps that followed stay in their branch. */
@@ -374,7 +380,6 @@ export class Session {
     batch(() => {
       change();
       this.#version.value += 1;
-      this.hasActed.value = true;
       if (this.run.branch === this.other.value) this.other.value = null;
       this.node.value = this.#nodeAt(this.run.at) ?? this.node.value;
     });

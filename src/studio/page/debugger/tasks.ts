@@ -13,7 +13,7 @@ export async function check(session: Session): Promise<void> {
   const { run } = session;
   if (run instanceof LabRun) return checkLab(session, run);
   const { branch, at } = run;
-  const budgets = session.budgets.value;
+  const [budgets, wasRequested] = [session.budgets.value, session.hasActed.value];
   const origin = `step ${session.numberOf(at)}`;
   const onProgress = (states: number): void =>
     showProgress(session, work, `Model checking from ${origin}: ${count(states)} states …`);
@@ -43,7 +43,7 @@ export async function check(session: Session): Promise<void> {
     return;
   }
   const { choices, property, isPruned } = result;
-  session.showCounterexample({ branch, at }, choices);
+  session.showCounterexample({ branch, at }, choices, wasRequested);
   // A run that already ends in its violation may come from the simulator, and need not be a shortest one.
   const found = choices.length === 0 ? '' : `. This is a ${isPruned ? '' : 'shortest '}counterexample from ${origin}`;
   session.report({

@@ -30,7 +30,7 @@ function Reproduction({ session, name }: { readonly session: Session } & Pick<Le
   }, [isEarned, name]);
   if (isEarned) return html`<b>You reproduced the bug.</b>`;
   if (reproduction === 'bug')
-    return 'This run shows the bug. To reproduce it, step back and choose the events yourself.';
+    return 'This run shows the bug. Step back to see how it comes about, or choose the events yourself.';
   return reproduction === 'otherViolation'
     ? "This violation is not the lesson's bug: it needs a fault that the correct protocol does not tolerate either."
     : 'To reproduce the bug, choose events under Next events until a property is violated.';
