@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { loadTrial } from '../../cli/modules/trials.ts';
 import { violatedWith } from '../assumptions.suite.ts';
 import { showsItself } from '../entry.suite.ts';
 import { steadySimulation } from '../steady-simulation.fixture.ts';
@@ -21,4 +22,11 @@ test('commits at round trips that are much longer than the retransmission timeou
   const simulation = steadySimulation(larger.nodes, 250, { spec: { invariants: spec.invariants } });
   assert.equal(simulation.run({ steps: 100_000 }), 'idle');
   assert.ok(spec.eventually.allDone(simulation));
+});
+
+test('the simulated mistake fails only by its timestamps', async () => {
+  const trial = await loadTrial('commit-wait/mistake', []);
+  const seeds = Array.from({ length: 10 }, (_, index) => index + 1);
+  const reasons = seeds.flatMap((seed) => trial.run(trial.plan(seed), { record: true }).trace.header.reason ?? []);
+  assert.deepEqual([...new Set(reasons.map((reason) => reason.split(':')[0]))], ['laterIsGreater']);
 });

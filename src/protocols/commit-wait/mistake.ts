@@ -1,5 +1,6 @@
-import type { Checked, Lesson, Nodes } from '../entry.ts';
+import type { Checked, Larger, Lesson, Nodes } from '../entry.ts';
 import type { VariableSize } from '../sizing.ts';
+import { chainOfNodes } from './chain.ts';
 import { Site } from './commit-wait.ts';
 import { pair } from './index.ts';
 import { chainAt, size as entrySize } from './size.ts';
@@ -49,6 +50,16 @@ class FirstNeverWaits extends NeverWaits {
 export const nodes: Nodes = pair((...given) => new NeverWaits(...given));
 
 export const check: Checked = { clocks: 'byTimers', timely: true };
+
+/** The first site begins by itself. A simulation may never send the input, and then no transaction would be done. */
+export const larger: Larger = {
+  nodes: chainOfNodes(
+    ['first', 'second'],
+    (...given) => new NeverWaits(...given),
+    (...given) => new FirstNeverWaits(...given),
+  ),
+  inputs: [],
+};
 
 export const size: VariableSize = {
   ...entrySize,
