@@ -9,13 +9,20 @@ import { Branches } from '../runs/branches.ts';
 import type { Run } from '../runs/run.ts';
 import { withoutSteps } from './lesson.ts';
 
-/** `otherViolation`: a property is violated, but only because of a fault that the protocol need not tolerate. */
-export type Reproduction = 'noViolation' | 'otherViolation' | 'bug';
+/**
+ * - `otherViolation`: a property is violated, but only because of a fault that the protocol need not tolerate.
+ * - `undecided`: the violation is in a branch of a simulated run. There the user can also reorder messages and fire
+ *   timers early, whatever the protocol assumes.
+ */
+export type Reproduction = 'noViolation' | 'otherViolation' | 'undecided' | 'bug';
 
 /** Judges the run up to its current step. */
 export function reproductionIn({ system, branch, at }: Pick<Run, 'system' | 'branch' | 'at'>): Reproduction {
   const violated = branch.violations.filter((violation) => violation.at <= at).map(({ property }) => property);
   if (violated.length === 0) return 'noViolation';
+  // The simulator injects only the faults that the protocol must tolerate, and its run ends at its violation.
+  if (system.isTimed)
+    return branch.edits.some((edit) => edit.at < (branch.violations[0]?.at ?? 0)) ? 'undecided' : 'bug';
   const model = system.searchModel(branch.sceneAt(0).replay, system.tolerated);
   const boots = withoutSteps(branch.trace);
   const start = { at: boots.steps.length, state: runOfTrace(model, boots).start };

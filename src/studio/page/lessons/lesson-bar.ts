@@ -20,6 +20,15 @@ export function LessonBar({ session }: { readonly session: Session }): VNode | n
   </section>`;
 }
 
+const HINTS = {
+  noViolation: 'To reproduce the bug, choose events under Next events until a property is violated.',
+  otherViolation:
+    "This violation is not the lesson's bug: it needs a fault that the correct protocol does not tolerate either.",
+  undecided:
+    "A branch of a simulated run may break the protocol's assumptions, so this violation does not count. Start over from the lesson.",
+  bug: 'This run shows the bug. Step back to see how it comes about, or choose the events yourself.',
+} as const;
+
 function Reproduction({ session, name }: { readonly session: Session } & Pick<LessonPlace, 'name'>): VNode | string {
   const [at, { trace }, hasActed] = [session.at.value, session.branch.value, session.hasActed.value];
   const reproduction = useMemo(() => reproductionIn(session.run), [trace, at]);
@@ -29,9 +38,7 @@ function Reproduction({ session, name }: { readonly session: Session } & Pick<Le
     if (isEarned) markDone(name, 'broken');
   }, [isEarned, name]);
   if (isEarned) return html`<b>You reproduced the bug.</b>`;
-  if (reproduction === 'bug')
-    return 'This run shows the bug. Step back to see how it comes about, or choose the events yourself.';
-  return reproduction === 'otherViolation'
-    ? "This violation is not the lesson's bug: it needs a fault that the correct protocol does not tolerate either."
-    : 'To reproduce the bug, choose events under Next events until a property is violated.';
+  if (reproduction === 'noViolation' && session.run.system.isTimed)
+    return 'This run is simulated. To reproduce the bug by hand, start over from the lesson.';
+  return HINTS[reproduction];
 }
