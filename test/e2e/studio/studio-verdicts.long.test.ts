@@ -90,12 +90,42 @@ test('a lesson gives credit for its bug, and not for another violation or for op
   await page.goto(`${address}#run=mailbox/mistake`);
   await page.getByText(/This run shows the bug|You reproduced/).waitFor();
   await page.waitForURL(/edits=/);
+  await page.keyboard.press('ArrowRight'); // the run is at its end already
+  await page.goto(`${page.url()}&only=box`);
+  await page.waitForFunction("document.getElementById('filter').value === 'box'");
   assert.match(await page.locator('.lesson-bar p').textContent(), /^This run shows the bug/);
   const stages = { 'two-generals': ['predicted', 'broken'], 'dining-philosophers': ['predicted'] };
   assert.deepEqual(await storedProgress(page), stages);
   await goToStep(page, 0);
   for (const sender of ['bob', 'ann']) await press(page, new RegExp(`^box receives .* from ${sender}$`));
   await page.getByText('You reproduced the bug.').waitFor();
+});
+
+test('the search that a link starts earns no credit if it ends after the first choice', { skip }, async (t) => {
+  const address = await startStudio(t, []);
+  const page = await openPage(t, address);
+  await page.evaluate(`{
+    const post = Worker.prototype.postMessage;
+    Worker.prototype.postMessage = function (request) {
+      if (request.job.type === 'search') globalThis.startSearch = () => post.call(this, request);
+      else post.call(this, request);
+    };
+  }`);
+  await page.goto(`${address}#run=paxos/mistake`);
+  await page.locator('.take.lose').first().click();
+  await page.evaluate('startSearch()');
+  await page.locator('.notice').getByText('is violated').waitFor();
+  assert.match(await page.locator('.lesson-bar p').textContent(), /^This run shows the bug/);
+});
+
+test('a simulated run earns credit, and a search from its violation does not deny it', { skip }, async (t) => {
+  const page = await openPage(t, await startStudio(t, ['dining-philosophers', '--mistake', '--seed', '1']));
+  await page.getByText('This run shows the bug').waitFor();
+  for (const key of ['ArrowLeft', 'ArrowRight']) await page.keyboard.press(key);
+  await page.getByText('You reproduced the bug.').waitFor();
+  await press(page, 'Check from here');
+  const verdict = await page.locator('.notice').getByText('No violation').textContent();
+  assert.match(verdict, /^'allHaveEaten' is already violated at step /);
 });
 
 test('progress from two tabs is added to the progress that was stored before', { skip }, async (t) => {

@@ -4,6 +4,7 @@ import { describeOdds, findLargestJump } from '../../analysis/likely.ts';
 import { describeNothingFound } from '../../analysis/verdict.ts';
 import { checkSolution } from '../../lab/check.ts';
 import { LabRun } from '../../lab/lab-run.ts';
+import type { Branch } from '../../runs/run.ts';
 import { STUDIO_FAULTS, withEachFault } from '../../runs/system.ts';
 import { findOdds, searchFromHere, type WorkerTask } from '../ask.ts';
 import { type Session, scopeOf } from './session.ts';
@@ -28,18 +29,8 @@ export async function check(session: Session): Promise<void> {
     };
     const canAddFaults = STUDIO_FAULTS.some((kind) => !budgets[kind]);
     const verdict = describeNothingFound(result, ` reachable from ${origin}`);
-    const known = branch.violations.find((violation) => violation.at > at);
-    session.report(
-      {
-        text:
-          known === undefined
-            ? verdict
-            : `'${known.property}' is still violated at step ${session.numberOf(known.at, branch)} of this run, which is beyond the search's bounds. Within them: ${verdict}`,
-        ...(canAddFaults && { link: { label: 'Check with more faults', follow } }),
-      },
-      branch,
-      at,
-    );
+    const text = describeKnownViolation(session, branch, at) + verdict;
+    session.report({ text, ...(canAddFaults && { link: { label: 'Check with more faults', follow } }) }, branch, at);
     return;
   }
   const { choices, property, isPruned } = result;
@@ -49,6 +40,16 @@ export async function check(session: Session): Promise<void> {
   session.report({
     text: `'${property}' is violated at step ${session.numberOf(run.at)}${found}: step back to see why.`,
   });
+}
+
+/** Introduces the verdict of a search from position `at` that found nothing, if its branch has a violation. */
+function describeKnownViolation(session: Session, branch: Branch, at: number): string {
+  const known = branch.violations.find((violation) => violation.at > at) ?? branch.violations[0];
+  if (known === undefined) return '';
+  const step = `step ${session.numberOf(known.at, branch)}`;
+  return known.at > at
+    ? `'${known.property}' is still violated at ${step} of this run, which is beyond the search's bounds. Within them: `
+    : `'${known.property}' is already violated at ${step} of this run. The search looked only for a further violation: `;
 }
 
 async function checkLab(session: Session, run: LabRun): Promise<void> {
