@@ -119,7 +119,8 @@ test("a link counts steps as the checker does, and an older link's position open
   const at = async (position: string): Promise<number> =>
     (await openLink(await parseLink(FOUND.replace('step=5', position)), LOADER, simulate)).at;
   assert.deepEqual([await at('step=0'), await at('step=1'), await at('step=5'), await at('at=11')], [4, 6, 11, 11]);
-  for (const step of ['6', '-1', '1.5', 'x']) await assert.rejects(at(`step=${step}`), /step must be between 0 and 5/);
+  for (const step of ['6', '-1', '1.5']) await assert.rejects(at(`step=${step}`), /step must be between 0 and 5/);
+  await assert.rejects(at('step=x'), /step must be a number \(got 'x'\)/);
 });
 
 test('the values of choose are named in the next events and in the steps of a trace', async () => {

@@ -25,6 +25,7 @@ test('modules that import one another stay where they are', async () => {
 
 test('a damaged link says so', async () => {
   const link = await formatLink({ ...NO_LINK, trace: 'a trace '.repeat(100) });
-  for (const damaged of [link.slice(0, -6), `${link}!`, '#trace=AAAA', '#run=100%', '#run=paxos&edits=4:%E0'])
+  const fields = ['edits=4:%E0', 'seed=abc', 'step='].map((field) => `#run=paxos&${field}`);
+  for (const damaged of [link.slice(0, -6), `${link}!`, '#trace=AAAA', '#run=100%', ...fields])
     await assert.rejects(parseLink(damaged), /The link is damaged or incomplete/, damaged);
 });

@@ -117,7 +117,12 @@ export async function parseLink(hash: string): Promise<RunLink> {
     const value = fields.get(name);
     return value === undefined ? null : unescaped(value);
   };
-  const number = (name: string): number | null => (fields.has(name) ? Number(fields.get(name)) : null);
+  const number = (name: string): number | null => {
+    const value = fields.get(name);
+    if (value === undefined) return null;
+    if (value === '' || Number.isNaN(Number(value))) throw damagedLink(`${name} must be a number (got '${value}')`);
+    return Number(value);
+  };
   const packed = fields.get('trace');
   return {
     run: text('run'),
@@ -168,7 +173,7 @@ export function parseEdits(text: string): readonly LinkedEdit[] {
     });
 }
 
-function damagedLink(what: string, cause: unknown): Error {
+function damagedLink(what: string, cause?: unknown): Error {
   return new Error(`The link is damaged or incomplete: ${what}. Copy the whole link again.`, { cause });
 }
 
