@@ -16,7 +16,7 @@ import type { Checkpoint } from './runs/branch.ts';
 import { Branches } from './runs/branches.ts';
 import { ListedRun } from './runs/listed-run.ts';
 import { RecordedStatesRun } from './runs/recorded-states-run.ts';
-import type { Run } from './runs/run.ts';
+import type { Branch, Run } from './runs/run.ts';
 import { checkedSystem, type ProtocolModule, type StudioModel, type System, simulatedSystem } from './runs/system.ts';
 
 /**
@@ -48,17 +48,25 @@ export async function openLink(
   }
 }
 
-/** Rebuilds the branches that a link stores, unless the run has them already, and goes to the link's step. */
-export async function goToPlace(run: Run, place: LinkedPlace): Promise<void> {
+/**
+ * Rebuilds the branches that a link stores, unless the run has them already, and goes to the link's step. Returns those
+ * branches, in the link's order.
+ */
+export async function goToPlace(run: Run, place: LinkedPlace): Promise<readonly Branch[]> {
   const followFromRoot = async (edits: readonly LinkedEdit[]): Promise<void> => {
     run.goTo(0, run.branches[0]);
     if (run instanceof LabRun) await run.follow(edits);
     else follow(run, edits);
   };
-  // If the protocol has been edited, another branch ends at its first event that is no longer enabled.
-  for (const edits of place.branches) await followFromRoot(edits).catch(() => {});
+  const linked: Branch[] = [];
+  for (const edits of place.branches) {
+    // If the protocol has been edited, another branch ends at its first event that is no longer enabled.
+    await followFromRoot(edits).catch(() => {});
+    linked.push(run.branch);
+  }
   await followFromRoot(place.edits);
   goToLinked(run, place);
+  return linked;
 }
 
 /** Opens a protocol, and executes the choices that a link stores. */
@@ -68,7 +76,8 @@ export function editedRun(subject: string, module: ProtocolModule, edits: readon
   return run;
 }
 
-function startNumberOf([first]: readonly LinkedEdit[]): number {
+/** Returns which initial state a link's edits select, counted from 1. */
+export function startNumberOf([first]: readonly LinkedEdit[]): number {
   return first?.name.startsWith(START) === true ? Number(first.name.slice(START.length)) : 1;
 }
 

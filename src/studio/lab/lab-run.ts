@@ -9,12 +9,13 @@ import { clientEventsOf, type TracedEvent } from '../../lab/course/traced-histor
 import type { Budgets } from '../../runtimes/check/process/options.ts';
 import { processModel } from '../../runtimes/check/process/process-model.ts';
 import { RandomScheduler } from '../analysis/chance.ts';
-import type { LinkedEdit } from '../run-link.ts';
+import { formatEdits, type LinkedEdit } from '../run-link.ts';
 import type { GrowingBranch } from '../runs/branch.ts';
 import { Branches, isStartupStep } from '../runs/branches.ts';
 import type { Branch, Choice, Moment, PropertyMoment, Violation } from '../runs/run.ts';
 import { checkedSystem, type System } from '../runs/system.ts';
 import { inputOf, isAtApplication, isOperation, type NextEvent, NextEvents, type Request } from './next-events.ts';
+import { type SavedBranch, savedBranchesOf, withSavedBranches } from './saved-branches.ts';
 import type { Solution } from './solution.ts';
 
 /** The failures that no later step can undo. Any other, such as a missed deadline, belongs to the recorded run only. */
@@ -48,6 +49,7 @@ export class LabRun extends Branches {
         ? `This run is shown as it was recorded. To choose other events, check from a step and see the source, open the address that this command prints in the solution's directory: coterie studio ${words}`
         : null;
     if (explanation.failure !== null) this.#fail(this.recorded, explanation.failure);
+    for (const saved of savedBranchesOf(trace)) this.#restore(saved);
   }
 
   failureOf({ violations: [violation] }: Branch): LocatedFailure | null {
@@ -70,13 +72,32 @@ export class LabRun extends Branches {
     return clientEventsOf(steps.slice(0, at), this.#queriesIn(steps));
   }
 
+  /** Returns the recorded run with all its branches, as a trace that opens without the solution. */
+  wholeTrace(): Trace {
+    const saved = this.branches.flatMap((branch): SavedBranch[] => {
+      const { parent, from, edits, trace } = branch;
+      if (parent === null) return [];
+      const steps = trace.steps.slice(from);
+      return [{ parent: this.branches.indexOf(parent), from, edits, steps, failure: this.failureOf(branch) }];
+    });
+    return withSavedBranches(this.recorded.trace, saved);
+  }
+
+  #restore({ parent, from, edits, steps, failure }: SavedBranch): void {
+    const branch = this.#fork(this.branches[parent] ?? this.recorded, from);
+    branch.edits.splice(0, branch.edits.length, ...edits);
+    branch.append(steps, null);
+    if (failure !== null) this.#fail(branch, failure);
+  }
+
   /** Returns the current branch as a trace that opens without the solution. */
   branchTrace(): Trace {
     const { trace } = this.branch;
-    if (this.branch === this.recorded) return trace;
+    if (this.branch === this.recorded) return withSavedBranches(trace, []);
     const failure = this.failureOf(this.branch);
     if (failure === null) return { ...trace, header: { ...trace.header, options: {} } };
-    return withExplanation(trace, { ...this.explanation, failure, excerpt: '', queries: this.#queriesIn(trace.steps) });
+    const explanation = { ...this.explanation, failure, excerpt: '', queries: this.#queriesIn(trace.steps) };
+    return withExplanation(withSavedBranches(trace, []), explanation);
   }
 
   override moment(at: number = this.at): Moment {
@@ -108,6 +129,10 @@ export class LabRun extends Branches {
 
   /** Executes the user's choices, from the current step on. */
   async follow(edits: readonly LinkedEdit[]): Promise<void> {
+    // Without a solution, a link can still name a branch that came with the trace.
+    const saved =
+      this.solution === null && this.branches.find((each) => formatEdits(each.edits) === formatEdits(edits));
+    if (saved) return this.goTo(saved.length, saved);
     for (const { at, name } of edits) {
       this.requireSolution();
       if (at !== null) this.goTo(at);

@@ -66,7 +66,7 @@ test('a failed Python solution is debugged with the command that lab test prints
   await page.reload();
   assert.equal(await explanation.textContent(), found);
 
-  // A shared link has the branch, but neither the token nor a way to run the solution.
+  // A shared link has every branch, but neither the token nor a way to run the solution.
   await page.getByRole('button', { name: 'Share' }).click();
   await notice.getByText('Link copied').waitFor();
   const shared = await page.evaluate('navigator.clipboard.readText()');
@@ -77,6 +77,13 @@ test('a failed Python solution is debugged with the command that lab test prints
   assert.equal(await other.locator('.explanation > pre').textContent(), found);
   assert(await other.getByRole('button', { name: 'Check from here' }).isDisabled());
   await other.locator('.choices').getByText('--solution .').waitFor();
+  const branchesOf = (tab) => tab.locator('.branches li').allTextContents();
+  assert.deepEqual(await branchesOf(other), await branchesOf(page));
+  await other.locator('.branches').getByText(`run ${failure.run}`).click();
+  await other.waitForURL((url) => !url.hash.includes('edits='));
+  await other.reload();
+  assert.equal(await other.locator('.explanation > pre').textContent(), `linearizability: ${failure.message}`);
+  assert.equal((await branchesOf(other)).length, (await branchesOf(page)).length);
   await other.close();
 
   const file = join(directory, 'solution.py');

@@ -50,6 +50,20 @@ test('a reload and a shared link keep every branch, and the comparison', { skip 
   await page.waitForURL(/branches=/);
   await page.reload();
   await page.locator('.branches li').nth(2).waitFor();
+
+  // A link counts its own branches, of which this tab has more.
+  const [root, , random] = /branches=([^&]*)/.exec(link)[1].split(';');
+  await page.goto(new URL(`#run=paxos/mistake&compare=1&edits=${root}&branches=${root};${random}`, link).href);
+  assert.match(await page.locator('.comparison p').textContent(), /^Below: random,/);
+});
+
+test('a link to another initial state opens in a tab that shows the same protocol', { skip }, async (t) => {
+  const address = `${await startStudio(t, [])}#run=version-vectors/mistake&step=0`;
+  const page = await openPage(t, `${address}&edits=0:start:2`);
+  await page.waitForURL(/node=/);
+  await page.goto(`${address}&edits=0:start:3`);
+  await page.waitForURL(/node=/);
+  assert.match(page.url(), /edits=0:start:3$/);
 });
 
 test('a reload during the first search searches again', { skip }, async (t) => {
@@ -119,6 +133,18 @@ test('two branches fit the window of a laptop and of a phone', { skip }, async (
     assert.ok(size === PHONE || controls.y + controls.height <= size.height, boxes);
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), size.width);
   }
+});
+
+test('the next events can be chosen below two branches of six nodes', { skip }, async (t) => {
+  const page = await openPage(t, `${await startStudio(t, [])}#run=dining-philosophers/mistake`);
+  await page.setViewportSize(LAPTOP);
+  await waitForCount(page, '9 of 9');
+  for (const key of ['Home', 'r', 'Home', 's']) await page.keyboard.press(key);
+  await page.locator('.notice').getByText('is violated').waitFor();
+  await page.getByRole('button', { name: 'Compare' }).click();
+  await page.keyboard.press('Home');
+  const { x, y, height } = await page.locator('.inbox button').first().boundingBox();
+  assert.ok(await page.evaluate(`document.elementFromPoint(${x + 9}, ${y + height - 3}).closest('.inbox') !== null`));
 });
 
 test("a run of the store marks its leader, and lists the replicas' states first", { skip }, async (t) => {

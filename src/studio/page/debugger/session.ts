@@ -199,13 +199,13 @@ export class Session {
     while (this.#executing !== null) await this.#executing;
     const going = goToPlace(this.run, place);
     await this.execute(() => going);
-    await going; // as on a first visit, an address that cannot be followed is an error of the whole page
-    this.select(place);
+    // As on a first visit, an address that cannot be followed is an error of the whole page.
+    this.select(place, await going);
   }
 
-  /** Restores the selection that a link names. */
-  select({ compare, node, only }: LinkedPlace): void {
-    const other = this.run.branches[compare ?? -1];
+  /** Restores the selection that a link names. `branches` are the link's, of which the run may have more. */
+  select({ compare, node, only }: LinkedPlace, branches: readonly Branch[] = this.run.branches): void {
+    const other = branches[compare ?? -1];
     this.other.value = other === undefined || other === this.run.branch ? null : other;
     this.filter.value = only ?? '';
     if (node !== null) this.node.value = node;
@@ -242,7 +242,7 @@ export class Session {
    * Waits for work that changes the run, as a lab's solution does, and shows its result or error. Returns whether it
    * succeeded. Until then, the user cannot move or choose.
    */
-  async execute(work: () => Promise<void>): Promise<boolean> {
+  async execute(work: () => Promise<unknown>): Promise<boolean> {
     if (this.#executing !== null) return false;
     const waiting = { text: 'Waiting for the solution …' };
     const slow = setTimeout(() => {
