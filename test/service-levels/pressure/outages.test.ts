@@ -69,7 +69,7 @@ test('replies to cancelled stale reads do not make an outage look like a slow pa
 
 const STALL_SETTINGS = {
   'one site': CALM,
-  'three continents': { ...CALM, seed: 4, leader: 'c', links: { roundTripsMs: [80, 150, 220], megabits: 25 } },
+  'three continents': { ...CALM, seed: 3, leader: 'c', links: { roundTripsMs: [80, 150, 220], megabits: 25 } },
 } as const;
 
 for (const [network, setting] of Object.entries(STALL_SETTINGS))

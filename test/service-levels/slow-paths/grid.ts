@@ -144,6 +144,8 @@ const SEEDS = new Map([
   // The seeds from 1 to 5 serve between 43 and 95% at the lower rate, and between 5 and 34% at the higher.
   ['gets in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 2],
   ['gets in a shard, round trips of 1000 ms, timeout 7000 ms, 120 a second, native', 2],
+  // The seeds from 1 to 6 serve between 85 and 97%.
+  ['transactions across shards, syncs of 400 ms, timeout 1000 ms, 40 a second, native', 2],
   // With quorum reads, a seed may serve nothing. The client then gets only refusals after the change, so it cannot tell
   // the slow path from stalled disks (`onCancelledWriteRefused`).
   ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 2],
