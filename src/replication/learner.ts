@@ -545,7 +545,10 @@ export class Learner extends Role {
       this.adopting || chosen >= this.lowWater,
       () => `the last flushed slot must not decrease (went from ${this.lowWater} to ${chosen})`,
     );
-    if (replica.isLeader && (this.isFlushBehind(replica.limits) || this.isNextFlushFull)) this.setTimer('propose', 0);
+    if (replica.isLeader && (this.isFlushBehind(replica.limits) || this.isNextFlushFull)) {
+      this.requestMoreDue(replica); // by the next heartbeat, the waiting clients may have filled another flush
+      this.setTimer('propose', 0);
+    }
     this.flushing = false;
     this.adopting = false;
     if (chosen === this.lowWater) return;

@@ -190,6 +190,38 @@ test('on an almost full disk, commands wait while the next flush is as large as 
   assert.equal(group.journal('a').length, 6);
 });
 
+/** Has a bulk write due whenever `isDue` is set, like the expiry of keys. */
+class ExpiringJournal extends Journal {
+  isDue = false;
+
+  override due(_nowMs?: number, _format?: number, _isBusy?: boolean, isThrottled?: boolean): Uint8Array[] {
+    if (isThrottled || !this.isDue) return [];
+    this.isDue = false;
+    return [encode('expiry')];
+  }
+
+  hasMoreDue(): boolean {
+    return this.isDue;
+  }
+}
+
+test('a bulk write that has waited for a flush goes before the commands that would fill the next one', () => {
+  const group = new HandGroup('abc', { batchBytesMax: 1 }, Replica, ExpiringJournal);
+  group.begin('a');
+  group.give('a', { type: 'room', isShort: false, flushBytesMax: 1_500 });
+  for (let sequence = 1; sequence <= 10; sequence += 1) {
+    group.give('a', run(sequence, 'x'.repeat(1_000)));
+    group.settle('abc');
+  }
+  group.replica('a').learner.machine.isDue = true;
+  group.heartbeat('a', 'abc');
+  assert.equal(group.journal('a').length, 4);
+  for (const done of group.writeFlush('a')) group.give('a', done);
+  group.settle('abc');
+  group.heartbeat('a', 'abc');
+  assert.equal(group.journal('a').indexOf('expiry'), 4);
+});
+
 test('background work slows down while the next flush is as large as it may be, and resumes with the flush', (t) => {
   const group = new HandGroup('abc');
   group.begin('a');
