@@ -14,7 +14,7 @@ export const UNKNOWN_LEASE_TTL_SECONDS = 60;
 
 /**
  * Above the bits in which the replacement leases of TTLs differ, so that two of them never get the same alternative id.
- * The first seven alternatives are still in the range of `isReplacementId`, whose leases any tenant can keep.
+ * The first seven alternatives are still in the range of `isReplacementId`, on which `kept-expiry.ts` relies.
  */
 const ALTERNATIVE_ID_STEP = 1n << 37n;
 

@@ -7,6 +7,7 @@ import { eventually } from '../../../../../test/support/until.ts';
 import { runRecorded } from '../../../../cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../../../exports/coterie.ts';
 import { deadlineOf, isReplacementId } from '../../../api/deadline.ts';
+import { actionOf, visitor } from '../../../console/console.fixture.ts';
 import { ANY_JSON } from '../../../recipes/collection/indexes/catalog.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../server/served.fixture.ts';
 import { deadlinesIn } from './kept-expiry.ts';
@@ -139,7 +140,7 @@ for (const isGrown of [false, true]) {
     };
     await using root = connect(served.address, LONG_TIMEOUT);
     await root.transact(async (tx) => {
-      for (const name of Object.keys(WRITES)) await putAda(root.namespace(`own/${name}/`), tx);
+      for (const name of [...Object.keys(WRITES), 'tools']) await putAda(root.namespace(`own/${name}/`), tx);
       tx.put('other/k', '', TTL);
     });
     if (isGrown) await enableSharding([served], ['own/m']);
@@ -164,5 +165,20 @@ for (const isGrown of [false, true]) {
         { code: 'permissionDenied' },
       );
     }
+    if (!isGrown) return;
+
+    // These writes name the lease itself, which needs permission for all its keys.
+    await using ann = connect(served.address, { ...LONG_TIMEOUT, user: 'ann', password: 'password' });
+    const view = ann.namespace('own/tools/');
+    await assert.rejects(view.put('k', '', { lease: before }), { code: 'permissionDenied' });
+    const visit = visitor(() => view);
+    const edited = await visit(actionOf(await visit('edit?key=users/ada')), 'POST', '{"team":"blue"}');
+    assert.match(edited.text, /Not saved: .* all keys of its lease/);
+    for await (const { key, lease } of view.range({ prefix: '_coterie/' })) if (lease !== 0n) await view.delete(key);
+    await assert.rejects(run('collection repair users/ --namespace=own/tools/ --user=ann:password'), /permission/);
+
+    await WRITES.update(view, async () => {});
+    await run('collection repair users/ --namespace=own/tools/ --user=ann:password');
+    assert.notEqual(await assertWritten(view, 'an update and a repair'), before);
   });
 }
