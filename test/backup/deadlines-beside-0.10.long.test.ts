@@ -40,6 +40,16 @@ async function follow(main, { address }, destination, write) {
   assert.equal(await uploader.stop(), 0, uploader.complaints);
 }
 
+test('0.10 restores a backup with deadlines once it has been converted, and the keys keep their time', async () => {
+  await using source = await serveAtDay(10);
+  await writeKeys(source);
+  const [snapshot, directory] = [newPath(), newPath()];
+  await coterie('snapshot', 'convert', await backUp(source), snapshot);
+  assert.partialDeepStrictEqual(await old('restore', snapshot, '--data', directory, '--name', 'a'), { code: 0 });
+  await using restored = await serveMember({ directory });
+  await assertConverted(restored);
+});
+
 test('0.10 restores backups until a key has had a deadline, and then refuses before it writes', async () => {
   await using source = await serveAtDay(10);
   const [destination, later] = [newPath(), newPath()];

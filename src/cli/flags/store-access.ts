@@ -133,9 +133,13 @@ export function parseBytes(given: Arguments, typed: string, what: string): Bytes
   throw new UsageError(`with --hex, ${what} must have two hexadecimal digits per byte, such as 00ff: got '${typed}'`);
 }
 
-/** Parses a lease ID: a 64-bit integer in hexadecimal. The store would take 0 for no lease. */
+/**
+ * Parses a lease ID: a 64-bit integer in hexadecimal, or in decimal as `get --json` prints it, if that is too long to be
+ * hexadecimal. The store would take 0 for no lease.
+ */
 export function parseLeaseId(typed: string): bigint {
   if (/^(?!0+$)[0-9a-fA-F]{1,16}$/.test(typed)) return BigInt.asIntN(64, BigInt(`0x${typed}`));
+  if (/^-?[1-9]\d{16,18}$/.test(typed) && BigInt(typed) === BigInt.asIntN(64, BigInt(typed))) return BigInt(typed);
   throw new UsageError(`a lease ID must be hexadecimal, as printed by 'lease grant': got '${typed}'`);
 }
 

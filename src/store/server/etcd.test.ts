@@ -285,6 +285,7 @@ test('status reports the member as etcd does its own', async (t) => {
     sessions: 1,
     sessionBytes: 72,
     answerBytes: 0,
+    deadlinesConvertedAtMs: 0,
     groups: 0,
     leaderlessGroups: 0,
     underReplicatedGroups: 0,

@@ -10,7 +10,7 @@ import { printResult } from '../../output/json.ts';
 const WITH_DEADLINES = 'From now on, a key with a TTL ends on time, and uses no lease.';
 const WITHOUT_DEADLINES =
   "Keys with a TTL still use leases: the store is sharded, or runs under 'coterie etcd', " +
-  'or has leases that 0.10 copied from deadlines, which must end first.';
+  "or has leases whose IDs in 'lease list' begin with 8020. In the last case, deadlines begin once those have ended.";
 
 export const raiseFormat: Command = {
   name: 'raise-format',

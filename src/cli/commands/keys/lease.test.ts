@@ -11,6 +11,8 @@ test('a deadline shows its remaining time, is not listed, and cannot be revoked 
   await cli('put t/k v --ttl 1h');
   const id = leaseDigits((await store.get('t/k')).lease);
   assert.match((await cli(`lease ttl ${id}`)).stdout, /^3\d\d\d s until the deadline\nt\/k\n$/);
+  const printed = /"lease":"(-\d+)"/.exec((await cli('get t/k --json')).stdout)[1];
+  assert.match((await cli(`lease ttl -- ${printed}`)).stdout, /until the deadline/);
   assert.equal(JSON.parse((await cli(`lease ttl ${id} --json`)).stdout).grantedTtlSeconds, null);
   for (const line of ['lease list', 'lease list --namespace t/']) assert.equal((await cli(line)).stdout, '');
   for (const [line, message] of [
