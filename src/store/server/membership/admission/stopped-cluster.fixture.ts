@@ -43,8 +43,9 @@ export async function newCluster(t: TestContext, names = 'abc') {
 export async function stoppedCluster(t: TestContext) {
   const { root, cluster, start } = await newCluster(t);
   const members = await Promise.all([...'abc'].map((name) => start(name)));
-  const hasMetAll = ({ name, node, core }: HostedMember) =>
-    core.learner.membership.cluster !== '' && [...'abc'].every((peer) => peer === name || node.isConnected(peer));
+  const hasMetAll = (member: HostedMember) =>
+    member.core.learner.membership.cluster !== '' &&
+    [...'abc'].every((peer) => peer === member.name || (member.node.isConnected(peer) && member.hasMet(peer)));
   await until(
     () => members.every(hasMetAll) || undefined,
     () => 'the members do not meet',
