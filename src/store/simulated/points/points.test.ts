@@ -335,7 +335,8 @@ describe('the option faultPoints', () => {
     const options = { members: 3, faultPoints: { runsMax: 1, wrongClocks: true }, faultKinds: [] };
     assert.match(await verdictOf(t, options, test), /not tried: .*other seeds \(use seeds: 5 /);
     assert.equal(winners.size, 1);
-    assert.doesNotMatch(await verdictOf(t, { ...options, seeds: 5 }, test), /seeds/);
+    // Each seed tosses a coin, so one run of five seeds in sixteen has a single winner.
+    assert.doesNotMatch(await verdictOf(t, { ...options, seed: 6, seeds: 5 }, test), /seeds/);
     assert.equal(winners.size, 2);
   });
 
