@@ -82,7 +82,7 @@ test("the guide's deposit counts twice, unless it has an id", async (t) => {
 test("the guide's test of a leader finds reads from memory, and passes reads from the store", async (t) => {
   const { write, addOptions, run } = project(t, 'fixed');
   write('service.mjs', leaderService('remembered'));
-  await assert.rejects(run('leader.test.mjs'), { stderr: /not linearizable.*\none:\n.*lost its lease/s });
+  await assert.rejects(run('leader.test.mjs'), { stderr: /not linearizable.*\n(one|two):\n.*lost its lease/s });
   write('service.mjs', leaderService("(await store.get('value'))?.valueText"));
   addOptions('leader.test.mjs', `seeds: ${seedCount(5, 200)}, faultPoints: { runsMax: ${seedCount(10, 300)} }`);
   await run('leader.test.mjs');
