@@ -134,11 +134,14 @@ for (const { kind, hasRole } of sample(cases, isInShortForm)) {
       .at(-1);
     const last = await eventually(() => restoredWith(to, data, lastOrder.id), 'the backup of the last order');
 
+    // A moment has no time if the uploader was far behind, as on a busy machine.
+    const firstMs = first.time === null ? firstOrder.acknowledgedAtMs : Date.parse(first.time);
+    const lastMs = last.time === null ? lastOrder.acknowledgedAtMs : Date.parse(last.time);
     const outcomes = [];
     for (let count = 0; count < RESTORES; count += 1) {
       const isByTime = count % 2 === 0;
       const at = isByTime
-        ? new Date(randomInt(Date.parse(first.time), Date.parse(last.time) + 1)).toISOString()
+        ? new Date(randomInt(firstMs, lastMs + 1)).toISOString()
         : String(randomInt(first.revision, last.revision + 1));
       outcomes.push(await checkRestore(deployment, to, data, at, isByTime));
     }
