@@ -106,6 +106,7 @@ const SEED_COUNT = 12;
  * run of a seed, so these are held to what 0.10 serves in the mean of the seeds from 1 to `SEED_COUNT`.
  */
 const MEANS = new Map([
+  ['puts, round trips of 2000 ms, timeout 7000 ms, 200 a second, native', 55],
   ['puts in a shard, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 83],
   ['puts in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 37],
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 70],
@@ -138,11 +139,11 @@ const QUORUM_MISSES = new Map([
  * entry can fail them. Compare several seeds before and after such a change. `MEANS` ignores this map.
  */
 const SEEDS = new Map([
-  // The mean of 48 seeds is 69%.
-  ['puts, syncs of 1500 ms, timeout 7000 ms, 50 a second, native', 2],
+  // The mean of 24 seeds is 63%.
+  ['puts, syncs of 1500 ms, timeout 7000 ms, 50 a second, native', 12],
   ['puts, syncs of 1500 ms, timeout 7000 ms, 200 a second, grpc', 2],
-  // The seeds from 1 to 5 serve between 43 and 95% at the lower rate, and between 5 and 34% at the higher.
-  ['gets in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 2],
+  // The seeds serve between 19 and 100% at the lower rate, and between 5 and 34% at the higher.
+  ['gets in a shard, round trips of 1000 ms, timeout 7000 ms, 40 a second, native', 6],
   ['gets in a shard, round trips of 1000 ms, timeout 7000 ms, 120 a second, native', 2],
   // The seeds from 1 to 6 serve between 85 and 97%.
   ['transactions across shards, syncs of 400 ms, timeout 1000 ms, 40 a second, native', 2],
