@@ -10,6 +10,7 @@
  * A store without deadlines refuses such a put with `leaseNotFound`, whereas it would ignore a new field. The keys of
  * one id end in one revision. The bits of the revision keep that group small, however many keys have the same deadline.
  */
+import { TTL_SECONDS_MIN } from './lease-limit.ts';
 
 const FIRST_DEADLINE = BigInt.asIntN(64, 0x8020n << 48n);
 const FIRST_TTL = BigInt.asIntN(64, 0x8021n << 48n);
@@ -30,8 +31,6 @@ const FIRST_REPLACEMENT = 0x7ff0n << 48n;
 const REPLACEMENT_IDS_END = FIRST_REPLACEMENT + (1n << 40n);
 /** Deadlines of about the same time are spread over this many leases. */
 export const REPLACEMENTS_PER_TTL = 16n;
-/** etcd's minimum TTL. */
-const REPLACEMENT_TTL_SECONDS_MIN = 2;
 
 export interface LeaseIdRange {
   readonly from: bigint;
@@ -84,7 +83,7 @@ export function deadlineOf(id: bigint): number | null {
 export function leaseForDeadline(id: bigint, timeMs: number): ReplacementLease | null {
   const deadlineMs = deadlineOf(id);
   if (deadlineMs === null) return null;
-  const leftSeconds = Math.max(REPLACEMENT_TTL_SECONDS_MIN, Math.ceil((deadlineMs - timeMs) / 1_000));
+  const leftSeconds = Math.max(TTL_SECONDS_MIN, Math.ceil((deadlineMs - timeMs) / 1_000));
   let stepSeconds = 1;
   while (2 * stepSeconds <= leftSeconds / 16) stepSeconds *= 2;
   const ttlSeconds = Math.ceil(leftSeconds / stepSeconds) * stepSeconds;

@@ -6,3 +6,6 @@ export const LEASES_MAX = 100_000;
 
 /** From this number on, the leases are a finding. The alert `CoterieLeasesAlmostFull` has the same number. */
 export const LEASES_WARNING: number = 0.8 * LEASES_MAX;
+
+/** etcd's minimum TTL. A shorter lease could expire during a leader election. */
+export const TTL_SECONDS_MIN = 2;

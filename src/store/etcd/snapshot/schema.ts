@@ -2,10 +2,11 @@
 import { Permission, UserOptions } from '../../api/auth_pb.ts';
 import { read, TEXT } from '../../api/codec.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
+import { TTL_SECONDS_MIN } from '../../api/lease-limit.ts';
 import { beginReading } from '../../api/wire.ts';
 import type { RestoreRecord } from '../../backup/file/restore-source.ts';
 import { compareRanges, noUsers, type Users } from '../../machine/auth/users.ts';
-import { TTL_SECONDS_MAX, TTL_SECONDS_MIN } from '../../machine/lease/leases.ts';
+import { TTL_SECONDS_MAX } from '../../machine/lease/leases.ts';
 import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
 import { isBcryptHash } from '../../server/services/auth/passwords.ts';
 import { type Bbolt, type BboltEntry, BboltError } from './bbolt.ts';

@@ -58,7 +58,7 @@ function timeToLive(
   };
 }
 
-/** A deadline has no granted TTL. In its place stands the remaining time, rounded up, because a copy grants that. */
+/** A deadline has no granted TTL. In its place stands the remaining time, rounded up, which the `copy` of 0.10 grants. */
 function timeOfDeadline({ leases, versions }: LeaseState, id: bigint, timeMs: number): LeaseTime | null {
   const deadlineMs = deadlineOf(id);
   if (deadlineMs === null || !leases.deadlines.isLive(id, timeMs, versions)) return null;
