@@ -6,6 +6,7 @@
 import { assert } from '../../../kernel/assert.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
+import type { QueueAddress, QueueStream, ToWorker, WorkerHello } from '../../api/calls/queue-messages.ts';
 import type { StoreRefusal, StoreResponse } from '../../api/command_pb.ts';
 import type { KeyValue, Operation, OperationResponse, RangeRequest } from '../../api/kv_pb.ts';
 import { keysInside, spanInside } from '../../api/namespace-prefix.ts';
@@ -81,6 +82,11 @@ export class PrefixedBackend implements Backend {
       }));
       yield { ...response, events };
     }
+  }
+
+  openQueue(queue: QueueAddress, hello: WorkerHello, onMessage: (message: ToWorker) => void): QueueStream | null {
+    const namespace = prefixedKey(this.#prefix, queue.namespace);
+    return this.#backend.openQueue?.({ ...queue, namespace }, hello, onMessage) ?? null;
   }
 
   status(signal: AbortSignal | undefined): Promise<StoreStatus> {
