@@ -24,7 +24,7 @@ export function nameIn(kind: 'cron' | 'queue' | 'topic', key: string): string | 
 
 /** The keys of one queue that both sides know. The client's `JobKeys` adds the others. */
 export class QueueKeys {
-  protected readonly prefix: string;
+  readonly prefix: string;
   /** The prefix of the state keys of jobs with a group or a dead-letter queue. */
   protected readonly newer: string;
 

@@ -52,8 +52,6 @@ interface NewerProgress extends JobHistory {
   readonly bodyBytes?: number | undefined;
   /** When a delayed job of a group is due. */
   readonly dueMicros?: number | undefined;
-  /** The worker that goes first for a job that it has admitted from its group. */
-  readonly firstWorker?: string | undefined;
   /** Number of consecutive attempts whose worker died. */
   readonly stalls?: number | undefined;
   /** Number of attempts that do not count against the limit, because an outage or another job may have ended them. */
@@ -155,7 +153,6 @@ export const progressFormat: Format<JobProgress> = format(
     deadLetterOf: ['deadLetterOf', optional(failedJobV1)],
     bodyBytes: ['bytes', optional(count)],
     dueMicros: ['due', optional(count)],
-    firstWorker: ['first', optional(text)],
     stalls: ['stalls', optional(count)],
     uncharged: ['uncharged', optional(count)],
     lastStall: ['stall', optional(record<Stall>({ worker: ['worker', text], charged: ['charged', count] }))],

@@ -86,6 +86,7 @@ export function validRateLimit(call: string, rate: RateLimit): RateLimit {
 
 /** One client's view of a rate limit. Keep it for as long as the limit is in use: it knows how old the buckets are. */
 export class Permits {
+  readonly rate: RateLimit;
   /** Reads the buckets as part of a transaction. Pass the keys to `observe`. */
   readonly query: RangeRequest;
   /** How much longer than the window a permit counts, to allow for clock drift. */
@@ -94,7 +95,6 @@ export class Permits {
   readonly #prefix: string;
   /** Prefix of the buckets that this client writes and may delete. */
   readonly #ownPrefix: string;
-  readonly #rate: RateLimit;
   /** In key order. */
   #buckets: readonly Bucket[] = [];
   /** The bucket that this client may add to. */
@@ -111,14 +111,14 @@ export class Permits {
     this.#store = store;
     this.#prefix = prefix;
     this.#ownPrefix = prefix + folder;
-    this.#rate = rate;
+    this.rate = rate;
     this.query = op.get({ prefix });
     this.driftMarginMs = rate.windowMs * DEFAULT_TIMING.driftMax;
   }
 
   /** Number of free permits, as far as this client has seen. */
   get available(): number {
-    return Math.max(0, this.#rate.limit - total(this.#live()));
+    return Math.max(0, this.rate.limit - total(this.#live()));
   }
 
   /** Time after which a permit is free unless someone else takes it, or 0 if one is free now. */
@@ -233,7 +233,7 @@ export class Permits {
     });
     this.#own = bucket;
     this.observe(keysRead(results[1]));
-    const excess = total(this.#buckets.filter((each) => !expired.has(each))) - this.#rate.limit;
+    const excess = total(this.#buckets.filter((each) => !expired.has(each))) - this.rate.limit;
     return Math.max(0, count - Math.max(0, excess));
   }
 
@@ -241,7 +241,7 @@ export class Permits {
     const own = this.#own;
     const open = own !== null && nowMs < own.untilMs ? this.#buckets.find(({ key }) => key === own.key) : undefined;
     if (own !== null && open !== undefined) return { key: own.key, count: open.count, untilMs: own.untilMs };
-    const { limit, windowMs } = this.#rate;
+    const { limit, windowMs } = this.rate;
     // The revision sorts a new bucket after all known ones, so one range delete can remove the oldest.
     const order = String(this.#lastRevision()).padStart(REVISION_DIGITS, '0');
     const key = `${this.#ownPrefix}${order}-${this.#store.clock.random().toString(36).slice(2)}`;
@@ -252,10 +252,10 @@ export class Permits {
   #nextToFree(): Bucket | undefined {
     const live = this.#live().sort((a, b) => a.modRevision - b.modRevision);
     let used = total(live);
-    if (used < this.#rate.limit) return undefined;
+    if (used < this.rate.limit) return undefined;
     return live.find(({ count }) => {
       used -= count;
-      return used < this.#rate.limit;
+      return used < this.rate.limit;
     });
   }
 
@@ -264,7 +264,7 @@ export class Permits {
   }
 
   #put(key: string, count: number): Operation {
-    return op.put(key, String(count), { ttlMs: Math.min(this.#rate.windowMs + this.driftMarginMs, TTL_MS_MAX) });
+    return op.put(key, String(count), { ttlMs: Math.min(this.rate.windowMs + this.driftMarginMs, TTL_MS_MAX) });
   }
 
   #live(): Bucket[] {
@@ -273,7 +273,7 @@ export class Permits {
   }
 
   #windowEndMs(): number {
-    return this.#store.clock.now() + this.#rate.windowMs + this.driftMarginMs;
+    return this.#store.clock.now() + this.rate.windowMs + this.driftMarginMs;
   }
 
   #lastRevision(): number {

@@ -69,13 +69,15 @@ export async function readIf(
 
 /** Returns operations that apply `writes`, and make the store refuse the whole request unless all `compares` hold. */
 export function guarded(compares: readonly Compare[], writes: readonly Operation[]): Operation[] {
-  const checks = inGroups(compares, FAN_OUT).map((group) =>
-    op.txn({ compares: group, failure: [refusedRead(group[0])] }),
-  );
-  const operations = [...checks, ...writes];
+  const operations = [...guards(compares), ...writes];
   if (writes.length > WRITES_MAX) return operations;
   if (writes.length <= SHALLOW_WRITES_MAX) return nested(operations);
   return nested(nested(nested(operations, DEEP_FAN_OUT), DEEP_FAN_OUT), DEEP_FAN_OUT);
+}
+
+/** Returns operations that make the store refuse the whole request unless all `compares` hold. */
+export function guards(compares: readonly Compare[]): Operation[] {
+  return inGroups(compares, FAN_OUT).map((group) => op.txn({ compares: group, failure: [refusedRead(group[0])] }));
 }
 
 /** It reads the key of a condition, for which the user has permission. */

@@ -7,7 +7,7 @@ import { compare, op, type Txn } from '../../../client/kv/operations.ts';
 import type { CallOptions } from '../../../client/kv/options/call-options.ts';
 import type { OpenTransaction } from '../../../client/kv/transact/transact.ts';
 import { BatchSize } from '../../batch-size.ts';
-import { leaveGroup } from '../groups.ts';
+import { leaveGroup } from '../records/groups.ts';
 import { hasNotMoved, type JobKeys, type StateKey } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
 import { isLeaseGone, isStoreFull } from '../worker/worker-errors.ts';

@@ -27,7 +27,7 @@ import { isTooLarge } from '../../../client/kv/transact/commit-if.ts';
 import { type OpenTransaction, retryOnConflict } from '../../../client/kv/transact/transact.ts';
 import { sortableTimestamp } from '../../names.ts';
 import { discarding } from '../admin/remove-job.ts';
-import { firstBlockedKey, keepGroupsChecked } from '../groups.ts';
+import { firstBlockedKey, keepGroupsChecked } from '../records/groups.ts';
 import { largeBodyBytes } from '../records/job-body.ts';
 import { type JobKeys, type StateKey, waitingPosition } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';

@@ -5,6 +5,7 @@ import {
   progressFormat,
   readProgressLeniently,
 } from '../../../api/calls/job-record.ts';
+import { timeMs } from '../../../api/calls/job-time.ts';
 import type { Compare, Operation, PutRequest, TxnRequest } from '../../../api/kv_pb.ts';
 import { type JobState, type ParsedStateKey, QueueKeys } from '../../../api/queue-keys.ts';
 import { type Bytes, toText } from '../../../client/kv/bytes.ts';
@@ -14,8 +15,8 @@ import { compare, op } from '../../../client/kv/operations.ts';
 import { sortableTimestamp, wallMicros } from '../../names.ts';
 
 export type { JobProgress } from '../../../api/calls/job-record.ts';
-export { timeMs } from '../../../api/calls/job-time.ts';
 export { JobState } from '../../../api/queue-keys.ts';
+export { timeMs };
 
 /** A parsed state key, `STATE/OWNER_OR_TIME/ID`. Each unfinished job has exactly one. */
 export interface StateKey extends ParsedStateKey {
@@ -39,6 +40,11 @@ export class JobKeys extends QueueKeys {
     return `${this.prefix}_receipts/${worker}/${name}`;
   }
 
+  /** The receipt that dispatchers write. */
+  stepReceipt(worker: string): string {
+    return this.receipt(worker, 'steps');
+  }
+
   outage(worker: string): string {
     return `${this.prefix}_outages/${worker}`;
   }
@@ -51,18 +57,12 @@ export class JobKeys extends QueueKeys {
     return `${this.prefix}config/permits/`;
   }
 
-  /** Jobs with a group or a dead-letter queue have a second range of keys, which release 0.4 added. */
-  stateKey(state: JobState, ownerOrTime: string, id: string, progress?: JobProgress): string {
-    const isNewer = progress?.group !== undefined || progress?.deadLetter !== undefined;
-    return `${isNewer ? this.newer : this.prefix}${state}/${ownerOrTime}/${id}`;
-  }
-
-  mayHaveGroup(stateKey: string): boolean {
-    return stateKey.startsWith(this.newer);
+  stateKey(state: JobState, ownerOrTime: string, id: string, isInNewerRange: boolean = false): string {
+    return `${isInNewerRange ? this.newer : this.prefix}${state}/${ownerOrTime}/${id}`;
   }
 
   put(state: JobState, ownerOrTime: string, id: string, progress: JobProgress): PutRequest {
-    return op.put(this.stateKey(state, ownerOrTime, id, progress), progressFormat.write(progress));
+    return op.put(this.stateKey(state, ownerOrTime, id, isNewer(progress)), progressFormat.write(progress));
   }
 
   /** Like `put`, and records the key in the index. For every position but a job's first one and an active one. */
@@ -84,12 +84,12 @@ export class JobKeys extends QueueKeys {
     return this.prefix + toText(value);
   }
 
-  /** The range that an idle worker watches. It covers the pause, and the waiting, delayed and blocked jobs. */
+  /** The range that an idle dispatcher watches. It covers the pause, and the waiting, delayed and blocked jobs. */
   get watchedRange(): { readonly from: string; readonly to: string } {
     return { from: this.paused, to: `${this.newer}waiting0` };
   }
 
-  /** The range that every worker watches. It covers the workers, and `groupsChecked`. */
+  /** The range that every dispatcher watches. It covers the workers, and `groupsChecked`. */
   get workersRange(): { readonly from: string; readonly to: string } {
     return { from: this.worker(), to: this.newer };
   }
@@ -131,6 +131,11 @@ export class JobKeys extends QueueKeys {
   }
 }
 
+/** Jobs with a group or a dead-letter queue have a second range of state keys, which release 0.4 added. */
+export function isNewer({ group, deadLetter }: JobProgress): boolean {
+  return group !== undefined || deadLetter !== undefined;
+}
+
 export function isUnchanged({ key, revision }: StateKey): Compare {
   return compare.modRevision(key).equals(revision);
 }
@@ -158,6 +163,11 @@ export function waitingPosition(micros: number, priority: number = 0): string {
 /** Like `waitingPosition`, but ahead of all jobs of the same priority that have not run or been delayed. */
 export function frontPosition(timestamp: string, priority: number = 0): string {
   return `${priority === 0 ? '0' : `${rank(priority)}!`}_${timestamp}`;
+}
+
+/** Returns the wall-clock time at which a delayed job is due. A key without a valid time is due at once. */
+export function dueMs(keys: JobKeys, { keyText }: KeyValue): number {
+  return timeMs(keys.parse(keyText)) || 0;
 }
 
 /** Returns the priority that a waiting job's position encodes, which is cheaper than reading the key's value. */

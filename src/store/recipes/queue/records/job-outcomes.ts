@@ -1,12 +1,13 @@
 /** The records that jobs leave when they are removed from a queue. Each is written in the transaction that removes the job. */
 
 import { type JobOutcome, outcomeFormat } from '../../../api/calls/job-record.ts';
+import type { Completion } from '../../../api/calls/queue-messages.ts';
 import type { Operation, PutRequest } from '../../../api/kv_pb.ts';
 import { toJson } from '../../../client/kv/json-value.ts';
 import { op } from '../../../client/kv/operations.ts';
 import { trustingClocks } from '../../../client/kv/ttl.ts';
 import { describeFailure } from '../worker/job-failure.ts';
-import type { JobKeys, StateKey } from './job-keys.ts';
+import { isNewer, type JobKeys, type StateKey } from './job-keys.ts';
 
 /** How long the outcome of a job is kept by default. */
 export const DEFAULT_KEEP_MS = 3_600_000;
@@ -15,6 +16,8 @@ export const RESULT_BYTES_MAX: number = 1024 * 1024;
 
 /** The deduplication record of a job that also left an outcome. It tells an expired result from no result. */
 const BODY_WITH_OUTCOME = ' ';
+
+type JobEnd = Pick<JobOutcome, 'state' | 'result' | 'error'>;
 
 /** Stands in for a result that the store has refused. */
 export class UnstorableResult {
@@ -35,26 +38,17 @@ export class JobOutcomes {
     this.#keepResultsMs = keepResultsMs;
   }
 
-  /** Returns the writes that complete a job. */
-  complete(job: StateKey, result: unknown): Operation[] {
-    const keys = this.#keys;
-    const isKept = this.#keepMs(job) > 0;
-    const body = job.progress.named
-      ? op.put(keys.body(job.id), isKept ? BODY_WITH_OUTCOME : '', { ttlMs: DEDUPLICATION_MS })
-      : op.delete(keys.body(job.id));
-    // An earlier job with this id may have left an outcome.
-    const outcome = isKept
-      ? this.put(job, { state: 'completed', ...storable(result) })
-      : op.delete(keys.outcome(job.id));
-    return [body, outcome, op.delete(keys.index(job.id))];
+  /** Returns all that `completionWrites` needs. */
+  toCompletion(job: StateKey, result: unknown): Completion {
+    const { id, progress, revision: token } = job;
+    const keepMs = this.#keepMs(job);
+    const outcome = keepMs > 0 ? toOutcome(job, { state: 'completed', ...storable(result) }) : null;
+    const { group = null, named: isNamed = false } = progress;
+    return { id, token, group, isNewer: isNewer(progress), isNamed, outcome, keepMs };
   }
 
-  put(job: StateKey, { state, result, error }: Pick<JobOutcome, 'state' | 'result' | 'error'>): Operation {
-    const { attempts, reported, group, addedMicros, startedAtMs, finishedAtMs } = job.progress;
-    const worker = job.state === 'active' ? job.ownerOrTime : job.progress.worker;
-    const outcome = { state, attempts, result, error, reported, group, addedMicros, startedAtMs, finishedAtMs, worker };
-    const ttlMs = this.#keepMs(job) || DEFAULT_KEEP_MS;
-    return trustingClocks(op.put(this.#keys.outcome(job.id), outcomeFormat.write(outcome), { ttlMs }));
+  put(job: StateKey, end: JobEnd): Operation {
+    return putOutcome(this.#keys, job.id, toOutcome(job, end), this.#keepMs(job) || DEFAULT_KEEP_MS);
   }
 
   /**
@@ -67,14 +61,34 @@ export class JobOutcomes {
 
   /** The outcome of the empty id applies to all jobs that its revision has removed. Only a waiting `result()` reads it. */
   cancelBatch(): Operation {
-    const outcome = outcomeFormat.write({ state: 'cancelled', attempts: 0 });
-    return trustingClocks(op.put(this.#keys.outcome(''), outcome, { ttlMs: DEFAULT_KEEP_MS }));
+    return putOutcome(this.#keys, '', outcomeFormat.write({ state: 'cancelled', attempts: 0 }), DEFAULT_KEEP_MS);
   }
 
   /** A job that has no time of its own, as from release 0.3, is kept for the default time. */
   #keepMs({ progress: { keepResultsMs = DEFAULT_KEEP_MS } }: StateKey): number {
     return keepResultsMs === DEFAULT_KEEP_MS ? Math.max(keepResultsMs, this.#keepResultsMs) : keepResultsMs;
   }
+}
+
+/** Returns the writes that complete a job, besides deleting its claim and leaving its group. */
+export function completionWrites(keys: JobKeys, { id, isNamed, outcome, keepMs }: Completion): Operation[] {
+  const body = isNamed
+    ? op.put(keys.body(id), outcome === null ? '' : BODY_WITH_OUTCOME, { ttlMs: DEDUPLICATION_MS })
+    : op.delete(keys.body(id));
+  // An earlier job with this id may have left an outcome.
+  const record = outcome === null ? op.delete(keys.outcome(id)) : putOutcome(keys, id, outcome, keepMs);
+  return [body, record, op.delete(keys.index(id))];
+}
+
+function toOutcome(job: StateKey, { state, result, error }: JobEnd): string {
+  const { attempts, reported, group, addedMicros, startedAtMs, finishedAtMs } = job.progress;
+  const worker = job.state === 'active' ? job.ownerOrTime : job.progress.worker;
+  const outcome = { state, attempts, result, error, reported, group, addedMicros, startedAtMs, finishedAtMs, worker };
+  return outcomeFormat.write(outcome);
+}
+
+function putOutcome(keys: JobKeys, id: string, outcome: string, ttlMs: number): Operation {
+  return trustingClocks(op.put(keys.outcome(id), outcome, { ttlMs }));
 }
 
 /** A handler may return anything, so a result that cannot be stored does not fail its job. */

@@ -8,6 +8,10 @@ import {
   UnknownOutcomeError,
 } from '../../../client/kv/errors.ts';
 import { StoppedError } from '../../../client/kv/stopped.ts';
+import { isTransient } from '../../retry.ts';
+
+/** How long to wait after an error that may pass at any moment, and after any other. */
+const RETRY_DELAY_MS = { transient: 100, lasting: 1_000 };
 
 /** The refusals that last until the program or its user's roles are changed. */
 const FATAL: ReadonlySet<StoreErrorCode> = new Set([
@@ -23,6 +27,10 @@ const FATAL: ReadonlySet<StoreErrorCode> = new Set([
 export function isFatal(error: unknown): boolean {
   if (error instanceof RefusedError) return FATAL.has(error.code);
   return error instanceof ClosedError || error instanceof StoppedError;
+}
+
+export function retryDelayMs(error: unknown): number {
+  return RETRY_DELAY_MS[isTransient(error) ? 'transient' : 'lasting'];
 }
 
 /** The store can reject a request with `leaseNotFound` before the client has noticed that its lease expired. */

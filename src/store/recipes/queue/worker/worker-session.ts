@@ -1,153 +1,129 @@
-/** A worker's loop, for the lifetime of one lease. It sends one write at a time. */
-import { assert } from '../../../../kernel/assert.ts';
-import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
-import type { Lease } from '../../../client/kv/lease.ts';
-import { isOutageOf } from '../../../client/kv/outage-errors.ts';
-import { Groups } from '../groups.ts';
-import type { JobKeys } from '../records/job-keys.ts';
-import { type ClaimedJob, HeldJob } from './attempt/held-job.ts';
-import { Endings } from './attempt/job-endings.ts';
-import { Claimer } from './claim/claimer.ts';
-import { Peers } from './claim/peers.ts';
-import { WorkerTurns } from './claim/worker-turns.ts';
-import { requeueStalledJobs } from './recovery/stalled-jobs.ts';
-import { Registration } from './registration.ts';
-import type { SessionContext, WorkerSettings } from './session-context.ts';
-import { NEVER, TaskSchedule } from './task-schedule.ts';
-import { workerName } from './worker-name.ts';
-import { type WakeReason, WorkerWatches } from './worker-watches.ts';
-
 /**
- * Maximum sleep. Due times are wall-clock times, and timers notice neither an adjusted clock nor a suspended machine.
- * Waking up only compares those times with the clock, and sends no request.
+ * A worker for the lifetime of one lease. It starts the jobs that its dispatcher sends, and keeps checking that it runs
+ * exactly the jobs that it holds in the store.
+ *
+ * Each step of a dispatcher requires the mod revision of the worker's key. So the worker **registers** before each stream:
+ * it rewrites that key, which makes the late steps of earlier streams fail. The same transaction reads the worker's receipt
+ * and `active/WORKER/`, which show what those streams have done.
  */
-const SLEEP_MS_MAX = 30_000;
-/** How long another worker gets to finish a repair of the groups, unless it dies before. */
-const REPAIR_WAIT_MS = 10_000;
-const TASK_AFTER = {
-  workerDied: 'requeueStalled',
-  groupsUnchecked: 'repairGroups',
-  jobCancelled: 'checkClaims',
-} as const;
+import { assert } from '../../../../kernel/assert.ts';
+import { progressFormat } from '../../../api/calls/job-record.ts';
+import type { StepResult } from '../../../api/calls/queue-messages.ts';
+import { LeaseLostError } from '../../../client/kv/errors.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import { ClientLease, type Lease } from '../../../client/kv/lease.ts';
+import { compare, op } from '../../../client/kv/operations.ts';
+import { isOutageOf } from '../../../client/kv/outage-errors.ts';
+import { keysRead } from '../../../client/kv/results.ts';
+import { valueIn } from '../records/job-claims.ts';
+import { isNewer, type JobKeys, type StateKey } from '../records/job-keys.ts';
+import { RoundTrips } from '../round-trips.ts';
+import { NEVER, WakeUp } from '../wake-up.ts';
+import type { CompletionPolicy } from './attempt/attempt-outcome.ts';
+import { type ClaimedJob, HeldJob, type JobContext } from './attempt/held-job.ts';
+import { Endings } from './attempt/job-endings.ts';
+import type { QueueLimiter } from './attempt/queue-limiter.ts';
+import { DispatcherClient } from './dispatcher-client.ts';
+import { aloneMs } from './recovery/isolation.ts';
+import { isFatal, isLeaseGone, isStoreFull, retryDelayMs } from './worker-errors.ts';
+import { workerName } from './worker-name.ts';
 
-export interface WorkerSessionOptions<T> extends WorkerSettings<T> {
+/** How often a worker with jobs reads its claims. A cancellation on a full store leaves no notice. */
+const CHECK_INTERVAL_MS = 1_000;
+/** The time that a worker has to report an outage, in TTLs after the end of its lease. */
+const GRACE_TTLS = 2;
+
+export interface WorkerSessionOptions<T> {
+  readonly limiter: QueueLimiter | null;
+  readonly completion: CompletionPolicy;
+  readonly concurrency: number;
+  readonly groupConcurrency: number;
   readonly batchCompletions: boolean;
-  /** Whether the worker lost its previous lease in an outage. */
+  /** The id of the one job that the worker is meant to run, or '' if it takes any job. */
+  readonly dedicatedTo: string;
+  /** The jobs that take up the worker's slots, by id. A handler may outlive the lease under which it began. */
+  readonly running: Map<string, HeldJob<T>>;
+  /** Aborts when the worker must start no more jobs. */
+  readonly closing: AbortSignal;
+  /** Whether the worker has lost an earlier lease, and whether that was in an outage. */
+  readonly hasLostLease: boolean;
   readonly isAfterOutage: boolean;
   /** Adds the job to `running`, and passes it to `JobRunner.run`. */
   start(job: HeldJob<T>, needsPermit: boolean): void;
-  /** Called with each error that the loop survives. */
+  /** Called with each error that the session survives. */
   onError(error: unknown): void;
 }
 
 export class WorkerSession<T> {
+  /** New for each lease. */
   readonly name: string;
   /** The jobs whose failure by their own fault has not been stored. */
   readonly failedIds: Set<string> = new Set();
   readonly #options: WorkerSessionOptions<T>;
-  readonly #context: SessionContext;
-  readonly #registration: Registration;
-  readonly #claimer: Claimer;
+  readonly #context: JobContext;
+  readonly #dispatcher: DispatcherClient;
+  readonly #roundTrips: RoundTrips;
+  readonly #wakeUp: WakeUp;
   readonly #startedAtMs: number;
-  #wakeUp: PromiseWithResolvers<void> = Promise.withResolvers();
-  #isAsleep = false;
-  /** Cancels the timer for a turn that the watch has shown during the loop's sleep. */
-  #stopTurnTimer: (() => void) | null = null;
+  /** `broken` from the end of a stream until the next registration. Meanwhile the worker may hold jobs that it does not know. */
+  #state: 'new' | 'registered' | 'broken' = 'new';
+  /** The error with which the dispatcher has ended the stream, if that stops the worker. */
+  #fatalError: unknown = null;
+  #checkAtMs = Number.NEGATIVE_INFINITY;
+  /** When the store last confirmed the worker's claims. */
+  #confirmedAtMs = 0;
 
   constructor(store: KeyValueStore, keys: JobKeys, lease: Lease, options: WorkerSessionOptions<T>) {
-    const { onError, running } = options;
-    const worker = workerName(store.clock, lease.id);
-    const peers = new Peers(keys, worker, options.limiter !== null);
-    const turns = new WorkerTurns(store.clock, peers);
+    const { onError, running, completion, batchCompletions } = options;
+    const [worker, roundTrips] = [workerName(store.clock, lease.id), new RoundTrips(store.clock)];
     this.name = worker;
     this.#options = options;
+    this.#roundTrips = roundTrips;
+    this.#wakeUp = new WakeUp(store.clock);
     this.#startedAtMs = store.clock.now();
-    this.#context = {
-      ...options,
-      store,
-      keys,
-      lease,
-      worker,
-      peers,
-      turns,
-      tasks: new TaskSchedule(store.clock, onError),
-      groups: new Groups(store, keys, worker, options.groupConcurrency),
-      endings: new Endings({
-        store,
-        keys,
-        lease,
-        worker,
-        onError,
-        batchCompletions: options.batchCompletions,
-        stepMs: () => turns.stepMs,
-        wake: () => this.wake(),
-      }),
-      watches: new WorkerWatches(store, keys, peers, turns, (reason) => this.#onWatch(reason), onError),
-      ownJobs: () => [...running.values()].filter((job) => job.worker === worker),
-      start: (claimed, sentAtMs) => this.#start(claimed, sentAtMs),
-    };
-    this.#registration = new Registration(this.#context);
-    this.#claimer = new Claimer(this.#context, this.#registration);
+    this.#dispatcher = new DispatcherClient(store, keys, {
+      onCompleted: (id) => running.delete(id),
+      onJobs: (step) => this.#onJobs(step),
+      onCancelled: () => this.#checkIn(0),
+      onClosed: () => this.#wakeUp.wake(),
+      onError,
+      onEnded: (error) => this.#onStreamEnded(error),
+    });
+    const endings = new Endings({ store, keys, lease, worker, onError, batchCompletions, roundTrips });
+    this.#context = { store, keys, lease, completion, endings, dispatcher: this.#dispatcher };
   }
 
   /** Runs until the lease is lost, or until the worker is closing and has no job left. */
   async run(): Promise<void> {
-    const { lease, closing, watches, endings, dedicatedTo } = this.#context;
+    const { store, lease } = this.#context;
+    const { running } = this.#options;
     lease.signal.addEventListener('abort', () => {
-      for (const job of this.#context.ownJobs()) job.onLeaseLost(lease.signal.reason);
-      this.wake();
+      for (const job of this.#ownJobs()) job.onLeaseLost(lease.signal.reason);
+      this.#wakeUp.wake();
     });
-    watches.start(this.name, dedicatedTo);
     try {
       while (!this.#isOver()) {
-        this.#wakeUp = Promise.withResolvers();
-        const hasWorked = await this.#runOnce();
-        if (!hasWorked && !this.#isOver()) await this.#sleep();
+        if (this.#fatalError !== null) throw this.#fatalError;
+        const checkAtMs = running.size > 0 || this.#state !== 'registered' ? this.#checkAtMs : NEVER;
+        if (checkAtMs <= store.clock.now()) await this.#check();
+        else await this.#wakeUp.sleep(checkAtMs);
       }
     } finally {
-      watches.close();
-      if (!closing.aborted) watches.restartShared();
-      endings.stopBatching();
+      this.#dispatcher.finish();
     }
   }
 
-  /** Resolves with false if there was nothing to claim or to commit. */
-  async #runOnce(): Promise<boolean> {
-    const { tasks } = this.#context;
-    if (this.#registration.needsChecks) await this.#registration.checkIfDue();
-    // The check can outlast the lease, and the worker would then take its own jobs for those of a crashed worker.
-    if (this.#claimer.mayClaim) {
-      await tasks.runIfReady('requeueStalled', () => this.#requeueStalledJobs(), NEVER);
-      await tasks.runIfReady('repairGroups', () => this.#repairGroups(), NEVER);
-    }
-    return await this.#claimer.runOnce();
+  /** Called when the worker begins to close. */
+  stopClaims(): void {
+    this.#dispatcher.stopClaims();
+    this.#wakeUp.wake();
   }
 
-  /** Waits until a task is due, or until a handler or a watch wakes the loop. */
-  async #sleep(): Promise<void> {
-    const { clock } = this.#context.store;
-    const { readyAtMs } = this.#context.tasks;
-    const atMs = Math.min(
-      this.#registration.needsChecks ? readyAtMs.checkClaims : NEVER,
-      this.#claimer.mayClaim ? Math.min(readyAtMs.requeueStalled, readyAtMs.repairGroups) : NEVER,
-      this.#claimer.nextRunAtMs(),
-    );
-    const stopTimer = clock.after(Math.max(0, Math.min(atMs - clock.now(), SLEEP_MS_MAX)), () => this.wake());
-    this.#isAsleep = true;
-    await this.#wakeUp.promise;
-    this.#isAsleep = false;
-    stopTimer();
-    this.#cancelTurnTimer();
-  }
-
-  wake(): void {
-    this.#wakeUp.resolve();
-  }
-
-  /** Called when a job has ended outside the loop. */
-  onSlotFreed(): void {
-    this.#claimer.onSlotFreed();
-    this.wake();
+  /** Called when a job has left its slot without a completion by the dispatcher. */
+  onSlotFreed(id: string): void {
+    this.#dispatcher.free(id);
+    if (this.#options.closing.aborted) this.#wakeUp.wake();
   }
 
   /** Revokes the lease, so that all jobs taken under it become available again. After an outage, its report comes first. */
@@ -160,66 +136,151 @@ export class WorkerSession<T> {
     return isOutageOf(this.#context.store, this.#context.lease.signal.reason);
   }
 
+  /** Whether a worker with jobs is getting no answers, although its event loop is running. */
   get isCutOff(): boolean {
-    return this.#registration.isCutOff;
+    const { store, lease } = this.#context;
+    return store.clock.now() - this.#confirmedAtMs > 2 * CHECK_INTERVAL_MS && ClientLease.couldRenew(lease);
   }
 
-  #onWatch(reason: WakeReason): void {
-    if (reason === 'turnsChanged') return this.#onTurnsChanged();
-    if (reason === 'queueUnknown') this.#claimer.requireRead();
-    else this.#context.tasks.schedule(TASK_AFTER[reason]);
-    this.wake();
+  #isOver(): boolean {
+    const { store, lease } = this.#context;
+    const { closing, running } = this.#options;
+    // A closing worker makes one more attempt to learn what a broken stream has claimed.
+    const mayGetJob = this.#state === 'broken' ? this.#checkAtMs <= store.clock.now() : !this.#dispatcher.isClosed;
+    return lease.signal.aborted || (closing.aborted && running.size === 0 && !mayGetJob);
   }
 
-  /** A sleeping worker only sets a timer for its next turn. So it depends on no other worker to be woken. */
-  #onTurnsChanged(): void {
-    if (!this.#isAsleep) return this.wake();
-    const { clock } = this.#context.store;
-    this.#cancelTurnTimer();
-    this.#claimer.advanceTurns();
-    const waitMs = this.#claimer.nextRunAtMs() - clock.now();
-    if (waitMs <= 0) this.wake();
-    else if (waitMs < SLEEP_MS_MAX) this.#stopTurnTimer = clock.after(waitMs, () => this.wake());
+  /** Returns the running jobs that were claimed under this lease. */
+  #ownJobs(): HeldJob<T>[] {
+    return [...this.#options.running.values()].filter(({ worker }) => worker === this.name);
   }
 
-  #cancelTurnTimer(): void {
-    this.#stopTurnTimer?.();
-    this.#stopTurnTimer = null;
+  #onJobs({ jobs, token, sentAtMs }: StepResult): void {
+    const { store, keys } = this.#context;
+    const { running, closing } = this.#options;
+    this.#roundTrips.onAnswer(sentAtMs);
+    if (closing.aborted) this.#wakeUp.wake();
+    if (jobs.length === 0) return;
+    // A claim for a worker that keeps no other job is as good as a check.
+    if (running.size === 0) {
+      this.#confirmedAtMs = store.clock.now();
+      this.#checkIn(CHECK_INTERVAL_MS);
+    }
+    for (const { id, progress: valueText, body } of jobs) {
+      const progress = progressFormat.read({ keyText: id, valueText });
+      const key = keys.stateKey('active', this.name, id, isNewer(progress));
+      const stateKey: StateKey = {
+        key,
+        state: 'active',
+        isBlocked: false,
+        ownerOrTime: this.name,
+        id,
+        progress,
+        revision: token,
+      };
+      this.#start({ stateKey, body }, sentAtMs);
+    }
   }
 
-  async #requeueStalledJobs(): Promise<void> {
-    const { store, keys, lease, completion } = this.#context;
-    // The store keeps the leases of an outage for up to a TTL after it.
-    const isRecent = store.clock.now() - this.#startedAtMs < 1_000 * lease.ttlSeconds;
-    const mayHaveMore = await requeueStalledJobs(
-      store,
-      keys,
-      completion.attempts,
-      this.#options.isAfterOutage && isRecent,
-    );
-    if (!mayHaveMore) return;
-    this.#context.tasks.schedule('requeueStalled');
-    this.wake();
-  }
-
-  async #repairGroups(): Promise<void> {
-    const { groups, tasks } = this.#context;
-    const outcome = await groups.repair();
-    if (outcome === 'deferred' && !tasks.isReady('repairGroups')) tasks.schedule('repairGroups', REPAIR_WAIT_MS);
-  }
-
+  /** @param sentAtMs  when the claim was sent, or -Infinity if that is unknown */
   #start(claimed: ClaimedJob, sentAtMs: number): void {
-    const { store, lease, limiter, running } = this.#context;
+    const { store, lease } = this.#context;
+    const { limiter, running } = this.#options;
     if (lease.signal.aborted) return; // the end of the lease returns the job
     assert(!running.has(claimed.stateKey.id), `job ${claimed.stateKey.id} was claimed while its handler is running`);
     const needsPermit = limiter !== null && store.clock.now() - sentAtMs > limiter.lateMs;
     this.#options.start(new HeldJob<T>(this.#context, claimed), needsPermit);
   }
 
-  #isOver(): boolean {
-    const { lease, closing, running, tasks } = this.#context;
-    // A closing worker makes one more attempt to learn the outcome of its last claim.
-    const mayHoldUnknownJob = this.#registration.revision === null && tasks.isReady('checkClaims');
-    return lease.signal.aborted || (closing.aborted && running.size === 0 && !mayHoldUnknownJob);
+  #onStreamEnded(error: unknown): void {
+    this.#state = 'broken';
+    if (isFatal(error)) this.#fatalError = error;
+    else if (error !== null) this.#options.onError(error);
+    this.#checkIn(error === null || this.#options.closing.aborted ? 0 : retryDelayMs(error));
+  }
+
+  #checkIn(delayMs: number): void {
+    this.#checkAtMs = this.#context.store.clock.now() + delayMs;
+    this.#wakeUp.wake();
+  }
+
+  async #check(): Promise<void> {
+    this.#checkIn(CHECK_INTERVAL_MS);
+    try {
+      if (this.#state === 'registered') await this.#readClaims(false);
+      else await this.#register();
+    } catch (error) {
+      if (isFatal(error) || isLeaseGone(error)) throw error;
+      this.#options.onError(error);
+      // A full store refuses the registration, but running jobs can still be cancelled.
+      if (isStoreFull(error) && this.#options.running.size > 0) await this.#readClaims(false).catch(() => {});
+      this.#checkIn(retryDelayMs(error));
+    }
+  }
+
+  async #register(): Promise<void> {
+    const { store, lease, completion } = this.#context;
+    const { concurrency, groupConcurrency, limiter, running, closing, hasLostLease, isAfterOutage } = this.#options;
+    const { revision, unknown } = await this.#readClaims(true);
+    for (const claimed of await Promise.all(unknown.map((claim) => this.#readJob(claim))))
+      if (claimed !== null) this.#start(claimed, Number.NEGATIVE_INFINITY);
+    const isFirst = this.#state === 'new';
+    this.#state = 'registered';
+    if (closing.aborted || lease.signal.aborted) return;
+
+    const nowMs = store.clock.now();
+    const ttlMs = 1_000 * lease.ttlSeconds;
+    const stillAloneMs = (job: HeldJob<T>): number => Math.max(0, job.claimedAtMs + aloneMs(job.stalls) - nowMs);
+    this.#dispatcher.open({
+      name: this.name,
+      revision,
+      concurrency,
+      attempts: completion.attempts,
+      graceMs: GRACE_TTLS * ttlMs,
+      groupConcurrency,
+      rateLimit: limiter?.rate ?? null,
+      running: Array.from(running.values(), (job) => ({ id: job.id, aloneMs: stillAloneMs(job) })),
+      hasLostLease: hasLostLease && isFirst,
+      // The store keeps the leases of an outage for up to a TTL after it.
+      outageMs: isAfterOutage ? Math.max(0, this.#startedAtMs + ttlMs - nowMs) : 0,
+      sentAtMs: nowMs,
+    });
+  }
+
+  /** Aborts the running jobs whose claim is gone. Resolves with the claims of the jobs that were not running. */
+  async #readClaims(rewritesKey: boolean): Promise<{ readonly revision: number; readonly unknown: KeyValue[] }> {
+    const { store, keys, lease } = this.#context;
+    const key = keys.worker(this.name);
+    const ownJobs = this.#ownJobs();
+    const reads = keys.stateRanges('active', this.name).map((range) => op.get(range, { keysOnly: true }));
+    const rewrite = [op.put(key, this.#options.dedicatedTo, { lease }), op.get(keys.stepReceipt(this.name))];
+    const sentAtMs = store.clock.now();
+    const { succeeded, results, revision } = await store.commit({
+      compares: rewritesKey && ownJobs.length === 0 ? [] : [compare.version(key).greaterThan(0)],
+      success: rewritesKey ? [...reads, ...rewrite] : reads,
+    });
+    if (!succeeded) throw new LeaseLostError(lease.id, "the worker's key was deleted");
+    this.#confirmedAtMs = store.clock.now();
+    if (rewritesKey) {
+      this.#roundTrips.onAnswer(sentAtMs);
+      this.#dispatcher.settle(keysRead(results.at(-1))[0]?.valueText);
+    }
+
+    const found = results.slice(0, reads.length).flatMap(keysRead);
+    const claims = new Map(found.map((kv) => [keys.parse(kv.keyText).id, kv]));
+    for (const job of ownJobs) {
+      if (claims.get(job.id)?.createRevision === job.token) claims.delete(job.id);
+      else job.onClaimGone();
+    }
+    return { revision, unknown: [...claims.values()] };
+  }
+
+  /** Resolves with null if the claim is gone. */
+  async #readJob({ key, keyText }: KeyValue): Promise<ClaimedJob | null> {
+    const { store, keys } = this.#context;
+    const { results } = await store.commit({ success: [op.get(key), op.get(keys.body(keys.parse(keyText).id))] });
+    const [[claim] = [], [body] = []] = results.map(keysRead);
+    if (claim === undefined) return null;
+    return { stateKey: { ...keys.readLeniently(claim), revision: claim.createRevision }, body: valueIn(body) };
   }
 }

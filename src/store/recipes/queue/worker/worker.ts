@@ -1,7 +1,7 @@
 /**
  * A worker of a queue or a cron. It takes a lease, runs a `WorkerSession` until the lease is lost, and takes another.
  *
- * - A claim: `claim/claimer.ts`
+ * - A claim: `../dispatch/dispatcher.ts`, to which `dispatcher-client.ts` talks
  * - An attempt, and its completion or failure: `attempt/job-runner.ts`
  * - A crash: `recovery/stalled-jobs.ts`
  */
@@ -103,7 +103,6 @@ export class QueueWorker<T> implements Worker<T> {
       events: this.#events,
       closing: this.#stopping.signal,
       stopped: this.signal,
-      isPastDeadline: () => this.#isPastDeadline,
       onStoreError: (error) => this.#onStoreError(error),
     });
     void this.#ended.promise.then(store.clock.keepProcess());
@@ -125,7 +124,7 @@ export class QueueWorker<T> implements Worker<T> {
     const { timeoutMs, signal } = options;
     wholeNumber(timeoutMs, 'timeoutMs');
     this.#stopping.abort();
-    this.#session?.wake();
+    this.#session?.stopClaims();
     const abandon = (): void => inBackground(() => this.#abandonJobs());
     const stopTimer = timeoutMs === undefined ? undefined : this.#store.clock.after(timeoutMs, abandon);
     const stopListening = signal && onAbort(signal, abandon);
@@ -234,6 +233,7 @@ export class QueueWorker<T> implements Worker<T> {
       dedicatedTo,
       closing,
       running: this.#running,
+      hasLostLease: this.#session !== null,
       isAfterOutage: this.#session?.hadOutage ?? false,
       start: (job, needsPermit) => void this.#runInSlot(job, session, needsPermit),
       onError: (error) => this.#onStoreError(error),
@@ -258,10 +258,10 @@ export class QueueWorker<T> implements Worker<T> {
     try {
       await this.#runner.run(job, session, needsPermit);
     } finally {
-      // The loop frees the slot itself if it has stored the outcome, and may have claimed the job again.
+      // The slot is free already if the dispatcher has stored the outcome.
       if (this.#running.get(job.id) === job) {
         this.#running.delete(job.id);
-        this.#session?.onSlotFreed();
+        this.#session?.onSlotFreed(job.id);
       }
       if (this.#running.size === 0) this.#whenIdle?.resolve();
     }

@@ -6,11 +6,12 @@ import {
   withAllAttempts,
   withoutCharge,
 } from '../../../../api/calls/job-record.ts';
+import type { Completion } from '../../../../api/calls/queue-messages.ts';
 import type { Operation } from '../../../../api/kv_pb.ts';
 import type { KeyValueStore } from '../../../../client/kv/key-value-store.ts';
 import { op } from '../../../../client/kv/operations.ts';
 import { requeueMicros, sortableTimestamp, wallMicros } from '../../../names.ts';
-import { leaveGroup } from '../../groups.ts';
+import { leaveGroup } from '../../records/groups.ts';
 import { firstPosition } from '../../records/job-body.ts';
 import { type JobKeys, putBack, type StateKey, waitingPosition } from '../../records/job-keys.ts';
 import { UnstorableResult } from '../../records/job-outcomes.ts';
@@ -61,6 +62,8 @@ export interface CompletionPolicy {
   readonly attempts: number;
   /** @param body  the job's value as stored, in JSON */
   done(job: StateKey, body: string, result: unknown): Operation[];
+  /** The same as `done`, for a dispatcher to write. Without it, the worker writes every completion itself. */
+  toCompletion?(job: StateKey, result: unknown): Completion;
   /**
    * @param isFinal  whether the job must not be retried
    * @param isMinimal  whether to leave out large writes, because the store has refused them

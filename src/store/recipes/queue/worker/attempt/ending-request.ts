@@ -87,12 +87,11 @@ export class EndingRequest {
   /**
    * Repeats the transaction until the store answers, and releases the receipt's key. Resolves with true if it has
    * committed, and with false if a job was cancelled.
-   * @param first  the response to the first copy, if the caller has sent that inside another request
    * @throws LeaseLostError or RefusedError if nothing was written, and UnknownOutcomeError if that cannot be known
    */
-  async commit(first?: Promise<TxnResult>): Promise<boolean> {
+  async commit(): Promise<boolean> {
     try {
-      const result = await this.#repeatUntilAnswered(this.txn, first);
+      const result = await this.#repeatUntilAnswered(this.txn);
       return result.succeeded || this.#hasReceipt(result);
     } catch (error) {
       if (!this.#isInDoubt) throw error;
@@ -129,15 +128,12 @@ export class EndingRequest {
     this.#context.receipts.release(this.#receipt);
   }
 
-  /**
-   * Gives up when the lease ends. `retryTransient` would add a microtask, and the jobs that were claimed in the same request
-   * could then end before this receipt's key is free for them.
-   */
-  async #repeatUntilAnswered(txn: TxnRequest, first?: Promise<TxnResult>): Promise<TxnResult> {
+  /** Gives up when the lease ends. */
+  async #repeatUntilAnswered(txn: TxnRequest): Promise<TxnResult> {
     const { store, lease, onError } = this.#context;
-    for (let sent = first ?? store.commit(txn); ; sent = store.commit(txn)) {
+    for (;;) {
       try {
-        return this.#noteAnswer(await sent);
+        return this.#noteAnswer(await store.commit(txn));
       } catch (error) {
         this.#isInDoubt ||= isOutcomeUnknown(error);
         if (!isTransient(error)) throw (await this.#isLeaseGone(error)) ? this.#leaseLost() : error;
@@ -206,7 +202,7 @@ export function sharedPart({ operations, writes }: Ending): Operation {
   return op.txn({ success: [...operations, ...writes] });
 }
 
-function unknownOutcome(cause: unknown): UnknownOutcomeError {
+export function unknownOutcome(cause: unknown): UnknownOutcomeError {
   const message = "no response arrived to the write that ends the job, and the worker's lease or connection has ended";
   return new UnknownOutcomeError(message, { cause });
 }

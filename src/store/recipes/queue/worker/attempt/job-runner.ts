@@ -1,13 +1,13 @@
 /**
  * Takes a claimed job through its attempt.
  *
- * 1. Check that the job should run, and call the handler.
+ * 1. Check that the job should run, and call the handler. A closing worker hands the job back instead.
  * 2. Wait for the handler's own writes. `done`, `transact`, `release` and `retryAfter` end the attempt themselves.
  * 3. Otherwise end it with the handler's result, or with the outcome that its error deserves.
  *
  * `HeldJob.end` turns the outcome into writes (`attempt-outcome.ts`), for one transaction that requires the claim and
- * deletes it (`job-endings.ts`). The handler's own calls send that transaction without the worker's loop. With `withClaim`
- * it waits for the loop, where `Claimer.runOnce` sends it together with the next claim.
+ * deletes it (`job-endings.ts`). Only the completion of a handler that has returned goes to the dispatcher instead, which
+ * stores it together with the next claims.
  *
  * If no outcome can be stored, the worker gives up its lease, and the job returns to the queue as it does after a crash.
  */
@@ -16,7 +16,6 @@ import { ClosedError, JobError } from '../../../../client/kv/errors.ts';
 import type { KeyValueStore } from '../../../../client/kv/key-value-store.ts';
 import { inNewTrace } from '../../../../client/kv/traces.ts';
 import type { JobSpans } from '../../job-spans.ts';
-import type { QueueLimiter } from '../claim/queue-limiter.ts';
 import type { Job } from '../job.ts';
 import { callListener, type JobEvents, warnOfFailure } from '../job-events.ts';
 import { describeFailure } from '../job-failure.ts';
@@ -25,6 +24,7 @@ import type { WorkerSession } from '../worker-session.ts';
 import type { CompletionPolicy } from './attempt-outcome.ts';
 import { type Charged, type ErrorVerdict, judgeError, matches } from './error-verdict.ts';
 import type { HeldJob } from './held-job.ts';
+import type { QueueLimiter } from './queue-limiter.ts';
 
 export interface RunnerConfig<T> {
   /** Names the queue or cron in warnings, such as `queue "mail"`. */
@@ -45,8 +45,6 @@ interface OwningWorker<T> {
   readonly closing: AbortSignal;
   /** The worker's public signal, whose reason is the error that has stopped it. */
   readonly stopped: AbortSignal;
-  /** Whether the deadline of `close()` has passed. */
-  isPastDeadline(): boolean;
   onStoreError(error: unknown): void;
 }
 
@@ -68,7 +66,7 @@ export class JobRunner<T> {
     try {
       if (!job.hasValue) await this.#dropAndThrow(job);
       if (job.hasCrashedForGood) await this.#requireWithdrawnStall(job);
-      if (this.#worker.isPastDeadline()) job.abandon();
+      if (this.#worker.closing.aborted) job.abandon();
       else if (needsPermit) await this.#acquirePermit(job);
 
       const result = await this.#callHandler(job);
@@ -77,7 +75,7 @@ export class JobRunner<T> {
 
       if (job.state.name !== 'ended') {
         if (job.state.fence !== null) throw job.state.fence;
-        await job.end({ type: 'completed', result }, { withClaim: true });
+        await job.end({ type: 'completed', result }, { hasReturned: true });
       }
     } catch (error) {
       await job.settled();
@@ -144,7 +142,7 @@ export class JobRunner<T> {
         return job.end(verdict);
       case 'excused':
         if (job.stalls > 0) await job.reviewStall();
-        return job.end({ ...verdict, failure: describeFailure(error) }, { withClaim: true });
+        return job.end({ ...verdict, failure: describeFailure(error) });
       case 'charged':
         return this.#fail(job, error, verdict, session);
     }
@@ -157,7 +155,7 @@ export class JobRunner<T> {
     const described = describeFailure(error);
     // The stack of a crash would only show this file.
     const failure = job.hasCrashedForGood ? { ...described, stack: undefined } : described;
-    await job.end({ type: 'failed', failure, isFinal, outage: verdict.outage }, { withClaim: true });
+    await job.end({ type: 'failed', failure, isFinal, outage: verdict.outage });
     session.failedIds.delete(job.id);
     this.#worker.events.emit('failed', job, error, { willRetry: !isFinal });
   }

@@ -1,13 +1,14 @@
 /** What a queue writes when an attempt ends. */
+import type { Completion } from '../../../../api/calls/queue-messages.ts';
 import type { Operation } from '../../../../api/kv_pb.ts';
 import type { Clock } from '../../../../client/kv/clock.ts';
 import { keyPrefix, sortableTimestamp, wallMicros } from '../../../names.ts';
-import { leaveGroup } from '../../groups.ts';
 import { NewJobs } from '../../producer/new-jobs.ts';
 import type { QueueSettings } from '../../queue-options.ts';
+import { leaveGroup } from '../../records/groups.ts';
 import { jsonIn } from '../../records/job-body.ts';
 import { backoff, JobKeys, type StateKey } from '../../records/job-keys.ts';
-import { JobOutcomes } from '../../records/job-outcomes.ts';
+import { completionWrites, JobOutcomes } from '../../records/job-outcomes.ts';
 import type { JobFailure } from '../job-failure.ts';
 import type { CompletionPolicy } from './attempt-outcome.ts';
 
@@ -27,7 +28,11 @@ export class QueuePolicy implements CompletionPolicy {
   }
 
   done(job: StateKey, _body: string, result: unknown): Operation[] {
-    return [...this.#outcomes.complete(job, result), ...leaveGroup(this.#keys, job)];
+    return [...completionWrites(this.#keys, this.toCompletion(job, result)), ...leaveGroup(this.#keys, job)];
+  }
+
+  toCompletion(job: StateKey, result: unknown): Completion {
+    return this.#outcomes.toCompletion(job, result);
   }
 
   failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean, isMinimal: boolean): Operation[] {

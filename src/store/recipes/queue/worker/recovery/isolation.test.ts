@@ -1,11 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chargedAttempts } from '../../../../api/calls/job-record.ts';
-import { chosenBy } from '../claim/rules.fixture.ts';
-import { afterStall, Isolation } from './isolation.ts';
+import { afterStall, aloneMs, Isolation } from './isolation.ts';
 
 const SUSPECT = { attempts: 2, uncharged: 2, stalls: 2 };
-const running = (stalls) => [{ id: 'running', stalls, claimedAtMs: 0 }];
+const IDLE = { count: 0, aloneUntilMs: 0 };
+const running = (stalls) => ({ count: 1, aloneUntilMs: aloneMs(stalls) });
+
+/** Returns the ids of the jobs that a worker takes by this rule. */
+function chosenBy(rule, jobs) {
+  const taken = [];
+  for (const [id, progress] of Object.entries(jobs)) {
+    const ruling = rule.judge({ id, revision: 1, progress: { attempts: 0, ...progress } }, taken.length);
+    if (ruling === 'take' || ruling === 'takeLast') taken.push(id);
+    if (ruling === 'stop' || ruling === 'takeLast') break;
+  }
+  return taken.join('');
+}
 
 /** Returns what one worker chooses at each of the times. */
 function choices(role, staying, jobs, timesMs = [0]) {
@@ -13,7 +24,7 @@ function choices(role, staying, jobs, timesMs = [0]) {
   const isolation = new Isolation({ now: () => nowMs }, 5);
   return timesMs.map((atMs) => {
     nowMs = atMs;
-    return chosenBy([isolation[`${role}Rule`](staying, 100)], jobs);
+    return chosenBy(isolation[`${role}Rule`](staying, 100), jobs);
   });
 }
 
@@ -31,9 +42,9 @@ test('a culprit does not pay for the attempts that an outage has excused before 
 });
 
 test('a senior claims a suspect alone, unless that has no attempt left', () => {
-  assert.deepEqual(choices('senior', [], { a: {}, s: SUSPECT, b: {} }), ['a']);
-  assert.deepEqual(choices('senior', [], { s: SUSPECT, b: {} }), ['s']);
-  assert.deepEqual(choices('senior', [], { s: { attempts: 5, stalls: 2 }, b: {} }), ['sb']);
+  assert.deepEqual(choices('senior', IDLE, { a: {}, s: SUSPECT, b: {} }), ['a']);
+  assert.deepEqual(choices('senior', IDLE, { s: SUSPECT, b: {} }), ['s']);
+  assert.deepEqual(choices('senior', IDLE, { s: { attempts: 5, stalls: 2 }, b: {} }), ['sb']);
 });
 
 test('a senior waits for its other jobs for 30 seconds', () => {
@@ -52,8 +63,8 @@ test('a junior passes over a suspect for a minute', () => {
 test('only an empty junior takes a suspect as its last resort', () => {
   const lastResort = (staying) => {
     const rule = new Isolation({ now: () => 0 }, 5).juniorRule(staying, 100);
-    chosenBy([rule], { s: SUSPECT });
+    chosenBy(rule, { s: SUSPECT });
     return rule.lastResort()?.id;
   };
-  assert.deepEqual([lastResort([]), lastResort(running(0))], ['s', undefined]);
+  assert.deepEqual([lastResort(IDLE), lastResort(running(0))], ['s', undefined]);
 });

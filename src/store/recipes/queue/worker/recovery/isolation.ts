@@ -8,9 +8,7 @@
 
 import { hasCrashedForGood, type JobProgress } from '../../../../api/calls/job-record.ts';
 import type { Clock } from '../../../../client/kv/clock.ts';
-import type { StateKey } from '../../records/job-keys.ts';
-import type { HeldJob } from '../attempt/held-job.ts';
-import type { Rule } from '../claim/rules.ts';
+import type { Candidate } from '../../records/queue-head.ts';
 
 /** After this many stalls in a row, a job is a suspect. With 1, every job of a killed worker would run alone. */
 export const STALLS_BEFORE_ISOLATION = 2;
@@ -23,7 +21,29 @@ const ALONE_MS = 30_000;
 /** How long a junior leaves a suspect to the seniors. They may be full or closing. */
 const OVERDUE_MS = DRAIN_MS + ALONE_MS;
 
-export type RunningJob = Pick<HeldJob<unknown>, 'id' | 'stalls' | 'claimedAtMs'>;
+type Ruling =
+  | 'take'
+  /** The worker leaves this job, and may take a later one. */
+  | 'skip'
+  /** The worker leaves this job and all that follow. */
+  | 'stop'
+  /** The worker takes this job, and leaves all that follow. */
+  | 'takeLast';
+
+/** A rule is made for one worker and one step, and sees jobs in the order of the queue. */
+export interface IsolationRule {
+  /** @param takenCount  the number of jobs that the worker has taken in this step */
+  judge(job: Candidate, takenCount: number): Ruling;
+  /** Returns a skipped job to take after all, if the queue has no other. */
+  lastResort?(): Candidate | undefined;
+}
+
+/** The jobs that a worker will still run when the step commits. */
+export interface StayingJobs {
+  readonly count: number;
+  /** The monotonic time until which a suspect among them should stay alone. */
+  readonly aloneUntilMs: number;
+}
 
 /** Records that the job's worker has died. */
 export function afterStall(progress: JobProgress, worker: string, wasAlone: boolean): JobProgress {
@@ -36,11 +56,16 @@ export function afterStall(progress: JobProgress, worker: string, wasAlone: bool
   return { ...progress, stalls: stalls + 1, uncharged: uncharged + 1 - charged, lastStall: { worker, charged } };
 }
 
-/** Makes the rule for each of a worker's claims. `staying` are the jobs that will still run when the claim commits. */
+/** Returns for how long after its claim a job should run alone. */
+export function aloneMs(stalls: number = 0): number {
+  return stalls < STALLS_BEFORE_ISOLATION ? 0 : ALONE_MS * 2 ** (stalls - STALLS_BEFORE_ISOLATION);
+}
+
+/** Makes the rules for one worker. */
 export class Isolation {
   readonly #clock: Clock;
   readonly #attemptsMax: number;
-  /** Null unless the last choice has stopped at a suspect, to wait for the running jobs. */
+  /** Null unless the last rule has come to a suspect while other jobs were running. */
   #drainsUntilMs: number | null = null;
   /** A junior leaves the suspects up to a revision to the seniors, until a time. */
   #passedOver = { revision: 0, untilMs: Number.NEGATIVE_INFINITY };
@@ -51,18 +76,18 @@ export class Isolation {
   }
 
   /** A senior claims nothing past a suspect, starts it when its other jobs have ended, and claims nothing beside it. */
-  seniorRule(staying: readonly RunningJob[]): Rule {
+  seniorRule(staying: StayingJobs): IsolationRule {
     const nowMs = this.#clock.now();
-    const reservedUntilMs = aloneUntilMs(staying);
-    const drainsUntilMs = Math.max(this.#drainsUntilMs ?? nowMs + DRAIN_MS, reservedUntilMs);
+    const drainsUntilMs = Math.max(this.#drainsUntilMs ?? nowMs + DRAIN_MS, staying.aloneUntilMs);
     this.#drainsUntilMs = null;
     return {
-      judge: (job, chosen) => {
-        if (!this.#isSuspect(job)) return nowMs < reservedUntilMs ? 'stop' : 'allow';
-        if (chosen.length > 0) return 'stop';
-        if (staying.length === 0 || nowMs >= drainsUntilMs) return 'takeLast';
+      judge: (job, takenCount) => {
+        if (!this.#isSuspect(job)) return nowMs < staying.aloneUntilMs ? 'stop' : 'take';
+        if (takenCount > 0) return 'stop';
+        if (staying.count === 0) return 'takeLast';
+        // Also once the time is up, because the claim may have to wait for a ping.
         this.#drainsUntilMs = drainsUntilMs;
-        return 'stop';
+        return nowMs >= drainsUntilMs ? 'takeLast' : 'stop';
       },
     };
   }
@@ -71,23 +96,22 @@ export class Isolation {
    * A junior passes over a suspect, unless that is overdue or there is nothing else to do. It keeps no other job out.
    * @param revision  at which the waiting jobs were read
    */
-  juniorRule(staying: readonly RunningJob[], revision: number): Rule {
-    const runsSuspect = this.#clock.now() < aloneUntilMs(staying);
-    let firstSuspect: StateKey | undefined;
+  juniorRule(staying: StayingJobs, revision: number): IsolationRule {
+    let firstSuspect: Candidate | undefined;
     this.#drainsUntilMs = null;
     return {
       judge: (job) => {
-        if (!this.#isSuspect(job)) return 'allow';
-        if (!runsSuspect && this.#isOverdue(job, revision)) return 'takeLast';
+        if (!this.#isSuspect(job)) return 'take';
+        if (this.#clock.now() >= staying.aloneUntilMs && this.#isOverdue(job, revision)) return 'takeLast';
         firstSuspect ??= job;
         return 'skip';
       },
-      lastResort: () => (staying.length === 0 ? firstSuspect : undefined),
+      lastResort: () => (staying.count === 0 ? firstSuspect : undefined),
     };
   }
 
   /** Starts the wait if the suspect is new. */
-  #isOverdue(suspect: StateKey, revision: number): boolean {
+  #isOverdue(suspect: Candidate, revision: number): boolean {
     const nowMs = this.#clock.now();
     if (nowMs < this.#passedOver.untilMs) return false;
     if (suspect.revision <= this.#passedOver.revision) return true;
@@ -96,17 +120,7 @@ export class Isolation {
   }
 
   /** A job without attempts left only fails, and does not run. */
-  #isSuspect({ progress }: StateKey): boolean {
+  #isSuspect({ progress }: Candidate): boolean {
     return (progress.stalls ?? 0) >= STALLS_BEFORE_ISOLATION && !hasCrashedForGood(progress, this.#attemptsMax);
   }
-}
-
-/** Returns the monotonic time until which a suspect among the jobs should stay alone, or -Infinity. */
-function aloneUntilMs(jobs: readonly RunningJob[]): number {
-  let untilMs = Number.NEGATIVE_INFINITY;
-  for (const { stalls, claimedAtMs } of jobs) {
-    if (stalls >= STALLS_BEFORE_ISOLATION)
-      untilMs = Math.max(untilMs, claimedAtMs + ALONE_MS * 2 ** (stalls - STALLS_BEFORE_ISOLATION));
-  }
-  return untilMs;
 }

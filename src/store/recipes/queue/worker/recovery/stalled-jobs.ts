@@ -2,7 +2,7 @@
  * Recovers from the crash of a worker.
  *
  * 1. The worker's lease expires, which deletes `workers/WORKER`. Its keys under `active/` have no lease, and stay.
- * 2. The other workers' watches see the deletion, and each calls `requeueStalledJobs`. So does a worker that starts.
+ * 2. Each dispatcher's watch sees the deletion, and it calls `requeueStalledJobs`. So does a dispatcher that starts.
  * 3. Each job moves to the front of the queue, on the condition that its key is unchanged, so it moves once.
  *
  * The job records a stall, unless the worker has reported an outage. `isolation.ts` decides what a stall costs the job.

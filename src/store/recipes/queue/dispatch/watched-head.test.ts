@@ -1,8 +1,8 @@
 /** Claims straight from the watch. `idle-workers.test.ts` has their exact cost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { numbersBelow } from '../../../../../../test/support/values.ts';
-import { calm } from '../../../../client/calm.fixture.ts';
+import { numbersBelow } from '../../../../../test/support/values.ts';
+import { calm } from '../../../client/calm.fixture.ts';
 
 const LAG_MS = 200;
 

@@ -2,9 +2,9 @@
 /** The order and the cost of claims. test/service-levels has the cost with up to 50 workers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { forever, numbersBelow } from '../../../../../../test/support/values.ts';
-import { open } from '../../../../../exports/coterie.ts';
-import { calm } from '../../../../client/calm.fixture.ts';
+import { forever, numbersBelow } from '../../../../../test/support/values.ts';
+import { open } from '../../../../exports/coterie.ts';
+import { calm } from '../../../client/calm.fixture.ts';
 
 const closeAll = (workers) => Promise.all(workers.map((worker) => worker.close({ timeoutMs: 0 })));
 

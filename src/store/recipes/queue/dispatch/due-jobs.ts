@@ -1,11 +1,10 @@
-import { rankOf } from '../../../../api/queue-keys.ts';
-import type { KeyValue } from '../../../../client/kv/key-value.ts';
-import type { KeyValueStore } from '../../../../client/kv/key-value-store.ts';
-import { keysRead } from '../../../../client/kv/results.ts';
-import { parseMicros, wallMicros } from '../../../names.ts';
-import { commitEach, firstKeys } from '../../batches.ts';
-import { LIMITS } from '../../limits.ts';
-import { frontPosition, type JobKeys, move, type StateKey, timeMs, waitingPosition } from '../../records/job-keys.ts';
+import { rankOf } from '../../../api/queue-keys.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import { keysRead } from '../../../client/kv/results.ts';
+import { parseMicros, wallMicros } from '../../names.ts';
+import { commitEach, firstKeys } from '../batches.ts';
+import { LIMITS } from '../limits.ts';
+import { dueMs, frontPosition, type JobKeys, move, type StateKey, waitingPosition } from '../records/job-keys.ts';
 
 /** Moves a page of due jobs. Resolves with whether more may be due. */
 export async function requeueDueJobs(store: KeyValueStore, keys: JobKeys): Promise<boolean> {
@@ -57,9 +56,4 @@ async function lastWaitingMicros(
     0,
     ...future.map(({ ownerOrTime }) => parseMicros(ownerOrTime.slice(rankOf(ownerOrTime).length)) || 0),
   );
-}
-
-/** Returns the wall-clock time at which a delayed job is due. A key without a valid time is due at once. */
-export function dueMs(keys: JobKeys, { keyText }: KeyValue): number {
-  return timeMs(keys.parse(keyText)) || 0;
 }

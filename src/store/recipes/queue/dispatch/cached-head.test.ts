@@ -1,8 +1,8 @@
 /** The read-ahead of a queue's only worker. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyValue } from '../../../../../exports/coterie.ts';
-import { simulate } from '../../../../../exports/testing.ts';
+import type { KeyValue } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 
 const URGENT_JOBS = 5;
 const HANDLERS = { returns: () => {}, 'calls job.done': (job) => job.done() };

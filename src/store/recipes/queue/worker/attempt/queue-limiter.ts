@@ -1,5 +1,5 @@
 /**
- * A worker's share of a queue's rate limit. A claim takes its permits in the same transaction, so no window has more
+ * A worker's part in a queue's rate limit. A claim takes its permits in the same transaction, so no window has more
  * claims than the limit. If the response to a claim is late, the permit no longer says when the handler starts, so the
  * job takes a new permit first.
  */
@@ -16,12 +16,16 @@ const LATE_SHARE = 1 / 10;
 const REREAD_MS_MIN = 1_000;
 const REREAD_SHARE = 1 / 16;
 
+/** Returns how long to wait while no permit is free. The store can free one sooner than its clients can know. */
+export function untilNextPermitMs({ retryAfterMs, rate }: Permits): number {
+  return Math.min(retryAfterMs, Math.max(REREAD_MS_MIN, rate.windowMs * REREAD_SHARE));
+}
+
 export class QueueLimiter {
-  readonly permits: Permits;
+  readonly rate: RateLimit;
   /** A handler may start this long after its permit was requested. */
   readonly lateMs: number;
-  /** How often to read the permits while none is free. The store can free one sooner than this worker can know. */
-  readonly rereadMs: number;
+  readonly #permits: Permits;
   readonly #store: KeyValueStore;
   /** The claimed jobs that need a new permit, oldest first. */
   readonly #waiters: Set<PromiseWithResolvers<void>> = new Set();
@@ -29,9 +33,9 @@ export class QueueLimiter {
 
   constructor(store: KeyValueStore, keys: JobKeys, rate: RateLimit) {
     this.#store = store;
-    this.permits = new Permits(store, keys.rateLimit, rate);
+    this.#permits = new Permits(store, keys.rateLimit, rate);
     this.lateMs = Math.max(LATE_MS_MIN, rate.windowMs * LATE_SHARE);
-    this.rereadMs = Math.max(REREAD_MS_MIN, rate.windowMs * REREAD_SHARE);
+    this.rate = rate;
   }
 
   /** Waits for a permit that arrives in time. Concurrent calls share their requests, so that they do not race. */
@@ -48,10 +52,10 @@ export class QueueLimiter {
     let { lateMs } = this;
     while (this.#waiters.size > 0) {
       try {
-        await this.permits.read();
-        const permits = this.permits.reserve(this.#waiters.size);
+        await this.#permits.read();
+        const permits = this.#permits.reserve(this.#waiters.size);
         if (permits === null) {
-          await this.#pause(Math.min(this.permits.retryAfterMs, this.rereadMs));
+          await this.#pause(untilNextPermitMs(this.#permits));
           continue;
         }
         const sentAtMs = clock.now();

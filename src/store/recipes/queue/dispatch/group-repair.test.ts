@@ -1,9 +1,9 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../exports/testing.ts';
-import { Groups } from './groups.ts';
-import { JobKeys } from './records/job-keys.ts';
+import { simulate } from '../../../../exports/testing.ts';
+import { JobKeys } from '../records/job-keys.ts';
+import { GroupRepair } from './group-repair.ts';
 
 const keys = new JobKeys('queue/q/');
 
@@ -19,7 +19,7 @@ test('only one of the workers that start together repairs the groups', () =>
   withUncheckedGroup(async (store) => {
     const workers = ['a', 'b', 'c'];
     for (const worker of workers) await store.put(keys.worker(worker), '');
-    await Promise.all(workers.map((worker) => new Groups(store, keys, worker, 1).repair()));
+    await Promise.all(workers.map((worker) => new GroupRepair(store, keys).run([worker])));
     assert.equal((await store.get(keys.groupRequests('g'))).version, 1);
   }));
 

@@ -1,0 +1,149 @@
+/** Decides which worker gets which job. Each job, in the order of the queue, goes to the worker that has the fewest. */
+import { LIMITS } from '../limits.ts';
+import type { Candidate } from '../records/queue-head.ts';
+import type { IsolationRule } from '../worker/recovery/isolation.ts';
+import type { AttachedWorker } from './attached-worker.ts';
+
+/** A worker with a free slot. */
+export interface Taker {
+  readonly worker: AttachedWorker;
+  /** Whether it was heard recently enough for a claim. */
+  readonly isHeard: boolean;
+  readonly isolation: IsolationRule;
+  /** The number of its jobs that stay after the step. */
+  readonly stayingCount: number;
+  takenCount: number;
+}
+
+export interface AssignmentRules {
+  /** Maximum number of jobs to take besides those that the step admits. */
+  readonly waitingMax: number;
+  /** The number of jobs that the workers with a rate limit may take together. */
+  readonly permitCount: number;
+  /** What the live workers of a cron are dedicated to. */
+  readonly dedications: readonly string[];
+  /** Whether no worker should take the job now. */
+  isPassedOver(job: Candidate): boolean;
+}
+
+export interface Assignment {
+  /** The jobs to claim, in order. */
+  readonly jobs: readonly { readonly job: Candidate; readonly worker: AttachedWorker }[];
+  /** The workers that would get a job if they had been heard. The jobs from the first of those on wait for their answer. */
+  readonly unheard: ReadonlySet<AttachedWorker>;
+  readonly skippedCount: number;
+  /** Whether every candidate was considered. */
+  readonly isAtEnd: boolean;
+  /** Whether a job was left for lack of a permit. */
+  readonly lacksPermit: boolean;
+}
+
+/** @param takers  among workers with equally many jobs, the earlier one goes first */
+export function assignJobs(
+  candidates: Iterable<Candidate>,
+  takers: readonly Taker[],
+  hasMore: boolean,
+  rules: AssignmentRules,
+): Assignment {
+  const assigner = new Assigner(takers, rules);
+  for (const job of candidates) if (!assigner.offer(job)) return assigner;
+  assigner.isAtEnd = true;
+  if (!hasMore) assigner.offerLastResort();
+  return assigner;
+}
+
+class Assigner implements Assignment {
+  readonly jobs: { readonly job: Candidate; readonly worker: AttachedWorker }[] = [];
+  readonly unheard: Set<AttachedWorker> = new Set();
+  skippedCount = 0;
+  isAtEnd = false;
+  lacksPermit = false;
+  readonly #rules: AssignmentRules;
+  /** The workers that can take another job, those with the fewest first. */
+  readonly #takers: Taker[];
+  /** No job is claimed past a job of its group that has not started yet. */
+  readonly #heldGroups: Set<string> = new Set();
+  #waitingCount = 0;
+  #bytes = 0;
+  #permitCount: number;
+
+  constructor(takers: readonly Taker[], rules: AssignmentRules) {
+    this.#takers = takers.toSorted((a, b) => a.stayingCount - b.stayingCount);
+    this.#rules = rules;
+    this.#permitCount = rules.permitCount;
+  }
+
+  /** Returns false if this job and all that follow must wait for another step. */
+  offer(job: Candidate): boolean {
+    const isTooMany = !job.isBlocked && this.#waitingCount >= this.#rules.waitingMax;
+    const isTooLarge = this.#bytes > 0 && this.#bytes + job.bytes > LIMITS.batchBytes;
+    if (isTooMany || isTooLarge || this.#takers.length === 0) return false;
+    const { group, attempts } = job.progress;
+    const isHeld = (group !== undefined && this.#heldGroups.has(group)) || this.#rules.isPassedOver(job);
+    if (!isHeld && this.#assign(job)) return true;
+    if (this.#takers.length === 0) return false;
+    if (group !== undefined && attempts === 0) this.#heldGroups.add(group);
+    this.skippedCount += 1;
+    return true;
+  }
+
+  offerLastResort(): void {
+    if (this.#bytes > 0) return;
+    for (const taker of this.#takers) {
+      const job = taker.isolation.lastResort?.();
+      if (job !== undefined) return this.#take(taker, job);
+    }
+  }
+
+  /** Returns whether a worker takes the job. */
+  #assign(job: Candidate): boolean {
+    const takers = this.#takers;
+    for (let index = 0; index < takers.length; index += 1) {
+      const taker = takers[index] as Taker;
+      const ruling = this.#judge(taker, job);
+      if (ruling === 'skip') continue;
+      takers.splice(index, 1);
+      if (ruling === 'stop') {
+        index -= 1;
+        continue;
+      }
+      this.#take(taker, job);
+      const load = loadOf(taker);
+      if (ruling === 'take' && load < taker.worker.hello.concurrency)
+        takers.splice(takers.findLastIndex((other) => loadOf(other) <= load) + 1, 0, taker);
+      return true;
+    }
+    return false;
+  }
+
+  #judge({ worker, isolation, takenCount }: Taker, job: Candidate): ReturnType<IsolationRule['judge']> {
+    // A handler may outlive its claim, and must not run beside its job's next attempt.
+    if (worker.running.has(job.id) || !this.#respectsDedications(worker, job.id)) return 'skip';
+    if (worker.permits === null || this.#permitCount > 0) return isolation.judge(job, takenCount);
+    this.lacksPermit = true;
+    return 'stop';
+  }
+
+  /**
+   * A worker that is dedicated to one job, such as its own cron schedule, takes a different job only if no live worker is
+   * dedicated to that job or takes any job.
+   */
+  #respectsDedications({ registration }: AttachedWorker, id: string): boolean {
+    const own = registration?.dedicatedTo;
+    return own === '' || own === id || !this.#rules.dedications.some((other) => other === id || other === '');
+  }
+
+  #take(taker: Taker, job: Candidate): void {
+    const { worker, isHeard } = taker;
+    taker.takenCount += 1;
+    if (!job.isBlocked) this.#waitingCount += 1;
+    this.#bytes += job.bytes;
+    if (worker.permits !== null) this.#permitCount -= 1;
+    if (!isHeard) this.unheard.add(worker);
+    if (this.unheard.size === 0) this.jobs.push({ job, worker });
+  }
+}
+
+function loadOf({ stayingCount, takenCount }: Taker): number {
+  return stayingCount + takenCount;
+}

@@ -1,0 +1,145 @@
+import type { Completion, StepResult, ToDispatcher, ToWorker, WorkerHello } from '../../../api/calls/queue-messages.ts';
+import type { Clock } from '../../../client/kv/clock.ts';
+import type { Permits } from '../../rate-limiter/permits.ts';
+import { LIMITS } from '../limits.ts';
+import type { Claim } from '../records/job-claims.ts';
+import { NEVER } from '../wake-up.ts';
+import { aloneMs, Isolation } from '../worker/recovery/isolation.ts';
+
+/** A dispatcher claims only for a worker that it has heard this recently, and waits this long for the answer to a ping. */
+export const HEARD_MS = 100;
+
+/** The dispatcher's end of a stream. */
+export interface WorkerLink {
+  /** Whether the worker runs in the dispatcher's thread, so that it cannot be paused or cut off by itself. */
+  readonly isLocal: boolean;
+  send(message: ToWorker): void;
+  /** Returns the error with which the stream must end, because its user lacks a permission, or null. */
+  refusal?(): unknown;
+}
+
+/** What a dispatcher knows of one of its workers. Times are on the dispatcher's monotonic clock. */
+export class AttachedWorker {
+  readonly hello: WorkerHello;
+  readonly link: WorkerLink;
+  /** Null without a rate limit. The workers with the same limit share this object. */
+  readonly permits: Permits | null;
+  readonly isolation: Isolation;
+  /** The ids of the jobs that take up its slots. A handler may outlive its claim. */
+  readonly running: Set<string> = new Set();
+  /** The completions that no step has stored yet, oldest first. */
+  readonly completions: Completion[] = [];
+  /** Until this time the worker assumes that dead workers have had an outage. */
+  readonly outageUntilMs: number;
+  /** The lease and the value of the worker's key. Null until that is read, and while it or a claim may have changed. */
+  registration: { readonly lease: bigint; readonly dedicatedTo: string } | null = null;
+  /** Whether a job was cancelled, and the worker has yet to be told. */
+  hasCancellation = false;
+  /** When the rate limit may have a free permit again. */
+  blockedUntilMs: number = Number.NEGATIVE_INFINITY;
+  /** When a ping becomes overdue. `NEVER` if none is unanswered, or if the worker already counts as silent. */
+  pongDueAtMs: number = NEVER;
+  readonly #clock: Clock;
+  /** By id, the time until which each running suspect should stay alone. */
+  readonly #suspects: Map<string, number> = new Map();
+  #state: 'open' | 'closing' | 'closed' = 'open';
+  #contact: 'answering' | 'pinged' | 'silent' = 'answering';
+  #heardAtMs: number;
+  /** The worker's monotonic clock is at least this far ahead of the dispatcher's. */
+  #clockOffsetMs: number;
+  #bytesSincePong = 0;
+
+  constructor(clock: Clock, hello: WorkerHello, link: WorkerLink, permits: Permits | null) {
+    this.#clock = clock;
+    this.hello = hello;
+    this.link = link;
+    this.permits = permits;
+    this.isolation = new Isolation(clock, hello.attempts);
+    this.#heardAtMs = clock.now();
+    this.#clockOffsetMs = hello.sentAtMs - this.#heardAtMs;
+    this.outageUntilMs = this.#heardAtMs + hello.outageMs;
+    for (const job of hello.running) this.#addJob(job.id, job.aloneMs);
+  }
+
+  /** Whether the worker may be given work, at once or after a ping. */
+  get isAvailable(): boolean {
+    return this.registration !== null && this.#state === 'open' && this.#contact !== 'silent';
+  }
+
+  /** The number of free slots once the completions are stored. */
+  get freeSlots(): number {
+    return this.hello.concurrency - this.running.size + this.completions.length;
+  }
+
+  get aloneUntilMs(): number {
+    return Math.max(...this.#suspects.values());
+  }
+
+  wasHeardSince(sinceMs: number): boolean {
+    return this.link.isLocal || (this.#contact === 'answering' && this.#heardAtMs >= sinceMs);
+  }
+
+  /** Returns a time on the worker's clock that is not later than the given one. */
+  toWorkerTime(atMs: number): number {
+    return atMs + this.#clockOffsetMs;
+  }
+
+  receive({ completions, freed, isPong, isClosing, sentAtMs }: ToDispatcher): void {
+    this.#heardAtMs = this.#clock.now();
+    this.#clockOffsetMs = sentAtMs - this.#heardAtMs;
+    for (const completion of completions) this.completions.push(completion);
+    for (const id of freed) this.#removeJob(id);
+    if (isClosing && this.#state === 'open') this.#state = 'closing';
+    if (!isPong) return;
+    this.#contact = 'answering';
+    this.pongDueAtMs = NEVER;
+    this.#bytesSincePong = 0;
+  }
+
+  ping(): void {
+    if (this.link.isLocal || this.#contact !== 'answering') return;
+    this.#contact = 'pinged';
+    this.pongDueAtMs = this.#clock.now() + HEARD_MS;
+    this.link.send({ type: 'ping' });
+  }
+
+  onPongOverdue(): void {
+    this.#contact = 'silent';
+    this.pongDueAtMs = NEVER;
+  }
+
+  /** Call it only while no step is in flight. */
+  sendNotices(): void {
+    if (this.hasCancellation) this.link.send({ type: 'cancelled' });
+    this.hasCancellation = false;
+    if (this.#state !== 'closing') return;
+    this.#state = 'closed';
+    this.link.send({ type: 'closed' });
+  }
+
+  /** Sends the worker its part of a step that has committed. */
+  deliver(
+    step: Omit<StepResult, 'type' | 'jobs'>,
+    claims: readonly (Claim & { readonly body: string | null })[],
+  ): void {
+    for (const { id } of this.completions.splice(0, step.completed)) this.#removeJob(id);
+    const jobs = claims.map(({ job, progress, body }) => {
+      this.#addJob(job.id, aloneMs(job.progress.stalls));
+      this.#bytesSincePong += progress.length + (body?.length ?? 0);
+      return { id: job.id, progress, body };
+    });
+    this.link.send({ type: 'step', ...step, jobs });
+    // Flow control: on a slow link, more jobs in flight would hold up the renewals of the worker's lease.
+    if (this.#bytesSincePong >= LIMITS.batchBytes) this.ping();
+  }
+
+  #addJob(id: string, aloneForMs: number): void {
+    this.running.add(id);
+    if (aloneForMs > 0) this.#suspects.set(id, this.#clock.now() + aloneForMs);
+  }
+
+  #removeJob(id: string): void {
+    this.running.delete(id);
+    this.#suspects.delete(id);
+  }
+}

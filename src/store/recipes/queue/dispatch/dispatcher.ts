@@ -1,0 +1,318 @@
+/**
+ * Claims jobs for all workers of one queue that are attached to it, and stores their plain completions. It sends one
+ * request at a time. A round of its loop has these parts, and the methods follow in their order:
+ *
+ * 1. **Check the workers.** End the streams of those that lack a permission, or whose key or claims have changed.
+ * 2. **Recover** the jobs of dead workers (`recovery.ts`).
+ * 3. **Read** the queue (`queue-reader.ts`), and **plan** one conditional write (`step.ts`).
+ * 4. **Commit** it, and send each worker its part.
+ *
+ * A dispatcher's memory is only a cache. When it does not know what a step has done, it ends the streams. Each worker then
+ * rewrites its key, which fences that step, and finds out from the store.
+ */
+import { assert } from '../../../../kernel/assert.ts';
+import type { QueueStream, ToDispatcher, WorkerHello } from '../../../api/calls/queue-messages.ts';
+import { RefusedError, TooManyWatchesError } from '../../../client/kv/errors.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import { op } from '../../../client/kv/operations.ts';
+import { keysRead, type TxnResult } from '../../../client/kv/results.ts';
+import { inBackground } from '../../../client/kv/traces.ts';
+import { isGuardFailure, isTooLarge } from '../../../client/kv/transact/commit-if.ts';
+import { BatchSize } from '../../batch-size.ts';
+import { Permits } from '../../rate-limiter/permits.ts';
+import { commitEach, countFitting } from '../batches.ts';
+import { LIMITS } from '../limits.ts';
+import { claimKey, completionBytes, valueIn } from '../records/job-claims.ts';
+import type { JobKeys } from '../records/job-keys.ts';
+import { ThroughputCounter } from '../records/throughput.ts';
+import { RoundTrips } from '../round-trips.ts';
+import { NEVER, WakeUp } from '../wake-up.ts';
+import { untilNextPermitMs } from '../worker/attempt/queue-limiter.ts';
+import { isFatal, isStoreFull } from '../worker/worker-errors.ts';
+import type { Taker } from './assign-jobs.ts';
+import { AttachedWorker, HEARD_MS, type WorkerLink } from './attached-worker.ts';
+import type { DispatchContext } from './dispatch-context.ts';
+import { Peers } from './peers.ts';
+import { QueueReader } from './queue-reader.ts';
+import { Recovery } from './recovery.ts';
+import { type Completions, planStep, type QueueRead, type Step } from './step.ts';
+import { TaskSchedule } from './task-schedule.ts';
+
+export class Dispatcher {
+  readonly #context: DispatchContext;
+  readonly #workers: Set<AttachedWorker> = new Set();
+  readonly #reader: QueueReader;
+  readonly #recovery: Recovery;
+  readonly #totals: ThroughputCounter;
+  readonly #wakeUp: WakeUp;
+  /** The completions and moves of a step together. It halves after a refusal, and grows by one after a commit. */
+  readonly #stepSize: BatchSize = new BatchSize(2 * LIMITS.batchJobs);
+  readonly #onEnded: () => void;
+
+  /** @param onEnded  called when the last worker has left. No worker may attach afterwards. */
+  constructor(store: KeyValueStore, keys: JobKeys, onEnded: () => void) {
+    this.#wakeUp = new WakeUp(store.clock);
+    this.#context = {
+      store,
+      keys,
+      workers: this.#workers,
+      peers: new Peers(keys, this.#workers),
+      tasks: new TaskSchedule(store.clock, (error) => this.#report(error)),
+      roundTrips: new RoundTrips(store.clock),
+      wake: () => this.#wakeUp.wake(),
+      // The loop's own requests meet any other error that lasts.
+      onWatchError: (error) => error instanceof TooManyWatchesError && this.#report(error),
+    };
+    this.#reader = new QueueReader(this.#context);
+    this.#recovery = new Recovery(this.#context);
+    this.#totals = new ThroughputCounter(keys, '');
+    this.#onEnded = onEnded;
+  }
+
+  attach(hello: WorkerHello, link: WorkerLink): QueueStream {
+    const { store, peers } = this.#context;
+    const isFirst = this.#workers.size === 0;
+    const worker = new AttachedWorker(store.clock, hello, link, this.#permitsFor(hello));
+    this.#workers.add(worker);
+    peers.onOwnChanged();
+    // The store may have been replaced by one with a lower revision, and a watch then gets no events and no error.
+    if (isFirst || hello.hasLostLease) {
+      this.#reader.reset();
+      inBackground(() => this.#recovery.start());
+    }
+    if (isFirst) void inBackground(() => this.#run());
+    this.#reader.requireLook();
+    return { send: (message) => this.#receive(worker, message), close: () => this.#detach(worker) };
+  }
+
+  #permitsFor({ rateLimit }: WorkerHello): Permits | null {
+    if (rateLimit === null) return null;
+    const { limit, windowMs } = rateLimit;
+    const same = this.#workers
+      .values()
+      .find(({ hello }) => hello.rateLimit?.limit === limit && hello.rateLimit.windowMs === windowMs);
+    return same?.permits ?? new Permits(this.#context.store, this.#context.keys.rateLimit, rateLimit);
+  }
+
+  #receive(worker: AttachedWorker, message: ToDispatcher): void {
+    if (!this.#workers.has(worker)) return;
+    worker.receive(message);
+    if (message.isPong) this.#reader.requireLook();
+    else this.#reader.onSlotsFreed();
+    this.#wakeUp.wake();
+  }
+
+  #detach(worker: AttachedWorker): void {
+    if (!this.#workers.delete(worker)) return;
+    this.#context.peers.onOwnChanged();
+    // The jobs that have waited for its pong need another worker.
+    if (worker.pongDueAtMs !== NEVER) this.#reader.requireLook();
+    this.#wakeUp.wake();
+    if (this.#workers.size > 0) return;
+    this.#reader.reset();
+    this.#recovery.stop();
+    this.#onEnded();
+  }
+
+  #end(worker: AttachedWorker, error: unknown): void {
+    if (!this.#workers.has(worker)) return;
+    this.#detach(worker);
+    worker.link.send({ type: 'end', error });
+  }
+
+  #report(error: unknown): void {
+    for (const { link } of this.#workers) link.send({ type: 'error', error });
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#context.store;
+    // A worker counts as heard if it has spoken since the last round began, however long that has taken.
+    let lastRoundMs = 0;
+    for (await this.#wakeUp.sleep(); this.#workers.size > 0;) {
+      const startMs = clock.now();
+      const nextAtMs = await this.#runRound(startMs, startMs - Math.max(HEARD_MS, lastRoundMs)).catch((error) => {
+        for (const worker of this.#workers) this.#end(worker, error);
+        return startMs;
+      });
+      lastRoundMs = clock.now() - startMs;
+      if (nextAtMs <= clock.now()) continue;
+      this.#reader.watchIfIdle();
+      await this.#wakeUp.sleep(nextAtMs);
+    }
+  }
+
+  /** Resolves with the monotonic time of the next round, unless something wakes the loop before. */
+  async #runRound(startMs: number, heardSinceMs: number): Promise<number> {
+    this.#attendToWorkers(startMs);
+    const unverified = [...this.#workers].filter(({ registration }) => registration === null);
+    if (unverified.length > 0) await this.#verify(unverified);
+    if (this.#recovery.readyAtMs <= startMs) await this.#recovery.run(heardSinceMs);
+    if (this.#context.tasks.isReady('commit')) await this.#step(heardSinceMs);
+
+    let atMs = this.#reader.lookAtMs(false);
+    // A task of the recovery that was ready but has not run waits for a pong.
+    let otherAtMs = this.#recovery.readyAtMs > startMs ? this.#recovery.readyAtMs : NEVER;
+    for (const { completions, registration, pongDueAtMs } of this.#workers) {
+      if (completions.length > 0 || registration === null) atMs = startMs;
+      otherAtMs = Math.min(otherAtMs, pongDueAtMs);
+    }
+    return Math.min(Math.max(atMs, this.#context.tasks.readyAtMs.commit), otherAtMs);
+  }
+
+  // 1. Check the workers
+
+  /** No step is in flight here, so these messages follow all the jobs that a worker has been given. */
+  #attendToWorkers(nowMs: number): void {
+    let isPongOverdue = false;
+    for (const worker of this.#workers) {
+      const refusal = worker.link.refusal?.() ?? null;
+      if (refusal !== null) this.#end(worker, refusal);
+      else worker.sendNotices();
+      if (worker.pongDueAtMs > nowMs) continue;
+      worker.onPongOverdue();
+      isPongOverdue = true;
+    }
+    if (!isPongOverdue) return;
+    // Its neighbours may be silent too, and one timeout after another would add up.
+    for (const worker of this.#workers) if (!worker.wasHeardSince(nowMs - HEARD_MS)) worker.ping();
+    this.#reader.requireLook();
+  }
+
+  /** Reads what a step compares of each worker. A worker that fails the check finds out why by itself. */
+  async #verify(workers: readonly AttachedWorker[]): Promise<void> {
+    const { store, keys } = this.#context;
+    const checks = workers.map((worker) => ({ worker, held: worker.completions.slice(0, LIMITS.batchJobs) }));
+    const reads = checks.flatMap(({ worker: { hello }, held }) => [
+      op.get(keys.worker(hello.name)),
+      ...held.map((completion) => op.get(claimKey(keys, hello.name, completion), { keysOnly: true })),
+    ]);
+    const found = (await commitEach(store, reads)).map((result) => keysRead(result)[0]);
+    for (const { worker, held } of checks) {
+      const [key, ...claims] = found.splice(0, 1 + held.length);
+      const holdsAll = held.every(({ token }, index) => claims[index]?.createRevision === token);
+      if (key?.modRevision !== worker.hello.revision || !holdsAll) this.#end(worker, null);
+      else worker.registration = { lease: key.lease, dedicatedTo: key.valueText };
+    }
+  }
+
+  // 3. Read and plan
+
+  async #step(heardSinceMs: number): Promise<void> {
+    const { store, keys, tasks } = this.#context;
+    const completions = this.#nextCompletions();
+    const completed = [...completions.values()].flatMap(({ list }) => list);
+    const freedGroups = completed.flatMap(({ group }) => group ?? []);
+    const jobsMax = Math.min(LIMITS.batchJobs, this.#stepSize.items - completed.length);
+    const looks = jobsMax > 0 && this.#reader.lookAtMs(freedGroups.length > 0) <= store.clock.now();
+    const read = looks ? await tasks.runIfReady('look', () => this.#reader.read(freedGroups, jobsMax)) : null;
+    if (read === null && completed.length === 0) return;
+
+    const takers = read === null ? [] : this.#takers(read, completions, heardSinceMs);
+    const step = planStep(store.clock, keys, this.#totals, { completions, read, takers });
+    for (const worker of step.assignment?.unheard ?? []) worker.ping();
+    await this.#commit(step, completions, read);
+    const permits = step.assignment?.lacksPermit ? read?.permits : null;
+    if (!permits) return;
+    const untilMs = store.clock.now() + untilNextPermitMs(permits);
+    for (const worker of this.#workers) if (worker.permits === permits) worker.blockedUntilMs = untilMs;
+    this.#reader.requireLook();
+  }
+
+  /** Returns the oldest completions of the workers, as far as they fit into a step. */
+  #nextCompletions(): Completions {
+    const completions: Completions = new Map();
+    let count = Math.min(LIMITS.batchJobs, this.#stepSize.items);
+    let bytes = LIMITS.batchBytes;
+    for (const worker of this.#workers) {
+      const { registration } = worker;
+      if (count <= 0 || bytes <= 0) break;
+      if (registration === null || worker.completions.length === 0) continue;
+      const list = worker.completions.slice(0, countFitting(worker.completions, count, completionBytes, bytes));
+      completions.set(worker, { lease: registration.lease, list });
+      count -= list.length;
+      for (const completion of list) bytes -= completionBytes(completion);
+    }
+    return completions;
+  }
+
+  /** The workers with completions in the step come first, because their claims cost no further message. */
+  #takers({ head, permits }: QueueRead, completions: Completions, heardSinceMs: number): Taker[] {
+    const takers: Taker[] = [];
+    const nowMs = this.#context.store.clock.now();
+    for (const worker of new Set([...completions.keys(), ...this.#workers])) {
+      const stayingCount = worker.running.size - (completions.get(worker)?.list.length ?? 0);
+      const mayClaim = worker.blockedUntilMs <= nowMs && (worker.permits === null || worker.permits === permits);
+      if (!worker.isAvailable || !mayClaim || stayingCount >= worker.hello.concurrency) continue;
+      if (!this.#workers.has(worker)) continue;
+      const staying = { count: stayingCount, aloneUntilMs: worker.aloneUntilMs };
+      const isolation = this.#context.peers.isSenior(worker.hello.name)
+        ? worker.isolation.seniorRule(staying)
+        : worker.isolation.juniorRule(staying, head.revision);
+      takers.push({ worker, isHeard: worker.wasHeardSince(heardSinceMs), isolation, stayingCount, takenCount: 0 });
+    }
+    return takers;
+  }
+
+  // 4. Commit
+
+  async #commit(step: Step, completions: Completions, read: QueueRead | null): Promise<void> {
+    const { store, roundTrips } = this.#context;
+    const { txn, moves } = step;
+    if (txn === null) return void (read && this.#reader.onStep(read, step, null));
+    const sentAtMs = store.clock.now();
+    const recipients = step.workers.map((worker) => ({ worker, sentAtMs: worker.toWorkerTime(sentAtMs) }));
+    let result: TxnResult | null = null;
+    try {
+      result = await store.commit(txn);
+    } catch (error) {
+      if (!(error instanceof RefusedError) || isFatal(error)) throw error;
+      if (!isGuardFailure(error)) return this.#onRefused(error, completions, moves?.items ?? []);
+    }
+    if (!result?.succeeded) {
+      for (const worker of step.workers) worker.registration = null;
+      return this.#reader.onFailure();
+    }
+
+    roundTrips.onAnswer(sentAtMs);
+    this.#stepSize.resize(this.#stepSize.items + 1);
+    const token = result.revision;
+    const bodies = moves === null ? [] : bodiesIn(result, moves.claims.length);
+    if (bodies !== null) moves?.reservation?.committed(token);
+    if (read !== null && bodies === null) this.#reader.onConflict(read);
+    else if (read !== null) this.#reader.onStep(read, step, moves === null ? null : token);
+
+    const claims = bodies === null ? [] : (moves?.claims ?? []);
+    const withBodies = claims.map((claim, index) => ({ ...claim, body: bodies?.[index] ?? null }));
+    const byWorker = Map.groupBy(withBodies, ({ worker }) => worker);
+    for (const { worker, sentAtMs } of recipients) {
+      const [completed, own] = [completions.get(worker)?.list.length ?? 0, byWorker.get(worker) ?? []];
+      if (!this.#workers.has(worker) || completed + own.length === 0) continue;
+      this.#workers.delete(worker);
+      this.#workers.add(worker);
+      worker.deliver({ completed, token, sentAtMs }, own);
+    }
+  }
+
+  /** Splits the step until the item that the store refuses is alone, so that one job blocks no other. */
+  #onRefused(error: RefusedError, completions: Completions, moved: readonly string[]): void {
+    const { tasks } = this.#context;
+    const count = [...completions.values()].reduce((sum, { list }) => sum + list.length, moved.length);
+    const [[worker], [item]] = [completions.keys(), moved];
+    this.#reader.onFailure();
+    if (isStoreFull(error)) return tasks.backOff('commit', error);
+    if (count > 1) return this.#stepSize.halve(count);
+    // The worker meets the error itself, and can leave out a part of what it stores.
+    if (worker !== undefined) return this.#end(worker, null);
+    if (item !== undefined && isTooLarge(error)) this.#reader.passOver(item);
+    tasks.backOff('look', error);
+  }
+}
+
+/** Returns the values of the jobs that a step has claimed, or null if its moves have lost to another write. */
+function bodiesIn({ results }: TxnResult, count: number): (string | null)[] | null {
+  const moves = results.at(-1);
+  assert(moves?.type === 'txn', `the moves of a step have a result of type ${moves?.type}`);
+  if (!moves.succeeded) return null;
+  const all = moves.results.flatMap((each) => (each.type === 'txn' ? each.results : [each]));
+  return all.slice(all.length - count).map((result) => valueIn(keysRead(result)[0]));
+}

@@ -1,0 +1,83 @@
+import { preferredWorker } from '../../../api/queue-keys.ts';
+import type { JobKeys } from '../records/job-keys.ts';
+import type { AttachedWorker } from './attached-worker.ts';
+
+interface Ranking {
+  readonly byName: readonly string[];
+  readonly seniors: ReadonlySet<string>;
+  /** For each index of `byName`, the number of other workers from there to the next of this dispatcher's. */
+  readonly ranks: readonly number[];
+  readonly isAlone: boolean;
+}
+
+/** The live workers that take the same jobs as a dispatcher's own, those included. Every release must rank them the same way. */
+export class Peers {
+  readonly #keys: JobKeys;
+  readonly #own: ReadonlySet<AttachedWorker>;
+  /** What each live worker is dedicated to, by name, oldest first. */
+  readonly #live: Map<string, string> = new Map();
+  #ranking: Ranking | null = null;
+
+  constructor(keys: JobKeys, own: ReadonlySet<AttachedWorker>) {
+    this.#keys = keys;
+    this.#own = own;
+  }
+
+  /** @param dedicatedTo  null if the worker's key was deleted */
+  set(name: string, dedicatedTo: string | null): void {
+    if (dedicatedTo === null) this.#live.delete(name);
+    else this.#live.set(name, dedicatedTo);
+    this.#ranking = null;
+  }
+
+  clear(): void {
+    this.#live.clear();
+    this.#ranking = null;
+  }
+
+  onOwnChanged(): void {
+    this.#ranking = null;
+  }
+
+  /** Whether the queue has no other dispatcher, and no worker of 0.10. */
+  get isAlone(): boolean {
+    return this.#ranked().isAlone;
+  }
+
+  /** Whether a worker is in the older half, rounded up. */
+  isSenior(name: string): boolean {
+    return this.#ranked().seniors.has(name);
+  }
+
+  /**
+   * Returns the number of other workers that go before the first of this dispatcher's for a key.
+   * @param firstWorker  the worker that the key names
+   */
+  rank(key: string, firstWorker: string): number {
+    const { byName, ranks, isAlone } = this.#ranked();
+    if (isAlone) return 0;
+    const named = firstWorker === '' ? -1 : byName.indexOf(firstWorker);
+    // What follows the fourth slash is hashed. For a request, that begins with its group.
+    const rest = key.split('/').slice(4);
+    const hashed = (key.startsWith(this.#keys.groupRequests()) ? rest.slice(0, 1) : rest).join('/');
+    return ranks[named >= 0 ? named : preferredWorker(hashed, byName.length)] ?? 0;
+  }
+
+  #ranked(): Ranking {
+    if (this.#ranking !== null) return this.#ranking;
+    const own = new Set([...this.#own].map(({ hello }) => hello.name));
+    const dedications = new Set([...own].map((name) => this.#live.get(name) ?? ''));
+    const live = [...this.#live].filter(([, dedicatedTo]) => dedications.has(dedicatedTo)).map(([name]) => name);
+    const oldestFirst = [...new Set([...live, ...own])];
+    const byName = oldestFirst.toSorted();
+    let nextOwn = byName.length + byName.findIndex((name) => own.has(name));
+    const ranks: number[] = [];
+    for (const [index, name] of [...byName.entries()].reverse()) {
+      if (own.has(name)) nextOwn = index;
+      ranks.push(nextOwn - index);
+    }
+    const seniors = new Set(oldestFirst.slice(0, Math.ceil(oldestFirst.length / 2)));
+    this.#ranking = { byName, seniors, ranks: ranks.reverse(), isAlone: byName.length === own.size };
+    return this.#ranking;
+  }
+}

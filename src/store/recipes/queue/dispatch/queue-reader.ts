@@ -1,0 +1,230 @@
+/**
+ * Decides when a dispatcher looks for jobs, and gets what its step must know with as few reads as possible:
+ *
+ * - On a quiet queue, the head is the copy of the watch.
+ * - Over a backlog, a queue's only dispatcher reads ahead, so that one read serves several small steps.
+ * - Otherwise it is read, as it is whenever groups, a rate limit or a cron are involved, and after a conflict.
+ */
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import type { Permits } from '../../rate-limiter/permits.ts';
+import { LIMITS } from '../limits.ts';
+import { type GroupsRead, readGroups } from '../records/group-admissions.ts';
+import { groupsIn } from '../records/groups.ts';
+import { dueMs } from '../records/job-keys.ts';
+import { type QueueHead, readHead } from '../records/queue-head.ts';
+import { NEVER } from '../wake-up.ts';
+import type { AttachedWorker } from './attached-worker.ts';
+import type { DispatchContext } from './dispatch-context.ts';
+import { requeueDueJobs } from './due-jobs.ts';
+import { QueueWatch } from './queue-watch.ts';
+import type { QueueRead, Step } from './step.ts';
+
+/** Due jobs must be in the queue for their priority to count, but claims wait for at most this many pages of them. */
+const DUE_PAGES_MAX = 10;
+/** After this many steps without running out of jobs, a dispatcher stops watching a backlog, which saves it the events. */
+const BUSY_STEPS = 4;
+const READ_AHEAD_JOBS = 48;
+/** The number of schedules and triggers that a cron's dispatcher reads to find those that its worker may take. */
+const CRON_KEYS = 256;
+const EXTRA_JOBS_DECAY = 0.9;
+/** How long a dispatcher passes over a job or a group that the store has refused to move. */
+const REFUSED_SKIP_MS = 60_000;
+const CONFLICT_BACKOFF_MS_MAX = 100;
+const NO_GROUPS: GroupsRead = { groups: [], hasCheckedKey: true };
+
+export class QueueReader {
+  readonly #context: DispatchContext;
+  readonly #watch: QueueWatch;
+  /** When to try each refused item of a step again. */
+  readonly #refused: Map<string, number> = new Map();
+  /** Whether to look for jobs as soon as a slot is free, without waiting for the watch. */
+  #mustLook = true;
+  #mustRead = true;
+  /** Whether the last look has left no job that a free worker could take. */
+  #isDrained = false;
+  /** What the last step has left of its head, or null. */
+  #rest: QueueHead | null = null;
+  /** The revision of the last step that has moved a job. An older copy of the watch is outdated. */
+  #movedRevision = 0;
+  /** The group after which the next page of requests starts, or null. So groups take turns in key order. */
+  #afterGroup: string | null = null;
+  /** The number of jobs that the next read must expect to pass over. */
+  #extraJobs = 0;
+  #busySteps = 0;
+
+  constructor(context: DispatchContext) {
+    const { store, keys, peers, roundTrips, wake } = context;
+    this.#context = context;
+    this.#watch = new QueueWatch(store, keys, peers, roundTrips, {
+      onChange: wake,
+      onLost: (error) => {
+        context.onWatchError(error);
+        this.requireLook();
+      },
+    });
+  }
+
+  /** Forgets all that is known of the queue. */
+  reset(): void {
+    this.#watch.stop();
+    this.#movedRevision = 0;
+    this.#mustRead = true;
+    this.#mustLook = true;
+  }
+
+  requireLook(): void {
+    this.#mustLook = true;
+    this.#context.wake();
+  }
+
+  onSlotsFreed(): void {
+    this.#mustLook ||= !this.#isDrained || !this.#watch.hasCopy;
+  }
+
+  /** Returns the monotonic time at which to look for jobs. */
+  lookAtMs(hasFreedGroups: boolean): number {
+    let atMs = NEVER;
+    for (const worker of this.#context.workers) if (hasFreeSlot(worker)) atMs = Math.min(atMs, worker.blockedUntilMs);
+    if (atMs === NEVER) return atMs;
+    atMs = Math.max(atMs, this.#context.tasks.readyAtMs.look);
+    return this.#mustLook || hasFreedGroups ? atMs : Math.max(atMs, this.#watch.nextTurnAtMs());
+  }
+
+  /** Called before the dispatcher sleeps. It needs the watch if nothing else will make it look for a free worker's job. */
+  watchIfIdle(): void {
+    if (this.#mustLook) return;
+    const workers = [...this.#context.workers];
+    if (workers.some(hasFreeSlot) && workers.every(({ pongDueAtMs }) => pongDueAtMs === NEVER)) this.#watch.start();
+  }
+
+  /**
+   * Resolves with null if the queue is paused.
+   * @param freedGroups  the groups of the jobs that the step completes
+   */
+  async read(freedGroups: readonly string[], jobsMax: number): Promise<QueueRead | null> {
+    const { store, keys, peers, workers } = this.#context;
+    const nowMs = store.clock.now();
+    const free = [...workers].filter((worker) => hasFreeSlot(worker) && worker.blockedUntilMs <= nowMs);
+    const permits = free.find((worker) => worker.permits !== null)?.permits ?? null;
+    const slots = free.reduce((sum, { freeSlots }) => sum + freeSlots, 0);
+    const wanted = Math.max(1, Math.min(jobsMax, slots));
+    const mayUseCache = !this.#mustRead && keys.isQueue && permits === null && freedGroups.length === 0;
+    this.#watch.takeTurns();
+    this.#mustLook = false;
+    this.#mustRead = false;
+    for (const [item, atMs] of this.#refused) if (atMs <= nowMs) this.#refused.delete(item);
+
+    let head = (mayUseCache ? this.#cachedHead(wanted) : null) ?? (await this.#readHead(wanted, permits));
+    this.#rest = null;
+    if (!head.isPaused && head.delayed.some((kv) => this.#isOwnDueJob(kv))) {
+      await this.#requeueDueJobs();
+      head = await this.#readHead(wanted, permits);
+    }
+    if (head.isPaused) return null;
+
+    // The jobs that wait already get up to half of the step.
+    const admissionsMax = jobsMax - Math.min(wanted, head.waiting.length, Math.floor(jobsMax / 2));
+    const requested = this.#requestedGroups(head, admissionsMax);
+    const names = [...new Set([...requested, ...freedGroups.filter((group) => !this.#isRefused(group))])];
+    const groups = await this.#readGroups(names.slice(0, admissionsMax), free);
+    this.#mustRead ||= names.length > 0;
+    this.#mustLook ||= names.length > admissionsMax;
+    return {
+      ...groups,
+      head,
+      permits,
+      admissionsMax,
+      jobsMax,
+      requestedGroups: new Set(requested),
+      isRefused: (key) => this.#refused.has(key),
+      isLeftToOthers: (key) => !peers.isAlone && this.#watch.isLeftToOthers(key),
+    };
+  }
+
+  /** @param revision  at which the step's moves have committed, or null if it has none */
+  onStep({ head, groups }: QueueRead, { assignment, moves }: Step, revision: number | null): void {
+    if (assignment === null) return;
+    const { isAtEnd, skippedCount, unheard } = assignment;
+    this.#extraJobs = Math.max(Math.floor(this.#extraJobs * EXTRA_JOBS_DECAY), 2 * skippedCount);
+    this.#isDrained = isAtEnd && !head.hasMore && skippedCount === 0 && unheard.size === 0;
+    const mayContinue = revision === null ? isAtEnd && head.hasMore : !this.#isDrained;
+    this.#mustLook ||= mayContinue && unheard.size === 0;
+    this.#movedRevision = revision ?? this.#movedRevision;
+    if (head.source !== 'watch' && skippedCount === 0 && groups.length === 0)
+      this.#rest = { ...head, source: 'earlierRead', waiting: head.waiting.slice(moves?.claims.length ?? 0) };
+    this.#busySteps = this.#isDrained || revision === null ? 0 : this.#busySteps + 1;
+    if (this.#busySteps >= BUSY_STEPS && this.#watch.hasBacklog) this.#watch.stop();
+  }
+
+  /** Called when a step's moves have lost to another write. Only an outdated cache is no reason to back off. */
+  onConflict({ head }: QueueRead): void {
+    const { store, tasks, peers } = this.#context;
+    const mustBackOff = (head.source === 'read' || !peers.isAlone) && !store.clock.isFaked?.();
+    if (mustBackOff) tasks.schedule('look', store.clock.random() * CONFLICT_BACKOFF_MS_MAX);
+    this.onFailure();
+  }
+
+  onFailure(): void {
+    this.#mustLook = true;
+    this.#mustRead = true;
+  }
+
+  /** Keeps an item whose step the store refuses from holding up the queue. */
+  passOver(item: string): void {
+    this.#refused.set(item, this.#context.store.clock.now() + REFUSED_SKIP_MS);
+  }
+
+  #cachedHead(wanted: number): QueueHead | null {
+    if (this.#rest !== null && this.#rest.waiting.length >= wanted && this.#context.peers.isAlone) return this.#rest;
+    return this.#watch.headSince(this.#movedRevision);
+  }
+
+  #readHead(wanted: number, permits: Permits | null): Promise<QueueHead> {
+    const { store, keys, peers } = this.#context;
+    const readsAhead = peers.isAlone && permits === null && this.#busySteps > 0 && this.#afterGroup === null;
+    const steps = readsAhead ? Math.max(1, Math.floor(READ_AHEAD_JOBS / wanted)) : 1;
+    // One more job than needed shows whether the queue has run out.
+    const limit = (keys.isQueue ? steps * wanted + 1 : CRON_KEYS) + this.#extraJobs;
+    return readHead(store, keys, { limit, afterGroup: this.#afterGroup, permits });
+  }
+
+  #isOwnDueJob(delayed: KeyValue): boolean {
+    const { store, keys } = this.#context;
+    return dueMs(keys, delayed) <= store.clock.date().getTime() && !this.#watch.isLeftToOthers(delayed.keyText);
+  }
+
+  async #requeueDueJobs(): Promise<void> {
+    const { store, keys, tasks } = this.#context;
+    for (let page = 0; page < DUE_PAGES_MAX; page += 1) {
+      const mayHaveMore = await tasks.runIfReady('requeueDue', () => requeueDueJobs(store, keys));
+      if (!mayHaveMore) return;
+    }
+  }
+
+  /** Returns the groups to check for their requests, and moves on to the next page. */
+  #requestedGroups({ requests }: QueueHead, countMax: number): string[] {
+    const prefix = this.#context.keys.groupRequests();
+    const own = requests.filter(({ keyText }) => !this.#watch.isLeftToOthers(keyText));
+    const all = groupsIn(own, prefix).filter((group) => !this.#isRefused(group));
+    const groups = all.slice(0, countMax);
+    const hasMore = groups.length < all.length || requests.length >= LIMITS.pageKeys;
+    this.#mustLook ||= hasMore ? groups.length > 0 : this.#afterGroup !== null;
+    this.#afterGroup = hasMore ? (groups.at(-1) ?? groupsIn(requests, prefix).at(-1) ?? null) : null;
+    return groups;
+  }
+
+  #isRefused(group: string): boolean {
+    return this.#refused.size > 0 && this.#refused.has(this.#context.keys.groupRequests(group));
+  }
+
+  async #readGroups(names: readonly string[], workers: readonly AttachedWorker[]): Promise<GroupsRead> {
+    if (names.length === 0 || workers.length === 0) return NO_GROUPS;
+    const { store, keys, tasks } = this.#context;
+    const concurrency = workers.reduce((least, { hello }) => Math.min(least, hello.groupConcurrency), NEVER);
+    return (await tasks.runIfReady('readGroups', () => readGroups(store, keys, names, concurrency))) ?? NO_GROUPS;
+  }
+}
+
+function hasFreeSlot(worker: AttachedWorker): boolean {
+  return worker.isAvailable && worker.freeSlots > 0;
+}

@@ -1,0 +1,208 @@
+/**
+ * An idle dispatcher's copy of the first keys that can give it a job: waiting jobs, delayed jobs and requests to check a
+ * group. The copy says when to look for jobs, and on a quiet queue it saves the read.
+ *
+ * Several dispatchers take **turns** for each key, in the order of `Peers`. The first goes at once, the next two after a
+ * few round trips, the next four after twice as long, and so on. So dead or full workers delay a job only briefly, and
+ * the other dispatchers send no request unless the key still exists at their turn.
+ */
+import type { Change } from '../../../client/kv/change.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import { op } from '../../../client/kv/operations.ts';
+import { firstKeys } from '../batches.ts';
+import { LIMITS } from '../limits.ts';
+import { dueMs, type JobKeys } from '../records/job-keys.ts';
+import { inOrder, type QueueHead } from '../records/queue-head.ts';
+import type { RoundTrips } from '../round-trips.ts';
+import { NEVER } from '../wake-up.ts';
+import { followRange } from './follow-range.ts';
+import type { Peers } from './peers.ts';
+
+/** The copy starts with this many pages of each range, and gains at most `ADDED_PAGES_MAX` more in all. */
+const FIRST_PAGES = 2;
+const ADDED_PAGES_MAX = 10;
+/** More waiting jobs and requests than this are a backlog. */
+const BACKLOG_KEYS = 16;
+/** A key that outlasts this dispatcher's turn is tried again with exponential backoff. */
+const RETRY_MS = { first: 25, max: 1_000 };
+
+interface WatchedKey {
+  readonly kind: 'waiting' | 'delayed' | 'groups';
+  readonly kv: KeyValue;
+  /** The wall-clock time at which a delayed job is due, or -Infinity. */
+  readonly dueMs: number;
+  /** The monotonic time at which the key appeared, or the queue resumed. */
+  sinceMs: number;
+  /** Whether the dispatcher has looked for jobs since its turn came. */
+  wasTried: boolean;
+}
+
+export interface QueueWatchListener {
+  onChange(): void;
+  /** The copy is gone. `error` is null if it has only outgrown its limits. */
+  onLost(error: unknown): void;
+}
+
+export class QueueWatch {
+  readonly #store: KeyValueStore;
+  readonly #keys: JobKeys;
+  readonly #peers: Peers;
+  readonly #roundTrips: RoundTrips;
+  readonly #listener: QueueWatchListener;
+  readonly #watched: Map<string, WatchedKey> = new Map();
+  #stop: (() => void) | null = null;
+  /** Null without a copy. */
+  #revision: number | null = null;
+  #isPaused = false;
+  /** The last key of each read that was cut off at its limit. If it changes, the copy needs the keys beyond it. */
+  #lastKeys: readonly (string | undefined)[] = [];
+  #sizeMax = 0;
+  #retry = { atMs: 0, delayMs: RETRY_MS.first };
+
+  constructor(store: KeyValueStore, keys: JobKeys, peers: Peers, roundTrips: RoundTrips, listener: QueueWatchListener) {
+    this.#store = store;
+    this.#keys = keys;
+    this.#peers = peers;
+    this.#roundTrips = roundTrips;
+    this.#listener = listener;
+  }
+
+  start(): void {
+    if (this.#stop !== null) return;
+    const keys = this.#keys;
+    const limit = FIRST_PAGES * LIMITS.pageKeys;
+    this.#stop = followRange(this.#store, {
+      range: keys.watchedRange,
+      reads: [
+        op.get(keys.paused),
+        ...[...keys.claimable, { prefix: keys.groupRequests() }].map((range) => firstKeys(range, limit)),
+        ...keys.stateRanges('delayed').map((range) => firstKeys(range, limit, { keysOnly: true })),
+      ],
+      onRead: ([paused = [], ...pages], revision) => {
+        this.#isPaused = paused.length > 0;
+        for (const kv of pages.flat()) this.#add(kv.keyText, kv);
+        this.#lastKeys = pages.map((page) => page[limit - 1]?.keyText);
+        this.#sizeMax = this.#watched.size + ADDED_PAGES_MAX * LIMITS.pageKeys;
+        this.#onChanges([], revision);
+      },
+      onChanges: (changes, revision) => this.#onChanges(changes, revision),
+      onError: (error) => {
+        this.#dropCopy();
+        this.#listener.onLost(error);
+      },
+    });
+  }
+
+  stop(): void {
+    this.#stop?.();
+    this.#stop = null;
+    this.#dropCopy();
+  }
+
+  get hasCopy(): boolean {
+    return this.#revision !== null;
+  }
+
+  get hasBacklog(): boolean {
+    let count = 0;
+    for (const { kind } of this.#watched.values()) if (kind !== 'delayed') count += 1;
+    return count > BACKLOG_KEYS;
+  }
+
+  /** Returns null unless the copy is this recent, and shows that there is nothing to do but claim a few jobs. */
+  headSince(revision: number): QueueHead | null {
+    if (this.#revision === null || this.#revision < revision) return null;
+    const wallMs = this.#store.clock.date().getTime();
+    const waiting: KeyValue[] = [];
+    for (const [key, { kind, kv, dueMs }] of this.#watched) {
+      if (dueMs > wallMs) continue;
+      if (kind !== 'waiting' || waiting.push(kv) > BACKLOG_KEYS || this.#lastKeys.includes(key)) return null;
+    }
+    return {
+      source: 'watch',
+      revision: this.#revision,
+      isPaused: this.#isPaused,
+      waiting: waiting.length > 1 ? inOrder(this.#keys, waiting) : waiting,
+      hasMore: false,
+      delayed: [],
+      requests: [],
+      dedications: [],
+    };
+  }
+
+  /** Whether another dispatcher goes first for a key. One that the copy lacks has no turns. */
+  isLeftToOthers(key: string): boolean {
+    const watched = this.#watched.get(key);
+    return watched !== undefined && !watched.wasTried && this.#delayMs(key, watched) > 0;
+  }
+
+  /** Returns the monotonic time at which the dispatcher should next look for jobs. */
+  nextTurnAtMs(): number {
+    let atMs = NEVER;
+    if (this.#isPaused) return atMs;
+    for (const [watched, turnAtMs] of this.#turns())
+      atMs = Math.min(atMs, watched.wasTried ? this.#retry.atMs : turnAtMs);
+    return atMs;
+  }
+
+  /** Called when the dispatcher looks for jobs. */
+  takeTurns(): void {
+    let delayMs = Math.min(2 * this.#retry.delayMs, RETRY_MS.max);
+    for (const [watched, , hasCome] of this.#turns()) {
+      if (hasCome && !watched.wasTried) delayMs = RETRY_MS.first;
+      watched.wasTried = hasCome;
+    }
+    this.#retry = { atMs: this.#store.clock.now() + delayMs, delayMs };
+  }
+
+  *#turns(): Generator<readonly [watched: WatchedKey, atMs: number, hasCome: boolean]> {
+    if (this.#watched.size === 0) return;
+    const { clock } = this.#store;
+    const [nowMs, wallMs] = [clock.now(), clock.date().getTime()];
+    for (const [key, watched] of this.#watched) {
+      const readyAtMs = Math.max(watched.sinceMs, nowMs + (watched.dueMs - wallMs));
+      // The rank of a job that is not due yet can wait, because a copy has many of those.
+      const atMs = readyAtMs > nowMs ? readyAtMs : readyAtMs + this.#delayMs(key, watched);
+      yield [watched, atMs, atMs <= nowMs];
+    }
+  }
+
+  /** Returns for how long this dispatcher leaves a key to others. */
+  #delayMs(key: string, { kind, kv }: WatchedKey): number {
+    const rank = this.#peers.rank(key, kind === 'groups' ? kv.valueText : '');
+    return Math.floor(Math.log2(rank + 1)) * this.#roundTrips.waitMs;
+  }
+
+  #onChanges(changes: readonly Change[], revision: number): void {
+    for (const { keyText, kv } of changes) {
+      if (this.#lastKeys.includes(keyText) || this.#watched.size > this.#sizeMax) {
+        this.stop();
+        return this.#listener.onLost(null);
+      }
+      if (keyText === this.#keys.paused) this.#onPause(kv !== null);
+      else if (kv === null) this.#watched.delete(keyText);
+      else this.#add(keyText, kv);
+    }
+    this.#revision = revision;
+    this.#listener.onChange();
+  }
+
+  #onPause(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    const sinceMs = this.#store.clock.now();
+    for (const watched of this.#watched.values()) Object.assign(watched, { sinceMs, wasTried: false });
+  }
+
+  #add(key: string, kv: KeyValue): void {
+    const { kind } = this.#keys.identify(key);
+    if (kind !== 'waiting' && kind !== 'delayed' && kind !== 'groups') return;
+    const due = kind === 'delayed' ? dueMs(this.#keys, kv) : Number.NEGATIVE_INFINITY;
+    this.#watched.set(key, { kind, kv, dueMs: due, sinceMs: this.#store.clock.now(), wasTried: false });
+  }
+
+  #dropCopy(): void {
+    this.#revision = null;
+    this.#watched.clear();
+  }
+}

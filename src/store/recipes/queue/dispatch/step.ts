@@ -1,0 +1,198 @@
+/**
+ * A dispatcher's step: one function without I/O, which turns what the dispatcher has read into one conditional write.
+ *
+ *     if   each worker's key is unchanged, and each completed job is still held by its worker
+ *     then complete those jobs, and write the workers' receipts and the totals
+ *          if   the queue is not paused, and the jobs to admit and to claim are unchanged
+ *          then admit the next jobs of groups with a free slot, and claim jobs
+ *          else request a check of the groups whose slots the completions have freed
+ *
+ * Whatever was read may be outdated, so these compares alone give a job one holder, however many dispatchers there are.
+ */
+import type { Completion } from '../../../api/calls/queue-messages.ts';
+import type { Compare, Operation, TxnRequest } from '../../../api/kv_pb.ts';
+import type { Clock } from '../../../client/kv/clock.ts';
+import { compare, op } from '../../../client/kv/operations.ts';
+import { guards } from '../../../client/kv/transact/commit-if.ts';
+import type { Permits, Reservation } from '../../rate-limiter/permits.ts';
+import { inChunks } from '../batches.ts';
+import { type Admission, admit, afterCheck, enqueue, type GroupsRead } from '../records/group-admissions.ts';
+import { requestCheck, volunteerForRepair } from '../records/groups.ts';
+import { type Claim, claimJob, claimKey, completeJob, receiptFor } from '../records/job-claims.ts';
+import { isUnchanged, type JobKeys, priorityAt } from '../records/job-keys.ts';
+import { type Candidate, isNotOvertaken, type QueueHead, toCandidate } from '../records/queue-head.ts';
+import type { ThroughputCounter } from '../records/throughput.ts';
+import { type Assignment, assignJobs, type Taker } from './assign-jobs.ts';
+import type { AttachedWorker } from './attached-worker.ts';
+
+/** Up to this many compares and checked groups, a step stays within etcd's limit on operations without guards. */
+const UNGUARDED_COMPARES_MAX = 80;
+
+/** The completions for a step, and the lease for each worker's receipt. */
+export type Completions = Map<AttachedWorker, { readonly lease: bigint; readonly list: readonly Completion[] }>;
+
+export interface StepInput {
+  readonly completions: Completions;
+  /** Null if the step only completes jobs. */
+  readonly read: QueueRead | null;
+  readonly takers: readonly Taker[];
+}
+
+/** What a dispatcher has found when it looked for jobs. */
+export interface QueueRead extends GroupsRead {
+  readonly head: QueueHead;
+  /** Those of the groups that have a request. */
+  readonly requestedGroups: ReadonlySet<string>;
+  /** The rate limit of the takers that have one. */
+  readonly permits: Permits | null;
+  readonly admissionsMax: number;
+  /** Maximum number of jobs to admit or to claim. */
+  readonly jobsMax: number;
+  /** Whether the store has refused to move this job. */
+  isRefused(key: string): boolean;
+  /** Whether another dispatcher goes first for this job. */
+  isLeftToOthers(key: string): boolean;
+}
+
+export interface Step {
+  /** Null if there is nothing to write. */
+  readonly txn: TxnRequest | null;
+  /** Null unless the last operation of `txn` is a transaction that admits or claims jobs. Its last results are their values. */
+  readonly moves: Moves | null;
+  /** Null without a read. */
+  readonly assignment: Assignment | null;
+  /** The workers whose keys the step compares. */
+  readonly workers: readonly AttachedWorker[];
+}
+
+interface Moves {
+  readonly txn: TxnRequest;
+  readonly claims: readonly (Claim & { readonly worker: AttachedWorker })[];
+  readonly reservation: Reservation | null;
+  /** What the step can be split into: the key of each waiting job, and a group's prefix of requests for each admission or check. */
+  readonly items: readonly string[];
+}
+
+export function planStep(clock: Clock, keys: JobKeys, totals: ThroughputCounter, input: StepInput): Step {
+  const { completions, read, takers } = input;
+  const conditions: Compare[] = [];
+  const writes: Operation[] = [];
+  const freed = new Map<string, FreedSlots>();
+  let completedCount = 0;
+  for (const [{ hello }, { lease, list }] of completions) {
+    for (const completion of list) {
+      const { id, token, group } = completion;
+      conditions.push(compare.createRevision(claimKey(keys, hello.name, completion)).equals(token));
+      writes.push(...completeJob(keys, hello.name, completion));
+      if (group !== null) freed.set(group, { count: (freed.get(group)?.count ?? 0) + 1, id, worker: hello.name });
+    }
+    const last = list.at(-1);
+    if (last !== undefined) writes.push(op.put(keys.stepReceipt(hello.name), receiptFor(last), { lease }));
+    completedCount += list.length;
+  }
+  if (completedCount > 0) writes.push(...totals.count('completed', completedCount, clock.date().getTime()));
+
+  const { assignment = null, moves = null } = read === null ? {} : planMoves(clock, keys, read, takers, freed);
+  const checked = new Set(read?.groups.map(({ name }) => name));
+  for (const group of freed.keys()) if (!checked.has(group)) writes.push(...requestFor(keys, freed, group));
+  const workers = [...new Set([...completions.keys(), ...(moves?.claims.map(({ worker }) => worker) ?? [])])];
+  if (writes.length === 0 && moves === null) return { txn: null, moves, assignment, workers };
+
+  for (const { hello } of workers) conditions.push(compare.modRevision(keys.worker(hello.name)).equals(hello.revision));
+  const last = moves === null ? [] : [moves.txn];
+  const txn =
+    conditions.length + (moves?.txn.compares.length ?? 0) + checked.size <= UNGUARDED_COMPARES_MAX
+      ? op.txn({ compares: conditions, success: [...inChunks(writes), ...last] })
+      : op.txn({ success: [op.txn({ success: guards(conditions) }), op.txn({ success: inChunks(writes) }), ...last] });
+  return { txn, moves, assignment, workers };
+}
+
+/** The slots of one group that a step's completions free, with the last of those jobs and its worker. */
+interface FreedSlots {
+  readonly count: number;
+  readonly id: string;
+  readonly worker: string;
+}
+
+function requestFor(keys: JobKeys, freed: ReadonlyMap<string, FreedSlots>, group: string): Operation[] {
+  const slots = freed.get(group);
+  return slots === undefined ? [] : [requestCheck(keys, group, slots.id, slots.worker)];
+}
+
+function planMoves(
+  clock: Clock,
+  keys: JobKeys,
+  read: QueueRead,
+  takers: readonly Taker[],
+  freed: ReadonlyMap<string, FreedSlots>,
+): Pick<Step, 'assignment' | 'moves'> {
+  const { head, groups, permits } = read;
+  const admissions: Admission[] = [];
+  const writes: Operation[] = [];
+  const items: string[] = [];
+  for (const group of groups) {
+    const freeSlots = group.freeSlots + (freed.get(group.name)?.count ?? 0);
+    const admitted = admit(clock, keys, group, Math.min(freeSlots, read.admissionsMax - admissions.length));
+    const mayHaveJob = group.hasMore || admitted.length < group.blocked.length;
+    const left = admitted.length >= freeSlots ? 'noSlot' : mayHaveJob ? 'both' : 'noJob';
+    const hasRequest = read.requestedGroups.has(group.name);
+    writes.push(...afterCheck(keys, group, left, hasRequest, requestFor(keys, freed, group.name)));
+    admissions.push(...admitted);
+    items.push(...Array<string>(Math.max(1, admitted.length)).fill(keys.groupRequests(group.name)));
+  }
+
+  // Turns only save requests, so they give way where they could hold up a job behind a stream of more urgent ones.
+  const hasOnePriority = priorityOf(keys, head.waiting[0]) === priorityOf(keys, head.waiting.at(-1));
+  const assignment = assignJobs(inQueueOrder(keys, head, admissions), takers, head.hasMore, {
+    waitingMax: read.jobsMax - items.length,
+    permitCount: permits?.available ?? 0,
+    dedications: head.dedications,
+    isPassedOver: ({ keyText }) => read.isRefused(keyText) || (hasOnePriority && read.isLeftToOthers(keyText)),
+  });
+  if (groups.length === 0 && assignment.jobs.length === 0) return { assignment, moves: null };
+
+  const nowMs = clock.date().getTime();
+  const claims = assignment.jobs.map(({ job, worker }) => ({ ...claimJob(keys, job, worker.hello, nowMs), worker }));
+  const claimed = new Set(assignment.jobs.map(({ job }) => job));
+  const waiting = [...claimed].filter(({ isBlocked }) => !isBlocked);
+  const compares = [compare.version(keys.paused).equals(0), ...[...admissions, ...waiting].map(isUnchanged)];
+  const lastWaiting = waiting.at(-1);
+  if (lastWaiting !== undefined) compares.push(...isNotOvertaken(keys, lastWaiting, head, nowMs));
+  for (const job of admissions) writes.push(job.slot, ...(claimed.has(job) ? [] : enqueue(keys, job)));
+  for (const claim of claims) writes.push(...claim.writes);
+
+  const reservation = permits?.reserve(claims.filter(({ worker }) => worker.permits !== null).length) ?? null;
+  if (reservation !== null) {
+    compares.push(reservation.compare);
+    writes.push(...reservation.operations);
+  }
+  if (!read.hasCheckedKey) writes.push(volunteerForRepair(keys, takers[0]?.worker.hello.name ?? ''));
+  const txn = op.txn({
+    compares,
+    // The reads come last, because a read between writes costs more.
+    success: [...inChunks(writes), ...inChunks(claims.map((claim) => claim.read))],
+    failure: inChunks(groups.flatMap(({ name }) => requestFor(keys, freed, name))),
+  });
+  return {
+    assignment,
+    moves: { txn, claims, reservation, items: [...items, ...waiting.map(({ keyText }) => keyText)] },
+  };
+}
+
+/** Yields the waiting jobs, and among them the admitted jobs that no unread job can precede. */
+function* inQueueOrder(keys: JobKeys, head: QueueHead, admissions: readonly Admission[]): Generator<Candidate> {
+  // In reverse, so that the next one is last.
+  const admitted = admissions
+    .filter(({ state }) => state === 'waiting')
+    .sort((a, b) => (a.ownerOrTime < b.ownerOrTime ? 1 : -1));
+  for (const kv of head.waiting) {
+    const job = toCandidate(keys, kv);
+    yield* admitted.splice(admitted.findLastIndex(({ ownerOrTime }) => ownerOrTime >= job.ownerOrTime) + 1).reverse();
+    yield job;
+  }
+  if (!head.hasMore) yield* admitted.reverse();
+}
+
+function priorityOf(keys: JobKeys, kv: QueueHead['waiting'][number] | undefined): number {
+  return kv === undefined ? 0 : priorityAt(keys.parse(kv.keyText).ownerOrTime);
+}

@@ -1,0 +1,151 @@
+/**
+ * Moves the oldest blocked jobs of groups to the queue.
+ *
+ * An admission compares only the keys of its jobs. Everybody admits a group's oldest job first, so two admissions that
+ * count on the same free slot conflict on that job. Producers conflict only with `afterCheck`, which fails by itself.
+ */
+import { assert } from '../../../../kernel/assert.ts';
+import type { Compare, Operation } from '../../../api/kv_pb.ts';
+import { rankOf } from '../../../api/queue-keys.ts';
+import type { Clock } from '../../../client/kv/clock.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import { compare, op } from '../../../client/kv/operations.ts';
+import { keysRead, type OperationResult } from '../../../client/kv/results.ts';
+import { parseMicros, requeueMicros, sortableTimestamp, wallMicros } from '../../names.ts';
+import { commitEach, firstKeys } from '../batches.ts';
+import { isDebounceGroup } from './debounce-keys.ts';
+import { LAST_LANE, lanePrefix } from './groups.ts';
+import { type JobKeys, waitingPosition } from './job-keys.ts';
+import { type Candidate, toCandidate } from './queue-head.ts';
+
+/** Maximum number of jobs that one group admits in one transaction. */
+const ADMISSIONS_MAX = 8;
+/** Maximum number of jobs of one transaction among which etcd's sort by revision, which is not stable, may choose. */
+const TIES_MAX = 128;
+
+/** A group as it was read at `revision`. */
+export interface GroupState {
+  readonly name: string;
+  readonly revision: number;
+  /** Negative if the group has more admitted jobs than its concurrency allows. */
+  readonly freeSlots: number;
+  /** The latest position of an admitted job. */
+  readonly lastMicros: number;
+  /** The oldest blocked jobs, oldest first. */
+  readonly blocked: readonly KeyValue[];
+  /** Whether more jobs may be blocked. */
+  readonly hasMore: boolean;
+}
+
+export interface GroupsRead {
+  readonly groups: readonly GroupState[];
+  /** Whether `groupsChecked` exists. It must before a job is admitted, because only then can a watch see its deletion. */
+  readonly hasCheckedKey: boolean;
+}
+
+/** A job with its state and position after its admission. Its key and revision are still those under `blocked/`. */
+export interface Admission extends Candidate {
+  readonly slot: Operation;
+}
+
+export async function readGroups(
+  store: KeyValueStore,
+  keys: JobKeys,
+  names: readonly string[],
+  concurrency: number,
+): Promise<GroupsRead> {
+  const slotCount = (group: string): number => (isDebounceGroup(group) ? 1 : concurrency);
+  const limit = (group: string): number => Math.min(slotCount(group), ADMISSIONS_MAX);
+  const lane = (group: string, number: number) => ({ prefix: lanePrefix(keys, group, number) });
+  const read = (group: string, laterLanes: readonly Operation[]): Operation => {
+    const slots = op.get({ prefix: keys.slots(group) }, { limit: 1, sortBy: 'value', order: 'descend' });
+    return op.txn({ success: [slots, firstKeys(lane(group, 0), limit(group)), ...laterLanes] });
+  };
+  // The later lanes are empty unless a producer's clock is behind, so at first one read covers them all.
+  const quickRead = (group: string): Operation =>
+    read(group, [firstKeys({ from: lanePrefix(keys, group, 1), to: `${keys.blocked(group)}~` }, 1)]);
+  const fullRead = (group: string): Operation =>
+    read(group, [
+      ...Array.from({ length: LAST_LANE - 1 }, (_, index) => firstKeys(lane(group, index + 1), limit(group))),
+      firstKeys(lane(group, LAST_LANE), limit(group) + TIES_MAX, { sortBy: 'create' }),
+    ]);
+
+  const quick = await commitEach(store, [...names.map(quickRead), op.get(keys.groupsChecked)]);
+  const withLanes = names.filter((_, index) => keysRead(nestedRead(quick[index]).results.at(-1)).length > 0);
+  const full = await commitEach(store, withLanes.map(fullRead));
+  const groups = names.map((name, index): GroupState => {
+    const { revision, results } = nestedRead(full[withLanes.indexOf(name)] ?? quick[index]);
+    const [slots, ...lanes] = results;
+    const found = lanes.flatMap(keysRead).sort((a, b) => a.createRevision - b.createRevision || byTime(keys, a, b));
+    return {
+      name,
+      revision,
+      freeSlots: slotCount(name) - (slots?.type === 'get' ? slots.count : 0),
+      lastMicros: Number(keysRead(slots)[0]?.valueText) || 0,
+      blocked: found.slice(0, limit(name)),
+      hasMore: found.length >= limit(name),
+    };
+  });
+  return { groups, hasCheckedKey: keysRead(quick.at(-1)).length > 0 };
+}
+
+/** The jobs go to the end of the queue, so that groups take turns. */
+export function admit(clock: Clock, keys: JobKeys, group: GroupState, count: number): Admission[] {
+  // A slot holds its job's position, so that the next job goes behind it, whatever the dispatchers' clocks show.
+  let micros = group.lastMicros;
+  return group.blocked.slice(0, Math.max(0, count)).map((kv) => {
+    const job = toCandidate(keys, kv);
+    const { dueMicros = 0, priority } = job.progress;
+    micros = Math.max(micros + 1, requeueMicros(clock, parseMicros(timeIn(job.ownerOrTime))));
+    const isDelayed = dueMicros > 0 && dueMicros > wallMicros(clock);
+    return {
+      ...job,
+      state: isDelayed ? 'delayed' : 'waiting',
+      ownerOrTime: isDelayed ? sortableTimestamp(dueMicros) : waitingPosition(micros, priority),
+      progress: { ...job.progress, group: group.name, dueMicros: undefined },
+      slot: op.put(keys.slots(group.name) + job.id, String(micros)),
+    };
+  });
+}
+
+/** Returns the writes for an admitted job that no worker claims at once, besides its slot. */
+export function enqueue(keys: JobKeys, { key, state, ownerOrTime, id, progress }: Admission): Operation[] {
+  return [op.delete(key), ...keys.putIndexed(state, ownerOrTime, id, progress)];
+}
+
+/**
+ * Returns the writes that keep the invariant of `groups.ts` after a check of a group.
+ * @param left  what the admissions leave: no free slot, a free slot and no blocked job, or perhaps both
+ * @param newRequest  the request for a slot that the same transaction frees, if it frees one
+ */
+export function afterCheck(
+  keys: JobKeys,
+  { name, revision }: GroupState,
+  left: 'noSlot' | 'noJob' | 'both',
+  hasRequest: boolean,
+  newRequest: readonly Operation[],
+): readonly Operation[] {
+  if (left === 'both') return newRequest;
+  const requests = { prefix: keys.groupRequests(name) };
+  const hasNoNewKey = (prefix: string): Compare => compare.modRevision({ prefix }).lessThan(revision + 1);
+  const compares = hasRequest ? [hasNoNewKey(requests.prefix)] : [];
+  // A producer that adds a job meanwhile writes no request if it sees one, and another check may have seen no free slot.
+  if (left === 'noJob') compares.push(hasNoNewKey(keys.blocked(name)));
+  if (compares.length === 0) return [];
+  return [op.txn({ compares, success: hasRequest ? [op.delete(requests)] : [], failure: newRequest })];
+}
+
+function nestedRead(result: OperationResult | undefined): Extract<OperationResult, { type: 'txn' }> {
+  assert(result?.type === 'txn', `the read of a group has a result of type ${result?.type}`);
+  return result;
+}
+
+function byTime(keys: JobKeys, a: KeyValue, b: KeyValue): number {
+  const [first = '', second = ''] = [a, b].map(({ keyText }) => timeIn(keys.parse(keyText).ownerOrTime));
+  return first < second ? -1 : Number(first > second);
+}
+
+function timeIn(position: string): string {
+  return position.slice(rankOf(position).length);
+}

@@ -1,0 +1,100 @@
+/**
+ * Order per key. The jobs of a group wait under `x/blocked/`, and at most `concurrency` of them are admitted to the
+ * queue at a time. An admitted job has a slot until it completes, is cancelled or fails for good.
+ *
+ * Invariant: a group with a blocked job has no free slot, or has a request to check it, or `groupsChecked` is not `CHECKED`.
+ * The group of a debounce key has one slot, whatever the `concurrency`.
+ *
+ * A job in a group has priority 0, which counts only once it is admitted.
+ */
+
+import { type JobProgress, progressFormat } from '../../../api/calls/job-record.ts';
+import type { Operation } from '../../../api/kv_pb.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import { compare, op } from '../../../client/kv/operations.ts';
+import { sortableTimestamp } from '../../names.ts';
+import type { JobKeys, StateKey } from './job-keys.ts';
+
+/** The number of the last lane. Each producer whose clock is behind those of the others needs one more lane. */
+export const LAST_LANE = 4;
+export const CHECKED = 'checked';
+
+/** Returns the writes that put a job at the end of its group. They need no read, so any transaction can have them. */
+export function appendToGroup(
+  keys: JobKeys,
+  group: string,
+  id: string,
+  progress: JobProgress,
+  micros: number,
+): Operation[] {
+  const value = progressFormat.write(progress);
+  const time = sortableTimestamp(micros);
+  const intoLane = (lane: number): Operation[] => {
+    const prefix = lanePrefix(keys, group, lane);
+    const success = keys.withIndex(id, op.put(`${prefix}${time}/${id}`, value));
+    if (lane === LAST_LANE) return success;
+    const hasNoLaterTime = compare.version({ from: prefix + time, to: `${prefix}~` }).equals(0);
+    return [op.txn({ compares: [hasNoLaterTime], success, failure: intoLane(lane + 1) })];
+  };
+  const requests = keys.groupRequests(group);
+  const hasNoRequest = compare.version({ prefix: requests }).equals(0);
+  return [...intoLane(0), op.txn({ compares: [hasNoRequest], success: [op.put(requests + id, '')] })];
+}
+
+/** Returns the state key for a job of a group that is known to have no blocked job. */
+export function firstBlockedKey(keys: JobKeys, group: string, id: string, micros: number): string {
+  return `${lanePrefix(keys, group, 0)}${sortableTimestamp(micros)}/${id}`;
+}
+
+/**
+ * Makes sure that `groupsChecked` exists, because only then does its deletion wake a dispatcher. A producer needs this when it
+ * blocks a job behind one that no dispatcher has admitted. Without blocked jobs there is nothing to repair.
+ */
+export function keepGroupsChecked(keys: JobKeys): Operation {
+  const key = keys.groupsChecked;
+  const create = volunteerForRepair(keys, '');
+  const hasNoBlockedJob = compare.version({ prefix: keys.blocked() }).equals(0);
+  const check = op.txn({ compares: [hasNoBlockedJob], success: [op.put(key, CHECKED)], failure: [create] });
+  return op.txn({ compares: [compare.value(key).equals(CHECKED)], failure: [check] });
+}
+
+/**
+ * Returns the writes that free a job's slot, if it has one.
+ * @param isStoreFull  whether the writes must all be deletes
+ */
+export function leaveGroup(keys: JobKeys, job: StateKey, isStoreFull: boolean = false): Operation[] {
+  const { group } = job.progress;
+  if (group === undefined || job.isBlocked || job.state === 'failed') return [];
+  const worker = job.state === 'active' ? job.ownerOrTime : '';
+  const request = isStoreFull ? op.delete(keys.groupsChecked) : requestCheck(keys, group, job.id, worker);
+  return [op.delete(keys.slots(group) + job.id), request];
+}
+
+/**
+ * Requests a check of a group after a job has left its slot.
+ * @param worker  the worker that has ended the job, if any. It has a free slot, so its turn comes first.
+ */
+export function requestCheck(keys: JobKeys, group: string, id: string, worker: string): Operation {
+  return op.put(keys.groupRequests(group) + id, worker);
+}
+
+/** Creates `groupsChecked` with a worker's name, unless it exists. That worker's dispatcher then repairs the groups. */
+export function volunteerForRepair({ groupsChecked }: JobKeys, worker: string): Operation {
+  return op.txn({ compares: [compare.version(groupsChecked).equals(0)], success: [op.put(groupsChecked, worker)] });
+}
+
+/** Returns the groups of a page of requests or blocked jobs, which start with `prefix`. It skips malformed keys. */
+export function groupsIn(page: readonly KeyValue[], prefix: string): string[] {
+  const encoded = new Set(page.map(({ keyText }) => keyText.slice(prefix.length).split(/[:/]/, 1)[0] ?? ''));
+  return [...encoded].flatMap((name) => {
+    try {
+      return decodeURIComponent(name);
+    } catch {
+      return [];
+    }
+  });
+}
+
+export function lanePrefix(keys: JobKeys, group: string, lane: number): string {
+  return `${keys.blocked(group)}${lane}_`;
+}

@@ -1,0 +1,72 @@
+/** The writes with which a step claims a job, and completes it. */
+import { hasCrashedForGood, progressFormat } from '../../../api/calls/job-record.ts';
+import type { Completion, WorkerHello } from '../../../api/calls/queue-messages.ts';
+import type { Operation } from '../../../api/kv_pb.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import { op } from '../../../client/kv/operations.ts';
+import { isBlank } from './job-body.ts';
+import { isNewer, type JobKeys, type JobProgress, type StateKey } from './job-keys.ts';
+import { completionWrites } from './job-outcomes.ts';
+
+const KEYS_PER_COMPLETION = 6;
+/** For one UTF-16 code unit. */
+const UTF8_BYTES_MAX = 3;
+
+export interface Claim {
+  readonly job: StateKey;
+  /** The value of the job's key under `active/`. */
+  readonly progress: string;
+  readonly writes: readonly Operation[];
+  /** Reads what `valueIn` needs. It must be part of the claim's transaction, because a debounced job's value can change. */
+  readonly read: Operation;
+}
+
+/** @param startedAtMs  on the wall clock */
+export function claimJob(keys: JobKeys, job: StateKey, worker: WorkerHello, startedAtMs: number): Claim {
+  const progress = progressFormat.write(nextAttempt(job.progress, worker, startedAtMs));
+  const put = op.put(keys.stateKey('active', worker.name, job.id, isNewer(job.progress)), progress);
+  return { job, progress, writes: [op.delete(job.key), put], read: op.get(keys.body(job.id)) };
+}
+
+/** Returns null if the job has no value, because someone has deleted it. */
+export function valueIn(body: KeyValue | undefined): string | null {
+  return body === undefined || isBlank(body) ? null : body.valueText;
+}
+
+/** Returns the key whose create revision is the completion's token, for as long as the worker holds the job. */
+export function claimKey(keys: JobKeys, worker: string, completion: Completion): string {
+  return keys.stateKey('active', worker, completion.id, completion.isNewer);
+}
+
+/** The job's group needs a check afterwards. */
+export function completeJob(keys: JobKeys, worker: string, completion: Completion): Operation[] {
+  const writes = completionWrites(keys, completion);
+  writes.push(op.delete(claimKey(keys, worker, completion)));
+  if (completion.group !== null) writes.push(op.delete(keys.slots(completion.group) + completion.id));
+  return writes;
+}
+
+/** Returns an upper estimate of what a completion adds to a message or a step. */
+export function completionBytes({ id, group, outcome }: Completion): number {
+  return UTF8_BYTES_MAX * (KEYS_PER_COMPLETION * (id.length + (group?.length ?? 0)) + (outcome?.length ?? 0));
+}
+
+/** Steps store a worker's completions in order, so its receipt names only the last one. */
+export function receiptFor({ token, id }: Completion): string {
+  return `${token}/${id}`;
+}
+
+function nextAttempt(progress: JobProgress, worker: WorkerHello, startedAtMs: number): JobProgress {
+  const attempts = progress.attempts + 1;
+  const graceMs = attempts >= worker.attempts ? worker.graceMs : undefined;
+  if (hasCrashedForGood(progress, worker.attempts)) return { ...progress, attempts, graceMs };
+  return {
+    ...progress,
+    attempts,
+    graceMs,
+    startedAtMs,
+    finishedAtMs: undefined,
+    worker: undefined,
+    reported: undefined,
+  };
+}
