@@ -1,5 +1,5 @@
 /**
- * Groups the endings that a worker writes itself into batches, as group commit does. Across shards, a batch
+ * Groups the completions of `job.transact` and `job.done` into batches, as group commit does. Across shards, a batch
  * costs about as many commands as a single completion.
  *
  * A completion is sent at once unless a batch is in flight. It then waits for the answer, but only briefly, because that

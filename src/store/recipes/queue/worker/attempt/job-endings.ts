@@ -2,9 +2,11 @@
  * Ends the attempts that a worker writes itself, which are all but the plain completions that its dispatcher stores. The
  * methods follow in the order of the steps:
  *
- * 1. **Route** the ending. It goes in one of two ways:
- *    - **Shared** with other endings (`completion-batcher.ts`), if it has none of the handler's writes, or the worker has
- *      `batchCompletions`.
+ * 1. **Route** the ending. It goes in one of three ways:
+ *    - **In order** with the others, one batch at a time, if the handler has returned or thrown. Such an ending has none of
+ *      the handler's writes. The order is that of a group's dead letters.
+ *    - **Shared** with other completions (`completion-batcher.ts`), if the handler completes the job without writes of its
+ *      own, or the worker has `batchCompletions`.
  *    - **Alone** otherwise. So a handler's writes get their own revision, on which feeds rely that resume from the next.
  * 2. **Send** one transaction (`ending-request.ts`). A batch commits all or none, so that the totals stay exact. The
  *    transaction is repeated until the store answers, except that a shared one is revoked instead (`shared-commit.ts`).
@@ -14,7 +16,11 @@
  * An ending is in at most one transaction that can still commit. If the outcome of that transaction cannot be known, the
  * ending rejects with `UnknownOutcomeError`, and is not sent again.
  */
+import { RefusedError } from '../../../../client/kv/errors.ts';
 import { commitIf } from '../../../../client/kv/transact/commit-if.ts';
+import { BatchSize } from '../../../batch-size.ts';
+import { bytesOf, countFitting } from '../../batches.ts';
+import { LIMITS } from '../../limits.ts';
 import { ThroughputCounter } from '../../records/throughput.ts';
 import type { RoundTrips } from '../../round-trips.ts';
 import { CompletionBatcher } from './completion-batcher.ts';
@@ -30,6 +36,11 @@ const SHARED_ATTEMPTS_MAX = 3;
 /** True if a batch has committed. False if its only ending was sent alone, and that job was cancelled. */
 type BatchOutcome = boolean | BatchFailure;
 
+interface Pending {
+  readonly ending: Ending;
+  resolve(isEnded: boolean | Promise<boolean>): void;
+}
+
 export interface EndingsOptions extends Omit<EndingRequestContext, 'receipts' | 'throughput'> {
   /** Whether completions may share a transaction even if they have operations. */
   readonly batchCompletions: boolean;
@@ -39,6 +50,10 @@ export interface EndingsOptions extends Omit<EndingRequestContext, 'receipts' | 
 export class Endings {
   readonly #context: EndingsOptions & EndingRequestContext;
   readonly #batcher: CompletionBatcher<Ending, BatchOutcome>;
+  /** The endings that wait for the next batch in order, or null if no such batch is on its way. */
+  #pending: Pending[] | null = null;
+  /** Halves after a batch in order that was too large, and grows by one after each other. */
+  readonly #size: BatchSize = new BatchSize(LIMITS.batchJobs);
 
   constructor(options: EndingsOptions) {
     const { store, keys, worker, roundTrips } = options;
@@ -61,8 +76,15 @@ export class Endings {
    * @throws LeaseLostError or RefusedError if nothing was written, and UnknownOutcomeError if that cannot be known
    */
   commit(ending: Ending): Promise<boolean> {
-    const mayShare = ending.operations.length === 0 || this.#context.batchCompletions;
+    const mayShare = ending.total === 'completed' && (ending.operations.length === 0 || this.#context.batchCompletions);
     return mayShare ? this.#share(ending, SHARED_ATTEMPTS_MAX) : this.#sendAlone(ending);
+  }
+
+  /** Like `commit`, for an attempt whose handler has returned or thrown. */
+  commitInOrder(ending: Ending): Promise<boolean> {
+    const pending = this.#pending ?? [];
+    if (this.#pending === null) void this.#sendInOrder(pending);
+    return new Promise((resolve) => pending.push({ ending, resolve }));
   }
 
   async #share(ending: Ending, attemptsLeft: number): Promise<boolean> {
@@ -71,6 +93,18 @@ export class Endings {
   }
 
   // 2. Send
+
+  async #sendInOrder(pending: Pending[]): Promise<void> {
+    this.#pending = pending;
+    await Promise.resolve(); // so that the handlers that end together share the first batch too
+    while (pending.length > 0) {
+      const count = countFitting(pending, this.#size.items, ({ ending }) => bytesOf(sharedPart(ending)));
+      const batch = pending.splice(0, count);
+      const endings = batch.map(({ ending }) => ending);
+      await this.#settleInOrder(batch, new EndingRequest(this.#context, endings).commit());
+    }
+    this.#pending = null;
+  }
 
   #sendShared(endings: readonly Ending[]): Promise<BatchOutcome> {
     const { store, roundTrips } = this.#context;
@@ -84,6 +118,22 @@ export class Endings {
   }
 
   // 3. Settle
+
+  /** A refusal or a cancellation may be due to any one of the endings. */
+  async #settleInOrder(batch: readonly Pending[], committed: Promise<boolean>): Promise<void> {
+    const mustSplit = await committed.then(
+      (isCommitted) => {
+        this.#size.resize(this.#size.items + 1);
+        return !isCommitted;
+      },
+      (error) => {
+        if (batch.length > 1) this.#size.halveIfTooLarge(error, batch.length);
+        return error instanceof RefusedError;
+      },
+    );
+    for (const { ending, resolve } of batch)
+      resolve(mustSplit && batch.length > 1 ? this.#sendAlone(ending) : committed);
+  }
 
   /** @param attemptsLeft  the number of shared transactions that the ending may still join */
   #settleShared(ending: Ending, outcome: BatchOutcome, attemptsLeft: number): boolean | Promise<boolean> {

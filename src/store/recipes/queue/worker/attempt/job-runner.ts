@@ -75,7 +75,7 @@ export class JobRunner<T> {
 
       if (job.state.name !== 'ended') {
         if (job.state.fence !== null) throw job.state.fence;
-        await job.end({ type: 'completed', result }, { hasReturned: true });
+        await job.end({ type: 'completed', result }, { isHandlerOver: true });
       }
     } catch (error) {
       await job.settled();
@@ -142,7 +142,7 @@ export class JobRunner<T> {
         return job.end(verdict);
       case 'excused':
         if (job.stalls > 0) await job.reviewStall();
-        return job.end({ ...verdict, failure: describeFailure(error) });
+        return job.end({ ...verdict, failure: describeFailure(error) }, { isHandlerOver: true });
       case 'charged':
         return this.#fail(job, error, verdict, session);
     }
@@ -155,7 +155,7 @@ export class JobRunner<T> {
     const described = describeFailure(error);
     // The stack of a crash would only show this file.
     const failure = job.hasCrashedForGood ? { ...described, stack: undefined } : described;
-    await job.end({ type: 'failed', failure, isFinal, outage: verdict.outage });
+    await job.end({ type: 'failed', failure, isFinal, outage: verdict.outage }, { isHandlerOver: true });
     session.failedIds.delete(job.id);
     this.#worker.events.emit('failed', job, error, { willRetry: !isFinal });
   }
