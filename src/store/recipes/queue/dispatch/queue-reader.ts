@@ -44,8 +44,8 @@ export class QueueReader {
   #isDrained = false;
   /** What the last step has left of its head, or null. */
   #rest: QueueHead | null = null;
-  /** The revision of the last step that has moved a job. An older copy of the watch is outdated. */
-  #movedRevision = 0;
+  /** The revision of the last read, or of the step that followed it. An older copy of the watch is outdated. */
+  #readRevision = 0;
   /** The group after which the next page of requests starts, or null. So groups take turns in key order. */
   #afterGroup: string | null = null;
   /** The number of jobs that the next read must expect to pass over. */
@@ -67,7 +67,7 @@ export class QueueReader {
   /** Forgets all that is known of the queue. */
   reset(): void {
     this.#watch.stop();
-    this.#movedRevision = 0;
+    this.#readRevision = 0;
     this.#mustRead = true;
     this.#mustLook = true;
   }
@@ -120,6 +120,7 @@ export class QueueReader {
       await this.#requeueDueJobs();
       head = await this.#readHead(wanted, permits);
     }
+    if (head.source === 'read') this.#readRevision = head.revision;
     if (head.isPaused) return null;
 
     // The jobs that wait already get up to half of the step.
@@ -149,7 +150,8 @@ export class QueueReader {
     this.#isDrained = isAtEnd && !head.hasMore && skippedCount === 0 && unheard.size === 0;
     const mayContinue = revision === null ? isAtEnd && head.hasMore : !this.#isDrained;
     this.#mustLook ||= mayContinue && unheard.size === 0;
-    this.#movedRevision = revision ?? this.#movedRevision;
+    if (head.source !== 'watch' && revision !== null) this.#readRevision = revision;
+    for (const { job } of moves?.claims ?? []) this.#watch.onClaimed(job);
     if (head.source !== 'watch' && skippedCount === 0 && groups.length === 0)
       this.#rest = { ...head, source: 'earlierRead', waiting: head.waiting.slice(moves?.claims.length ?? 0) };
     this.#busySteps = this.#isDrained || revision === null ? 0 : this.#busySteps + 1;
@@ -176,7 +178,7 @@ export class QueueReader {
 
   #cachedHead(wanted: number): QueueHead | null {
     if (this.#rest !== null && this.#rest.waiting.length >= wanted && this.#context.peers.isAlone) return this.#rest;
-    return this.#watch.headSince(this.#movedRevision);
+    return this.#watch.headSince(this.#readRevision);
   }
 
   #readHead(wanted: number, permits: Permits | null): Promise<QueueHead> {

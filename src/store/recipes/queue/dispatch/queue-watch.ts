@@ -13,7 +13,7 @@ import { op } from '../../../client/kv/operations.ts';
 import { firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import { dueMs, type JobKeys } from '../records/job-keys.ts';
-import { inOrder, type QueueHead } from '../records/queue-head.ts';
+import { type Candidate, inOrder, type QueueHead } from '../records/queue-head.ts';
 import type { RoundTrips } from '../round-trips.ts';
 import { NEVER } from '../wake-up.ts';
 import { followRange } from './follow-range.ts';
@@ -129,6 +129,12 @@ export class QueueWatch {
       requests: [],
       dedications: [],
     };
+  }
+
+  /** Deletes a job before the watch shows its claim. A later put of the same key stays. */
+  onClaimed({ keyText, revision }: Candidate): void {
+    if (this.#watched.get(keyText)?.kv.modRevision === revision && !this.#lastKeys.includes(keyText))
+      this.#watched.delete(keyText);
   }
 
   /** Whether another dispatcher goes first for a key. One that the copy lacks has no turns. */

@@ -128,6 +128,7 @@ function planMoves(
 ): Pick<Step, 'assignment' | 'moves'> {
   const { head, groups, permits } = read;
   const admissions: Admission[] = [];
+  const claimable: Admission[] = [];
   const writes: Operation[] = [];
   const items: string[] = [];
   for (const group of groups) {
@@ -138,12 +139,14 @@ function planMoves(
     const hasRequest = read.requestedGroups.has(group.name);
     writes.push(...afterCheck(keys, group, left, hasRequest, requestFor(keys, freed, group.name)));
     admissions.push(...admitted);
+    // A job that was admitted after the head was read may be waiting, and must start first.
+    if (group.lastRevision <= head.revision) claimable.push(...admitted.filter(({ state }) => state === 'waiting'));
     items.push(...Array<string>(Math.max(1, admitted.length)).fill(keys.groupRequests(group.name)));
   }
 
   // Turns only save requests, so they give way where they could hold up a job behind a stream of more urgent ones.
   const hasOnePriority = priorityOf(keys, head.waiting[0]) === priorityOf(keys, head.waiting.at(-1));
-  const assignment = assignJobs(inQueueOrder(keys, head, admissions), takers, head.hasMore, {
+  const assignment = assignJobs(inQueueOrder(keys, head, claimable), takers, head.hasMore, {
     waitingMax: read.jobsMax - items.length,
     permitCount: permits?.available ?? 0,
     dedications: head.dedications,
@@ -182,9 +185,7 @@ function planMoves(
 /** Yields the waiting jobs, and among them the admitted jobs that no unread job can precede. */
 function* inQueueOrder(keys: JobKeys, head: QueueHead, admissions: readonly Admission[]): Generator<Candidate> {
   // In reverse, so that the next one is last.
-  const admitted = admissions
-    .filter(({ state }) => state === 'waiting')
-    .sort((a, b) => (a.ownerOrTime < b.ownerOrTime ? 1 : -1));
+  const admitted = admissions.toSorted((a, b) => (a.ownerOrTime < b.ownerOrTime ? 1 : -1));
   for (const kv of head.waiting) {
     const job = toCandidate(keys, kv);
     yield* admitted.splice(admitted.findLastIndex(({ ownerOrTime }) => ownerOrTime >= job.ownerOrTime) + 1).reverse();

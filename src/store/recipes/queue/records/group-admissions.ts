@@ -5,7 +5,7 @@
  * count on the same free slot conflict on that job. Producers conflict only with `afterCheck`, which fails by itself.
  */
 import { assert } from '../../../../kernel/assert.ts';
-import type { Compare, Operation } from '../../../api/kv_pb.ts';
+import type { Operation } from '../../../api/kv_pb.ts';
 import { rankOf } from '../../../api/queue-keys.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
@@ -30,8 +30,9 @@ export interface GroupState {
   readonly revision: number;
   /** Negative if the group has more admitted jobs than its concurrency allows. */
   readonly freeSlots: number;
-  /** The latest position of an admitted job. */
+  /** The position of the job that was admitted last, and the revision of its admission. */
   readonly lastMicros: number;
+  readonly lastRevision: number;
   /** The oldest blocked jobs, oldest first. */
   readonly blocked: readonly KeyValue[];
   /** Whether more jobs may be blocked. */
@@ -83,6 +84,7 @@ export async function readGroups(
       revision,
       freeSlots: slotCount(name) - (slots?.type === 'get' ? slots.count : 0),
       lastMicros: Number(keysRead(slots)[0]?.valueText) || 0,
+      lastRevision: keysRead(slots)[0]?.modRevision ?? 0,
       blocked: found.slice(0, limit(name)),
       hasMore: found.length >= limit(name),
     };
@@ -127,13 +129,12 @@ export function afterCheck(
   newRequest: readonly Operation[],
 ): readonly Operation[] {
   if (left === 'both') return newRequest;
-  const requests = { prefix: keys.groupRequests(name) };
-  const hasNoNewKey = (prefix: string): Compare => compare.modRevision({ prefix }).lessThan(revision + 1);
-  const compares = hasRequest ? [hasNoNewKey(requests.prefix)] : [];
-  // A producer that adds a job meanwhile writes no request if it sees one, and another check may have seen no free slot.
-  if (left === 'noJob') compares.push(hasNoNewKey(keys.blocked(name)));
-  if (compares.length === 0) return [];
-  return [op.txn({ compares, success: hasRequest ? [op.delete(requests)] : [], failure: newRequest })];
+  if (left === 'noSlot' && !hasRequest) return [];
+  // A producer writes no request if it sees one. So one that stays beside a free slot must not be left for a check
+  // that has seen the slot taken, and would delete it.
+  const unchanged = left === 'noJob' ? keys.blocked(name) : keys.groupRequests(name);
+  const compares = [compare.modRevision({ prefix: unchanged }).lessThan(revision + 1)];
+  return [op.txn({ compares, success: [op.delete({ prefix: keys.groupRequests(name) })], failure: newRequest })];
 }
 
 function nestedRead(result: OperationResult | undefined): Extract<OperationResult, { type: 'txn' }> {

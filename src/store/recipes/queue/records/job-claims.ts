@@ -5,15 +5,16 @@ import type { Operation } from '../../../api/kv_pb.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { op } from '../../../client/kv/operations.ts';
 import { isBlank } from './job-body.ts';
-import { isNewer, type JobKeys, type JobProgress, type StateKey } from './job-keys.ts';
+import { isNewer, type JobKeys, type JobProgress } from './job-keys.ts';
 import { completionWrites } from './job-outcomes.ts';
+import type { Candidate } from './queue-head.ts';
 
 const KEYS_PER_COMPLETION = 6;
 /** For one UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3;
 
 export interface Claim {
-  readonly job: StateKey;
+  readonly job: Candidate;
   /** The value of the job's key under `active/`. */
   readonly progress: string;
   readonly writes: readonly Operation[];
@@ -22,7 +23,7 @@ export interface Claim {
 }
 
 /** @param startedAtMs  on the wall clock */
-export function claimJob(keys: JobKeys, job: StateKey, worker: WorkerHello, startedAtMs: number): Claim {
+export function claimJob(keys: JobKeys, job: Candidate, worker: WorkerHello, startedAtMs: number): Claim {
   const progress = progressFormat.write(nextAttempt(job.progress, worker, startedAtMs));
   const put = op.put(keys.stateKey('active', worker.name, job.id, isNewer(job.progress)), progress);
   return { job, progress, writes: [op.delete(job.key), put], read: op.get(keys.body(job.id)) };

@@ -117,6 +117,7 @@ export class WorkerSession<T> {
   /** Called when the worker begins to close. */
   stopClaims(): void {
     this.#dispatcher.stopClaims();
+    if (this.#state === 'broken') this.#checkIn(0);
     this.#wakeUp.wake();
   }
 
