@@ -23,6 +23,7 @@ storeSuite('the store by the native protocol', async () => {
 test('writes made in one tick are logged together', async () => {
   await using served = await serveMember();
   await using store = connect(served.address);
+  await served.member.applyRetention(); // or a timer logs the setting of a new store at any later time
   await store.put('k', 'v');
   const before = served.member.status().chosenSlot;
   await Promise.all(Array.from({ length: 50 }, () => store.put('k', 'v')));

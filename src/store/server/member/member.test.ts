@@ -28,6 +28,7 @@ test('status touches the disk only when the storage size is read', async (t) => 
 test('a member that was closed after many writes does not execute them again when it starts', async (t) => {
   const directory = temporaryDirectory(t);
   const first = await startMember({ name: 'a', directory, cluster: null });
+  await first.applyRetention(); // or a timer logs the setting of a new store at any later time
   const key = new Uint8Array([1]);
   for (let written = 0; written < 10; written += 1) await first.call(put(key, new Uint8Array(100_000)));
   await first.close();
@@ -45,6 +46,7 @@ test('a member that is started again and again executes a small log only once mo
   const replayedByRun = async (puts: number, valueBytes: number): Promise<number> => {
     applied.mock.resetCalls();
     const member = await startMember({ name: 'a', directory, cluster: null });
+    await member.applyRetention(); // or a timer logs the setting of a new store at any later time
     await member.call(range(key));
     for (let written = 0; written < puts; written += 1) await member.call(put(key, new Uint8Array(valueBytes)));
     await member.close();

@@ -27,6 +27,7 @@ async function shows(url: string, ...wanted: readonly RegExp[]): Promise<void> {
 
 test('native calls and those over gRPC are counted alike, with their statuses and bytes', async () => {
   await using served = await serveMember();
+  await served.member.applyRetention(); // or a timer logs the setting of a new store at any later time
   await using native = connect(served.address);
   await using grpc = new BackedStore(connectBackend([served.address], {}));
   for (const store of [grpc, native]) {
