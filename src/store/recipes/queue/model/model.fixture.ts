@@ -5,16 +5,18 @@ import { describeResult } from '../../../../runtimes/check/describe.ts';
 import { explore } from '../../../../runtimes/check/explore.ts';
 import { Hasher } from '../../../../runtimes/check/fingerprint.ts';
 import type { Model, Properties } from '../../../../runtimes/check/model.ts';
-import { admittedKeys, idIn, jobAt, looksCompleted, stateKeys } from './protocol.fixture.ts';
+import { admittedKeys, idIn, jobAt, stateKeys } from './protocol.fixture.ts';
+import { describeState, type Scenario, type State, type Step } from './state.fixture.ts';
 import { keysBelow } from './store.fixture.ts';
-import { describeState, initialState, type Scenario, type State, type Step, stepsOf } from './system.fixture.ts';
+import { initialState, stepsOf } from './system.fixture.ts';
 
 export function queueModel(scenario: Scenario): Model<State, Step> {
   const hasher = new Hasher();
-  const isDrained = ({ store, clients, late }: State): boolean =>
-    clients.every(({ calls }, index) => calls === scenario.clients[index]?.length) &&
+  const isDrained = ({ store, calls, workers, late }: State): boolean =>
+    calls === scenario.calls.length &&
     late.length === 0 &&
-    stateKeys(store).length === 0;
+    workers.every(({ jobs, isSilent, closing }) => isSilent || (jobs.length === 0 && closing === 'no')) &&
+    (stateKeys(store).length === 0 || 'paused' in store.keys);
   return {
     initial: () => [initialState(scenario)],
     actions: (state) => stepsOf(scenario, state),
@@ -24,7 +26,8 @@ export function queueModel(scenario: Scenario): Model<State, Step> {
     describeStep: (_before, _step, after) => (after === null ? [] : [keysBelow(after.store, '').join(' ')]),
     fairness: ({ actor }) => actor,
     properties: {
-      invariants: { ...jobInvariants(scenario), ...groupInvariants(scenario) },
+      invariants: { ...JOB_INVARIANTS, ...groupInvariants(scenario) },
+      steps: { 'a paused queue gives out no job': claimWhilePaused },
       eventually: { 'no job is stuck': isDrained },
     },
   };
@@ -44,42 +47,45 @@ const offender = (found: string | undefined): string | null => found ?? null;
 const duplicate = (items: readonly string[]): string | null =>
   offender(items.find((item, at) => items.indexOf(item) !== at));
 
-function jobInvariants(scenario: Scenario): Invariants {
-  const ids = [...new Set(scenario.clients.flat().flatMap((call) => call.split(' ').slice(1)))];
-  return {
-    'every job is in one state, written or cancelled': ({ store, added }) => {
-      const places = [...stateKeys(store).map((key) => jobAt(store, key)), ...keysBelow(store, 'history/').map(idIn)];
-      return offender(added.find((job) => !places.includes(job))) ?? duplicate(places);
-    },
-    'no two live workers hold one job': ({ store, workers }) =>
-      duplicate(
-        workers
-          .filter(({ name }) => !store.expiredLeases.includes(name))
-          .flatMap(({ running }) => running.map(({ job }) => job)),
-      ),
-    'a higher priority goes first': ({ overtook }) => offender(overtook),
-    'a stall counts unless its outage was reported': ({ misjudged }) => offender(misjudged),
-    'a claim is started at most once': ({ starts }) => duplicate(starts),
-    "a job's write commits at most once": ({ store }) =>
-      offender(keysBelow(store, 'history/written/').find((key) => store.keys[key]?.version !== 1)),
-    // This is checked in every later state too, so a late request cannot make a report false.
-    'what done() reports is true': ({ store, reports }) =>
-      offender(
-        reports.find((line) => {
-          const [job, worker, report] = line.split(' ');
-          const isWritten = store.keys[`history/written/${job}`]?.value === worker;
-          return report !== 'unknown' && isWritten !== (report === 'succeeded');
-        }),
-      ),
-    'a job that looks completed is completed': ({ store, added }) =>
-      offender(
-        ids.find((id) => {
-          const job = added.findLast((each) => each.startsWith(id));
-          return looksCompleted(scenario, store, id) && !(`history/written/${job}` in store.keys);
-        }),
-      ),
-  };
+const offence =
+  (kind: NonNullable<State['offence']>[0]) =>
+  (state: State): string | null =>
+    state.offence?.[0] === kind ? state.offence[1] : null;
+
+function claimWhilePaused({ store }: State, _: Step, after: State): string | null {
+  return 'paused' in store.keys
+    ? offender(keysBelow(after.store, 'active/').find((key) => !(key in store.keys)))
+    : null;
 }
+
+const JOB_INVARIANTS: Invariants = {
+  'every job is in one state, completed or cancelled': ({ store, added }) => {
+    const places = [...stateKeys(store).map((key) => jobAt(store, key)), ...keysBelow(store, 'history/').map(idIn)];
+    return offender(added.find((job) => !places.includes(job))) ?? duplicate(places);
+  },
+  'no two live workers hold one job': ({ store, workers }) =>
+    duplicate(
+      workers
+        .filter(({ name }) => !store.expiredLeases.includes(name))
+        .flatMap(({ jobs }) => jobs.flatMap(({ job, phase }) => (phase === 'unwanted' ? [] : [job]))),
+    ),
+  'a higher priority goes first': offence('overtook'),
+  'a stall counts unless its outage was reported': offence('misjudged'),
+  'a closing worker leaves no claim behind': offence('abandoned'),
+  'no job is claimed for a silent worker': offence('unheard'),
+  'a claim is started at most once': ({ starts }) => duplicate(starts),
+  'a job completes at most once': ({ store }) =>
+    offender(keysBelow(store, 'history/written/').find((key) => store.keys[key]?.version !== 1)),
+  // This is checked in every later state too, so a late request cannot make a report false.
+  'a completion is reported exactly if it has committed': ({ store, reports }) =>
+    offender(
+      reports.find((line) => {
+        const [job, worker, report] = line.split(' ');
+        const isWritten = store.keys[`history/written/${job}`]?.value === worker;
+        return report !== 'unknown' && isWritten !== (report === 'succeeded');
+      }),
+    ),
+};
 
 function groupInvariants({ groupLimit }: Scenario): Invariants {
   if (groupLimit === undefined) return {};
@@ -88,11 +94,10 @@ function groupInvariants({ groupLimit }: Scenario): Invariants {
       const admitted = admittedKeys(store);
       return admitted.length > groupLimit ? admitted.join() : null;
     },
-    'a group starts its jobs in order': ({ store, added }) => {
-      if (store.expiredLeases.length > 0) return null; // a requeued job waits again
-      const rank = (key: string): number => added.indexOf(jobAt(store, key));
-      const oldestWaiting = Math.min(...keysBelow(store, 'waiting/').map(rank));
-      return offender(keysBelow(store, 'active/').find((key) => rank(key) > oldestWaiting));
+    'a group starts its jobs in order': ({ added, claimed, store }) => {
+      const unclaimed = keysBelow(store, 'waiting/').filter((key) => !claimed.includes(jobAt(store, key)));
+      const oldest = Math.min(...unclaimed.map((key) => added.indexOf(jobAt(store, key))));
+      return offender(claimed.find((job) => added.indexOf(job) > oldest));
     },
     'a group admits its jobs in the order of their addition': ({ store, added }) => {
       const rank = (key: string): number => added.indexOf(jobAt(store, key));

@@ -1,27 +1,25 @@
 import { test } from 'node:test';
 import { sample } from '../../../../../test/support/seeds.ts';
 import { assertHolds } from './model.fixture.ts';
-import type { Scenario } from './system.fixture.ts';
+import type { Scenario } from './state.fixture.ts';
 
-const FAULTS = { workers: 2, concurrency: 1, timeouts: 1, expiries: 1 };
+const TWO = { workers: [0, 1] };
+const CANCELS = { ...TWO, calls: ['add a', 'add b', 'cancel b', 'add c'], head: 'read' } as const;
 const SCENARIOS: Record<string, Scenario> = {
-  'two timeouts and a crash': { ...FAULTS, clients: [['add a']], timeouts: 2 },
-  'an id that is added again': { ...FAULTS, clients: [['add a', 'cancel a', 'add a']], concurrency: 2 },
-  'a hint and a priority': { ...FAULTS, clients: [['add a', 'add b', 'add u']], hints: 'readFirst', expiries: 0 },
-  'a watch and a priority': { ...FAULTS, clients: [['add a u']], watches: true },
-  'a watch and a group': { ...FAULTS, clients: [['add a', 'add b']], groupLimit: 2, watches: true, expiries: 0 },
-  'a group': { ...FAULTS, clients: [['add a', 'add b']], groupLimit: 1 },
-  'a group with a cancellation': { ...FAULTS, clients: [['add a', 'add b', 'cancel a']], groupLimit: 1, expiries: 0 },
-  'a group with two slots': { ...FAULTS, clients: [['add a', 'add b', 'add c']], groupLimit: 2, expiries: 0 },
+  'two timeouts and a crash': { ...TWO, calls: ['add a'], faults: ['timeout', 'timeout', 'expiry'] },
+  'a worker that is silent and closes': { ...TWO, calls: ['add a'], faults: ['silence', 'close', 'timeout'] },
+  'a shared step': { calls: ['add a b', 'cancel a'], workers: [0, 0, 1], faults: ['timeout', 'break'] },
+  'a cached head': { ...TWO, calls: ['add a', 'add b', 'add u'], head: 'cached', faults: ['timeout'] },
+  'a group with a crash': { ...TWO, calls: ['add a', 'add b'], groupLimit: 1, faults: ['timeout', 'expiry'] },
+  'a group with a pause': { ...TWO, calls: ['add a b', 'pause', 'resume'], groupLimit: 1, faults: ['close'] },
+  'a group with a late step': { ...TWO, calls: ['add a', 'add b', 'add c'], groupLimit: 2, faults: ['timeout'] },
+  'a group with two slots': { ...CANCELS, groupLimit: 2 },
+  'a worker of 0.10': { ...CANCELS, groupLimit: 1, hasOldWorker: true, faults: ['timeout'] },
+  'a worker of 0.10 and two slots': { ...CANCELS, groupLimit: 2, hasOldWorker: true },
 };
-const USUAL = [
-  'two timeouts and a crash',
-  'a hint and a priority',
-  'a group with a cancellation',
-  'an id that is added again',
-];
+const USUAL = ['two timeouts and a crash', 'a worker that is silent and closes', 'a worker of 0.10 and two slots'];
 
 for (const [name, scenario] of sample(Object.entries(SCENARIOS), ([each]) => USUAL.includes(each))) {
-  test(`the queue's protocol holds with two workers, for ${name}`, (t) =>
+  test(`the queue's protocol holds with two dispatchers, for ${name}`, (t) =>
     t.diagnostic(`${assertHolds(scenario)} states`));
 }

@@ -3,69 +3,47 @@
  * of the store, and commits later.
  *
  * The keys are those of the real queue without positions and group names, for a queue whose jobs are all in one group,
- * or all in none. A state key holds the job's name, which tells apart the jobs that had the same id. The id `u` has a higher
- * priority. Not modelled: delays and retries, turns, lanes, rate limits, batches of several jobs, a full store, and workers of older releases.
+ * or all in none. A state key holds the job's name, which tells apart the jobs that had the same id. The id `u` has a
+ * higher priority.
  */
-import {
-  type Compare,
-  keysBelow,
-  type ModelStore,
-  oldestFirst,
-  put,
-  remove,
-  revisionOf,
-  type Txn,
-  unchanged,
-  type Write,
-  without,
-} from './store.fixture.ts';
-
-/** A deliberate mistake, which the checker must catch. */
-export type Mistake =
-  | 'a claim does not compare the waiting key'
-  | 'no fence after an unknown claim'
-  | 'no read of the active jobs after a fence'
-  | 'no new fence after a late one'
-  | 'a job that ended during the read of the active jobs counts as not running'
-  | 'a completion compares nothing'
-  | 'a completion compares the key but not the token'
-  | 'success is inferred from the absence of the claim'
-  | 'failure is inferred from the absence of the claim'
-  | 'a missing receipt is trusted after the lease has ended'
-  | 'completed is inferred from the absence of the job'
-  | 'a cancellation does not compare the state key'
-  | 'a drain deletes requests without comparing the blocked jobs'
-  | 'the jobs of a live worker are requeued'
-  | 'a requeue does not compare the claim'
-  | 'a requeue frees the slot'
-  | 'requests are deleted without their compare'
-  | 'a slot is left free without comparing the blocked jobs'
-  | 'an admission does not compare the chosen jobs'
-  | 'the end of a job writes a request only if there is none'
-  | 'the newest job is admitted'
-  | 'a worker passes over a job of the group'
-  | 'a claim from a hint does not compare the higher priorities'
-  | 'a claim from a watch does not compare the higher priorities'
-  | 'a claim from a watch compares with the latest revision instead of that of the watch'
-  | 'a watch shows a part of a revision with two priorities'
-  | 'a watch shows a part of a revision that admits two jobs'
-  | 'only the requeue reads the report of an outage'
-  | 'a crash is taken for an outage';
+import type { Mistake } from './scenarios.fixture.ts';
+import type { Compare, ModelStore, Txn, Write } from './store.fixture.ts';
+import { hasNone, keysBelow, notNewer, oldestFirst, put, remove, revisionOf, txn, unchanged } from './store.fixture.ts';
 
 export interface Protocol {
   /** The group's concurrency. Default: the jobs have no group. */
   readonly groupLimit?: number;
   /** Whether a job has one attempt, and a lease may also end by an outage. Default: stalls are not counted. */
   readonly countsStalls?: boolean;
+  /** Whether the head may be `read` in an earlier request than the group, or `cached` for many steps. Default: neither. */
+  readonly head?: 'read' | 'cached';
   readonly mistake?: Mistake;
 }
 
-/** A claim, as its worker knows it. */
 export interface Claim {
   readonly key: string;
   readonly job: string;
   readonly token: number;
 }
+
+/** A worker, as its dispatcher knows it. */
+export interface Attached {
+  readonly name: string;
+  /** The mod revision of the worker's key when it opened its stream. */
+  readonly revision: number;
+  readonly completions: readonly Claim[];
+  readonly freeSlots: number;
+}
+
+export interface Plan {
+  readonly request: Txn;
+  /** The nested transaction that has the claims and admissions. */
+  readonly inner: Txn;
+  /** The workers that the step involves, each with the keys of its new claims. */
+  readonly workers: readonly (Attached & { readonly keys: readonly string[] })[];
+}
+
+export const URGENT = 'waiting/u';
 
 export const idIn = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
 export const jobAt = (store: ModelStore, key: string): string => store.keys[key]?.value ?? '';
@@ -74,203 +52,171 @@ export const admittedKeys = (store: ModelStore): string[] => [
   ...keysBelow(store, 'active/'),
 ];
 export const stateKeys = (store: ModelStore): string[] => [...keysBelow(store, 'blocked/'), ...admittedKeys(store)];
-export const receiptKey = (worker: string, job: string): string => `receipts/${worker}/${job}`;
+export const stepReceiptKey = (worker: string): string => `receipts/${worker}/steps`;
 
-/** A producer cannot read, so this does not depend on the store. */
-export function add({ groupLimit }: Protocol, id: string, job: string): Txn {
-  const request = { ...put(`requests/${id}`), unlessAny: 'requests/' };
-  const enqueue = groupLimit === undefined ? [put(`waiting/${id}`, job)] : [put(`blocked/${id}`, job), request];
-  return {
-    compares: [{ type: 'unchanged', key: `body/${id}`, revision: 0 }],
-    writes: [put(`body/${id}`, job), remove(`completed/${id}`), ...enqueue],
-  };
+/** Returns the transaction for one of the client's calls. */
+export function requestOf(protocol: Protocol, store: ModelStore, call: string, index: number): Txn {
+  const [verb, ...ids] = call.split(' ');
+  if (verb === 'add') return add(protocol, ids, index);
+  if (verb !== 'cancel') return txn([], [verb === 'pause' ? put('paused') : remove('paused')]);
+  const key = stateKeys(store).find((each) => ids.includes(idIn(each)));
+  return key === undefined ? txn([], []) : cancel(protocol, store, key);
 }
 
-/** Adds all the jobs at one revision, or none. */
-export function together(adds: readonly Txn[]): Txn {
-  return { compares: adds.flatMap(({ compares }) => compares), writes: adds.flatMap(({ writes }) => writes) };
+/** Adds all the jobs at one revision, or none. A producer cannot read, so this does not depend on the store. */
+function add({ groupLimit }: Protocol, ids: readonly string[], suffix: number): Txn {
+  const writes = ids.flatMap((id) => [
+    put(`body/${id}`, id + suffix),
+    put(`${groupLimit === undefined ? 'waiting' : 'blocked'}/${id}`, id + suffix),
+    ...(groupLimit === undefined ? [] : [txn([hasNone('requests/')], [put(`requests/${id}`)])]),
+  ]);
+  const areNew = ids.map((id) => hasNone(`body/${id}`));
+  return txn(areNew, writes);
 }
 
-export function cancel(protocol: Protocol, store: ModelStore, key: string): Txn {
+function cancel(protocol: Protocol, store: ModelStore, key: string): Txn {
   const id = idIn(key);
-  return {
-    compares: protocol.mistake === 'a cancellation does not compare the state key' ? [] : [unchanged(store, key)],
-    writes: [
-      remove(key),
-      remove(`body/${id}`),
-      put(`completed/${id}`, 'cancelled'),
-      put(`history/cancelled/${jobAt(store, key)}`),
-      ...(key.startsWith('blocked/') ? [] : freeSlot(protocol, id)),
-    ],
-  };
+  return txn(protocol.mistake === 'a cancellation does not compare the state key' ? [] : [unchanged(store, key)], [
+    remove(key),
+    remove(`body/${id}`),
+    put(`history/cancelled/${jobAt(store, key)}`),
+    ...(key.startsWith('blocked/') ? [] : leaveGroup(protocol, id)),
+  ]);
 }
 
-/** A drain removes each job with the transaction of `cancel`, and ends with this one. */
-export function endDrain({ mistake }: Protocol): Txn {
-  const hasNoBlockedJob: Compare = { type: 'notNewer', prefix: 'blocked/', revision: 0 };
-  return {
-    compares: mistake === 'a drain deletes requests without comparing the blocked jobs' ? [] : [hasNoBlockedJob],
-    writes: [remove('requests/')],
-  };
+export const register = (worker: string): Txn => txn([], [put(`workers/${worker}`, '', worker)]);
+
+/**
+ * Plans a dispatcher's step, or returns null if there is nothing to do.
+ * @param store  the read of the group
+ * @param head  the pause key, the waiting jobs and the requests, which may be from an earlier revision
+ */
+export function planStep(protocol: Protocol, store: ModelStore, head: ModelStore, attached: Attached[]): Plan | null {
+  const { groupLimit = 0, mistake } = protocol;
+  const ended = attached.flatMap(({ completions }) => completions.map(({ key }) => idIn(key)));
+  const renewal = groupLimit > 0 ? ended.slice(-1).map((id) => put(`requests/${id}`)) : [];
+  const isPaused = 'paused' in head.keys;
+  const hasRequest = keysBelow(head, 'requests/').length > 0;
+  const isChecked = !isPaused && (hasRequest || renewal.length > 0);
+  const slots = keysBelow(store, 'slots/').filter((key) => !ended.includes(idIn(key)));
+  const groupSlots = groupLimit - slots.length;
+  const blocked = oldestFirst(store, 'blocked/');
+  if (mistake === 'the newest job is admitted') blocked.reverse();
+  const admitted = isChecked ? blocked.slice(0, groupSlots) : [];
+  const waiting = URGENT in head.keys ? [URGENT] : oldestFirst(head, 'waiting/');
+  const takers = isPaused ? [] : attached.flatMap(({ name, freeSlots }) => Array<string>(freeSlots).fill(name));
+  // A job that was admitted after the head was read may be waiting, and must not be passed.
+  const hasUnseenJob = slots.some((key) => revisionOf(store, key) > head.revision);
+  if (hasUnseenJob && mistake !== 'an admitted job passes one that the head lacks') takers.splice(waiting.length);
+
+  const compares = mistake === 'a claim does not compare the pause key' ? [] : [hasNone('paused')];
+  const moves: Write[] = [];
+  const targets: string[] = [];
+  for (const [index, key] of [...waiting, ...admitted].entries()) {
+    const [taker, id, isAdmitted] = [takers[index], idIn(key), admitted.includes(key)];
+    if (taker === undefined && !isAdmitted) continue;
+    const read = isAdmitted ? store : head;
+    const target = taker === undefined ? `waiting/${id}` : `active/${taker}/${id}`;
+    if (mistake !== 'a step does not compare the state keys') compares.push(unchanged(read, key));
+    moves.push(remove(key), put(target, jobAt(read, key)), ...(isAdmitted ? [put(`slots/${id}`)] : []));
+    targets.push(target);
+  }
+  if (protocol.head === 'cached' && mistake !== 'a claim from a cached head does not compare the higher priorities')
+    compares.push(notNewer(URGENT, head.revision));
+  // The requests are no longer needed if no job stays blocked, or else if no slot stays free.
+  const range = admitted.length < groupSlots ? 'blocked/' : 'requests/';
+  const clearsUnread =
+    range === 'blocked/' && mistake !== 'a step frees a slot and keeps a request that it has not read';
+  const isQuiet =
+    mistake === `requests are deleted without comparing ${range}` ? [] : [notNewer(range, store.revision)];
+  const clear = hasRequest || clearsUnread ? [remove('requests/')] : [];
+  if (!isChecked) moves.push(...renewal);
+  else if (hasRequest || range === 'blocked/') moves.push(txn(isQuiet, clear, renewal));
+  if (moves.length === 0 && ended.length === 0) return null;
+
+  const inner = txn(compares, moves, mistake === 'a conflict leaves no request' ? [] : renewal);
+  const workers = attached
+    .map((each) => ({ ...each, keys: targets.filter((key) => key.startsWith(`active/${each.name}/`)) }))
+    .filter(({ keys, completions }) => keys.length + completions.length > 0);
+  const conditions = workers.flatMap((each) => conditionsOf(protocol, each));
+  return { request: txn(conditions, [...workers.flatMap((each) => endings(protocol, each)), inner]), inner, workers };
 }
 
-export function register(worker: string): Txn {
-  return { compares: [], writes: [{ ...put(`workers/${worker}`), lease: worker }] };
+/** The outer conditions of a step, for one of its workers. */
+export function conditionsOf(protocol: Protocol, { name, revision, completions }: Attached): Compare[] {
+  const fence: Compare = { type: 'unchanged', key: `workers/${name}`, revision };
+  const claims = completions.flatMap((claim) => isHeld(protocol, claim));
+  return protocol.mistake === "a step does not compare the worker's key" ? claims : [fence, ...claims];
 }
 
-export function claim({ mistake }: Protocol, store: ModelStore, key: string, worker: string, registered: number): Txn {
-  const fence: Compare = { type: 'unchanged', key: `workers/${worker}`, revision: registered };
-  return {
-    compares: mistake === 'a claim does not compare the waiting key' ? [fence] : [fence, unchanged(store, key)],
-    writes: [remove(key), put(`active/${worker}/${idIn(key)}`, jobAt(store, key))],
-  };
+function endings({ mistake }: Protocol, { name, completions }: Attached): Write[] {
+  const last = mistake === 'a step writes no receipt' ? [] : completions.slice(-1);
+  return [
+    ...completions.flatMap((claim) => [...outcomeOf(name, claim), remove(`slots/${idIn(claim.key)}`)]),
+    ...last.map(({ job }) => put(stepReceiptKey(name), job, name)),
+  ];
 }
 
-export const URGENT = 'waiting/u';
-
-/** The waiting jobs among which a worker's turns may choose. */
-export function claimableKeys({ groupLimit, mistake }: Protocol, store: ModelStore): string[] {
-  if (URGENT in store.keys) return [URGENT];
-  const waiting = oldestFirst(store, 'waiting/');
-  return groupLimit === undefined || mistake === 'a worker passes over a job of the group'
-    ? waiting
-    : waiting.slice(0, 1);
+function isHeld({ mistake }: Protocol, { key, token }: Claim): Compare[] {
+  if (mistake === 'a completion compares the key but not the token') return [{ type: 'exists', key }];
+  return [{ type: 'unchanged', key, revision: token }];
 }
 
-/** Guards a claim that was prepared from the read in an earlier commit. */
-export function fromHint({ mistake }: Protocol, store: ModelStore, txn: Txn): Txn {
-  return mistake === 'a claim from a hint does not compare the higher priorities' ? txn : unlessOvertaken(store, txn);
+/** The key `history/written/JOB` records who has completed the job, and how often. */
+function outcomeOf(worker: string, { key, job }: Claim): Write[] {
+  return [put(`history/written/${job}`, worker), remove(key), put(`body/${idIn(key)}`)];
 }
 
-/** Returns what a watch that has caught up with the store may show of the waiting jobs. */
-export function watchedCopies({ mistake }: Protocol, store: ModelStore): ModelStore[] {
-  const waiting = Object.entries(store.keys).filter(([key]) => key.startsWith('waiting/'));
-  const copy = { ...store, keys: Object.fromEntries(waiting) };
-  if (!mistake?.startsWith('a watch shows a part of a revision')) return [copy];
-  const newest = waiting.filter(([, { revision }]) => revision === store.revision);
-  return [copy, ...newest.map(([key]) => without(copy, key))];
+function leaveGroup({ groupLimit }: Protocol, id: string): Write[] {
+  return groupLimit === undefined ? [] : [remove(`slots/${id}`), put(`requests/${id}`)];
 }
 
-/** A worker drops a job that it has claimed from its copy, unless the copy shows that the job has returned since. */
-export function withoutClaimed(copy: ModelStore, { key, token }: Claim): ModelStore {
-  const waiting = `waiting/${idIn(key)}`;
-  return revisionOf(copy, waiting) < token ? without(copy, waiting) : copy;
+/** A completion that the worker writes itself. */
+export function complete(protocol: Protocol, worker: string, claim: Claim): Txn {
+  const receipt = put(`receipts/${worker}/${claim.job}`, '', worker);
+  return txn(isHeld(protocol, claim), [...outcomeOf(worker, claim), receipt, ...leaveGroup(protocol, idIn(claim.key))]);
 }
 
-/** Guards a claim that was prepared from the copy of a watch, which may be of any age. */
-export function fromWatch({ mistake }: Protocol, copy: ModelStore, latest: ModelStore, txn: Txn): Txn {
-  if (mistake === 'a claim from a watch does not compare the higher priorities') return txn;
-  const isLatest = mistake === 'a claim from a watch compares with the latest revision instead of that of the watch';
-  return unlessOvertaken(isLatest ? latest : copy, txn);
+/** What a worker reports after it has repeated its own completion in vain, from the reads of the failure branch. */
+export function explainRefusal({ mistake }: Protocol, store: ModelStore, worker: string, job: string): string {
+  if (`receipts/${worker}/${job}` in store.keys) return 'succeeded';
+  const isTrusted = `workers/${worker}` in store.keys || mistake === 'a receipt is missed after the lease has ended';
+  return isTrusted ? 'failed' : 'unknown';
 }
 
-function unlessOvertaken({ revision }: ModelStore, txn: Txn): Txn {
-  return { ...txn, compares: [...txn.compares, { type: 'notNewer', prefix: URGENT, revision }] };
+/** Moves a claimed job back to the queue, where it keeps its slot. */
+export function handBack(protocol: Protocol, claim: Claim): Txn {
+  const compares = protocol.mistake === 'a requeue does not compare the claim' ? [] : isHeld(protocol, claim);
+  return txn(compares, [remove(claim.key), put(`waiting/${idIn(claim.key)}`, claim.job)]);
 }
 
-export function reportOutage(worker: string): Txn {
-  return { compares: [], writes: [put(`outages/${worker}`)] };
+/** The key `lost/ID` is history, which only a property reads. */
+export function requeueStalled(protocol: Protocol, store: ModelStore, claim: Claim): Txn {
+  const [, worker, id] = claim.key.split('/');
+  const { compares, success } = handBack(protocol, claim);
+  const stall = `outages/${worker}` in store.keys ? [] : [put(`stall/${id}`, worker)];
+  return txn(compares, protocol.countsStalls ? [...success, ...stall, put(`lost/${id}`, worker)] : success);
 }
 
-/** Whether a worker that has claimed the job fails it for its last stall. */
+/** Whether a worker that is given the job fails it for its last stall. */
 export function hasCrashedForGood({ mistake }: Protocol, store: ModelStore, id: string): boolean {
   const worker = store.keys[`stall/${id}`]?.value;
-  if (worker === undefined || mistake === 'a crash is taken for an outage') return false;
+  if (worker === undefined) return false;
   return mistake === 'only the requeue reads the report of an outage' || !(`outages/${worker}` in store.keys);
 }
 
-/** The transaction of `job.done(write)`. The handler's write is the key `history/written/JOB`. */
-export function complete(protocol: Protocol, worker: string, { key, job, token }: Claim): Txn {
-  const { mistake } = protocol;
-  const id = idIn(key);
-  const holds: Compare =
-    mistake === 'a completion compares the key but not the token'
-      ? { type: 'exists', key }
-      : { type: 'unchanged', key, revision: token };
-  return {
-    compares: mistake === 'a completion compares nothing' ? [] : [holds],
-    writes: [
-      put(`history/written/${job}`, worker),
-      remove(key),
-      put(`body/${id}`),
-      put(`completed/${id}`, 'completed'),
-      { ...put(receiptKey(worker, job)), lease: worker },
-      ...freeSlot(protocol, id),
-    ],
-  };
-}
-
-/** What `done()` reports after a completion that did not commit, from the reads of its failure branch. */
-export function explainRefusal(
-  { mistake }: Protocol,
-  store: ModelStore,
-  worker: string,
-  job: string,
-  isRepeated: boolean,
-): 'succeeded' | 'nothing written' | 'unknown' {
-  if (!isRepeated || mistake === 'failure is inferred from the absence of the claim') return 'nothing written';
-  if (receiptKey(worker, job) in store.keys) return 'succeeded';
-  if (`workers/${worker}` in store.keys) {
-    return mistake === 'success is inferred from the absence of the claim' ? 'succeeded' : 'nothing written';
-  }
-  return mistake === 'a missing receipt is trusted after the lease has ended' ? 'nothing written' : 'unknown';
-}
-
-/** Whether `queue.get(id)` says `completed`. */
-export function looksCompleted({ mistake }: Protocol, store: ModelStore, id: string): boolean {
-  const [body, outcome] = [store.keys[`body/${id}`], store.keys[`completed/${id}`]];
-  if (outcome !== undefined) return outcome.value === 'completed';
-  return body === undefined ? mistake === 'completed is inferred from the absence of the job' : body.value === '';
-}
-
-export function stalledKeys({ mistake }: Protocol, store: ModelStore, worker: string): string[] {
-  return keysBelow(store, 'active/').filter((key) => {
-    const owner = key.split('/')[1];
-    return mistake === 'the jobs of a live worker are requeued'
-      ? owner !== worker
-      : !(`workers/${owner}` in store.keys);
-  });
-}
-
-export function requeue(protocol: Protocol, store: ModelStore, key: string): Txn {
-  const { mistake } = protocol;
-  const [, worker, id] = key.split('/');
-  const isStall = protocol.countsStalls && !(`outages/${worker}` in store.keys);
-  return {
-    compares: mistake === 'a requeue does not compare the claim' ? [] : [unchanged(store, key)],
-    writes: [
-      remove(key),
-      put(`waiting/${id}`, jobAt(store, key)),
-      ...(isStall ? [put(`stall/${id}`, worker)] : []),
-      ...(mistake === 'a requeue frees the slot' ? freeSlot(protocol, id) : []),
-    ],
-  };
-}
-
-/** Answers the group's check requests: admits its oldest jobs, and deletes the requests. */
-export function admit({ groupLimit = 0, mistake }: Protocol, store: ModelStore): Txn {
-  const freeSlots = Math.max(0, groupLimit - keysBelow(store, 'slots/').length);
-  const blocked = oldestFirst(store, 'blocked/');
-  if (mistake === 'the newest job is admitted') blocked.reverse();
-  const chosen = blocked.slice(0, freeSlots);
-  const notNewer = (prefix: string): Compare => ({ type: 'notNewer', prefix, revision: store.revision });
-  const compares = [notNewer('slots/')];
-  if (mistake !== 'requests are deleted without their compare') compares.push(notNewer('requests/'));
-  if (mistake !== 'an admission does not compare the chosen jobs')
-    compares.push(...chosen.map((key) => unchanged(store, key)));
-  if (chosen.length < freeSlots && mistake !== 'a slot is left free without comparing the blocked jobs') {
-    compares.push(notNewer('blocked/'));
-  }
+/** How a worker of 0.10 answers the group's requests. It claims the admitted jobs in a later transaction. */
+export function admitAsOldWorker({ groupLimit = 0 }: Protocol, store: ModelStore): Txn {
+  const freeSlots = groupLimit - keysBelow(store, 'slots/').length;
+  const chosen = oldestFirst(store, 'blocked/').slice(0, freeSlots);
+  const ranges = ['slots/', 'requests/', ...(chosen.length < freeSlots ? ['blocked/'] : [])];
   const moves = chosen.flatMap((key) => [
     remove(key),
     put(`waiting/${idIn(key)}`, jobAt(store, key)),
     put(`slots/${idIn(key)}`),
   ]);
-  return { compares, writes: [...moves, remove('requests/')] };
-}
-
-function freeSlot({ groupLimit, mistake }: Protocol, id: string): Write[] {
-  if (groupLimit === undefined) return [];
-  const isConditional = mistake === 'the end of a job writes a request only if there is none';
-  return [remove(`slots/${id}`), { ...put(`requests/${id}`), ...(isConditional && { unlessAny: 'requests/' }) }];
+  return txn(
+    [...ranges.map((prefix) => notNewer(prefix, store.revision)), ...chosen.map((key) => unchanged(store, key))],
+    [...moves, remove('requests/')],
+  );
 }

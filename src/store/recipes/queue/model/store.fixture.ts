@@ -22,26 +22,28 @@ export type Compare =
   | { readonly type: 'notNewer'; readonly prefix: string; readonly revision: number };
 
 export type Write =
-  /** With `unlessAny`, a nested transaction that writes only if no key has that prefix. */
-  | {
-      readonly type: 'put';
-      readonly key: string;
-      readonly value: string;
-      readonly lease?: string;
-      readonly unlessAny?: string;
-    }
-  | { readonly type: 'delete'; readonly prefix: string };
+  | { readonly type: 'put'; readonly key: string; readonly value: string; readonly lease: string | undefined }
+  | { readonly type: 'delete'; readonly prefix: string }
+  | Txn;
 
 export interface Txn {
+  readonly type: 'txn';
   readonly compares: readonly Compare[];
-  readonly writes: readonly Write[];
+  readonly success: readonly Write[];
+  readonly failure: readonly Write[];
 }
 
 export const EMPTY_STORE: ModelStore = { revision: 0, keys: {}, expiredLeases: [] };
 
-export const put = (key: string, value: string = ''): Write & { type: 'put' } => ({ type: 'put', key, value });
+export const put = (key: string, value: string = '', lease?: string): Write => ({ type: 'put', key, value, lease });
 /** No key of the model is a prefix of another, so this deletes one key or a range. */
 export const remove = (prefix: string): Write => ({ type: 'delete', prefix });
+export const notNewer = (prefix: string, revision: number): Compare => ({ type: 'notNewer', prefix, revision });
+export const hasNone = (prefix: string): Compare => notNewer(prefix, 0);
+
+export function txn(compares: readonly Compare[], success: readonly Write[], failure: readonly Write[] = []): Txn {
+  return { type: 'txn', compares, success, failure };
+}
 
 export function unchanged(store: ModelStore, key: string): Compare {
   return { type: 'unchanged', key, revision: revisionOf(store, key) };
@@ -57,8 +59,8 @@ export function keysBelow(store: ModelStore, prefix: string): string[] {
   return found.sort();
 }
 
-export function without(store: ModelStore, key: string): ModelStore {
-  return { ...store, keys: Object.fromEntries(Object.entries(store.keys).filter(([each]) => each !== key)) };
+export function filterKeys(store: ModelStore, isKept: (key: string) => boolean): ModelStore {
+  return { ...store, keys: Object.fromEntries(Object.entries(store.keys).filter(([key]) => isKept(key))) };
 }
 
 /** The keys of one transaction are in the order of its writes. */
@@ -68,15 +70,25 @@ export function oldestFirst(store: ModelStore, prefix: string): string[] {
     .sort((a, b) => revisionOf(store, a) - revisionOf(store, b));
 }
 
-/** Returns null if a compare fails, or if the transaction attaches a key to an expired lease. */
-export function commit(store: ModelStore, { compares, writes }: Txn): ModelStore | null {
-  if (compares.some((each) => obstacles(store, each) !== '')) return null;
+export function holds(store: ModelStore, { compares }: Txn): boolean {
+  return compares.every((each) => obstacles(store, each) === '');
+}
+
+/** Nested compares see the state before the first write. */
+function writesOf(store: ModelStore, write: Write): Exclude<Write, Txn>[] {
+  if (write.type !== 'txn') return [write];
+  return (holds(store, write) ? write.success : write.failure).flatMap((each) => writesOf(store, each));
+}
+
+/** Returns null if an outer compare fails, or if the transaction attaches a key to an expired lease. */
+export function commit(store: ModelStore, request: Txn): ModelStore | null {
+  if (!holds(store, request)) return null;
   const revision = store.revision + 1;
   const keys = { ...store.keys };
-  for (const write of writes) {
+  for (const write of writesOf(store, request)) {
     if (write.type === 'delete') {
       for (const key of keysBelow(store, write.prefix)) delete keys[key];
-    } else if (write.unlessAny === undefined || keysBelow(store, write.unlessAny).length === 0) {
+    } else {
       const { key, value, lease } = write;
       if (lease !== undefined && store.expiredLeases.includes(lease)) return null;
       keys[key] = { value, revision, version: (keys[key]?.version ?? 0) + 1, lease };
@@ -86,7 +98,7 @@ export function commit(store: ModelStore, { compares, writes }: Txn): ModelStore
 }
 
 export function expire(store: ModelStore, lease: string): ModelStore {
-  const keys = Object.fromEntries(Object.entries(store.keys).filter(([, stored]) => stored.lease !== lease));
+  const { keys } = filterKeys(store, (key) => store.keys[key]?.lease !== lease);
   return { revision: store.revision + 1, keys, expiredLeases: [...store.expiredLeases, lease].sort() };
 }
 
@@ -104,7 +116,7 @@ function obstacles(store: ModelStore, compare: Compare): string {
   }
 }
 
-/** Whether the transaction can never commit, because revisions do not repeat. */
+/** Whether the compares can never hold, because revisions do not repeat. */
 export function isDoomed(store: ModelStore, { compares }: Txn): boolean {
   return compares.some((each) => each.type === 'unchanged' && each.revision > 0 && obstacles(store, each) !== '');
 }
@@ -113,13 +125,14 @@ export function isDoomed(store: ModelStore, { compares }: Txn): boolean {
  * Describes a transaction without its revisions. What it can do in any later state depends only on the keys that fail
  * its compares now, so states that differ only in their numbering get the same description.
  */
-export function describeTxn(store: ModelStore, txn: Txn): string {
-  if (isDoomed(store, txn)) return 'doomed';
+export function describeWrite(store: ModelStore, write: Write): string {
+  if (write.type !== 'txn') return write.type === 'put' ? `+${write.key}=${write.value}` : `-${write.prefix}`;
+  const describeAll = (writes: readonly Write[]): string => writes.map((each) => describeWrite(store, each)).join('');
+  if (isDoomed(store, write)) return `{${describeAll(write.failure)}}`;
   let text = '';
-  for (const each of txn.compares) {
+  for (const each of write.compares) {
     const subject = each.type === 'notNewer' ? each.prefix : each.key;
     text += `${subject}${each.type === 'unchanged' && each.revision === 0 ? '=0' : ''}(${obstacles(store, each)})`;
   }
-  for (const each of txn.writes) text += each.type === 'put' ? `+${each.key}=${each.value}` : `-${each.prefix}`;
-  return text;
+  return `{${text}?${describeAll(write.success)}:${describeAll(write.failure)}}`;
 }

@@ -1,359 +1,251 @@
 /**
- * The actors of the queue's model, and the faults between them and the store.
+ * The actors of the queue's model: a client, dispatchers and workers.
  *
- * An actor reads and prepares a transaction in one step, and sends it in another. The request then gets its reply, or
- * loses the reply, or is late: its sender gives up, and it reaches the store at any later time or never. A lease may
- * expire at any time, and its worker goes on until it restarts under a new name, which also models a crash.
+ * A dispatcher reads and plans in one step, and commits in another. A lease may expire at any time, and its worker goes
+ * on until it restarts under a new name, which also models a crash. A stream ends on both sides at once, because a side
+ * that notices later can do nothing that it could not have done before the end.
  */
 import * as queue from './protocol.fixture.ts';
-import {
-  commit,
-  describeTxn,
-  EMPTY_STORE,
-  expire,
-  isDoomed,
-  keysBelow,
-  type ModelStore,
-  oldestFirst,
-  revisionOf,
-  type Txn,
-} from './store.fixture.ts';
+import type { Dispatcher, Fault, HeldJob, Message, Scenario, State, Step, Worker } from './state.fixture.ts';
+import { claimAt, execute, fault, send } from './state.fixture.ts';
+import type { Txn } from './store.fixture.ts';
+import { commit, EMPTY_STORE, expire, filterKeys, holds, keysBelow, put, txn } from './store.fixture.ts';
 
-export interface Scenario extends queue.Protocol {
-  /** The calls of each client, in order, such as `add a`, `cancel a` or `end drain`. An id is one letter, and `add a u` is one transaction. */
-  readonly clients: readonly (readonly string[])[];
-  readonly workers: number;
-  /** Number of jobs that a worker runs at once. */
-  readonly concurrency: number;
-  /** Maximum number of lost replies and late requests in a run. */
-  readonly timeouts: number;
-  /** Maximum number of leases that expire in a run. */
-  readonly expiries: number;
-  /** Whether the job for the next claim is read beside a claim, and which of the two the store executes first. */
-  readonly hints?: 'claimFirst' | 'readFirst';
-  /** Whether a worker may also claim from the copy of its watch, which catches up at any time or never. */
-  readonly watches?: boolean;
-}
+const NEW_WORKER = { revision: 0, unknownClaims: [], inbox: [], jobs: [], isSilent: false, closing: 'no' } as const;
 
-interface RunningJob extends queue.Claim {
-  /** Whether an earlier completion has an unknown outcome. */
-  readonly isRepeated: boolean;
-}
-
-/** What the worker's loop does next. */
-type Loop =
-  | { readonly type: 'idle' | 'fence' | 'readActive' }
-  | { readonly type: 'start'; readonly claims: readonly queue.Claim[] }
-  | { readonly type: 'claim'; readonly txn: Txn; readonly key: string; readonly passesUrgent: boolean }
-  | { readonly type: 'move'; readonly txn: Txn };
-
-interface Worker {
-  /** Also the name of its lease. */
-  readonly name: string;
-  /** The revision of the worker's key, as the worker knows it. */
-  readonly registered: number;
-  readonly loop: Loop;
-  readonly hint?: { readonly txn: Txn; readonly key: string } | undefined;
-  /** The waiting jobs as the watch last showed them, less those that the worker has claimed since. */
-  readonly copy?: ModelStore | undefined;
-  readonly running: readonly RunningJob[];
-}
-
-interface Client {
-  /** Number of calls that have returned. */
-  readonly calls: number;
-  readonly cancellation: Txn | null;
-}
-
-export interface State {
-  readonly store: ModelStore;
-  readonly workers: readonly Worker[];
-  readonly clients: readonly Client[];
-  readonly late: readonly Txn[];
-  readonly timeouts: number;
-  /** The rest is history, which only properties read. The jobs, in the order in which their additions committed. */
-  readonly added: readonly string[];
-  /** `JOB WORKER` for each start of a handler. */
-  readonly starts: readonly string[];
-  /** `JOB WORKER REPORT` for each call of `done()` that has returned. */
-  readonly reports: readonly string[];
-  /** A job that was claimed ahead of the urgent one, although that was waiting when the claim was sent. */
-  readonly overtook?: string;
-  /** A job that was failed after a reported outage, or run again after a crash. */
-  readonly misjudged?: string;
-}
-
-export interface Step {
-  readonly name: string;
-  /** The actor that must eventually take one of its steps, or null for a fault. */
-  readonly actor: string | null;
-  readonly take: () => State;
-}
-
-type Outcome = 'committed' | 'refused' | 'unknown';
-
-const IDLE: Loop = { type: 'idle' };
-
-export function initialState({ workers, clients }: Scenario): State {
+export function initialState(scenario: Scenario): State {
   let store = EMPTY_STORE;
-  const registered = Array.from({ length: workers }, (_, index): Worker => {
-    const name = `w${index}`;
-    store = commit(store, queue.register(name)) ?? store;
-    return { name, registered: store.revision, loop: IDLE, running: [] };
+  const workers = scenario.workers.map((_, index): Worker => {
+    store = commit(store, queue.register(`w${index}`)) ?? store;
+    return { ...NEW_WORKER, name: `w${index}`, stream: 'open', revision: store.revision };
   });
-  const idle = clients.map(() => ({ calls: 0, cancellation: null }));
-  return { store, workers: registered, clients: idle, late: [], timeouts: 0, added: [], starts: [], reports: [] };
+  const dispatchers = [...new Set(scenario.workers)].map(() => ({ plan: null, cache: null }));
+  const history = { added: [], claimed: [], starts: [], reports: [] };
+  return { store, dispatchers, workers, calls: 0, late: [], faultsLeft: scenario.faults ?? [], ...history };
 }
 
 export function stepsOf(scenario: Scenario, state: State): Step[] {
-  const lateSteps = state.late.flatMap((txn, index): Step[] => {
+  const lateSteps = state.late.flatMap((request, index): Step[] => {
     const dropped = (): State => ({ ...state, late: state.late.toSpliced(index, 1) });
     return [
-      { name: `late request ${index} arrives`, actor: null, take: () => execute(dropped(), txn) ?? dropped() },
+      { name: `late request ${index} arrives`, actor: null, take: () => execute(dropped(), request) ?? dropped() },
       { name: `late request ${index} is dropped`, actor: 'network', take: dropped },
     ];
   });
   return [
-    ...state.clients.flatMap((client, index) => clientSteps(scenario, state, client, index)),
+    ...clientSteps(scenario, state),
+    ...state.dispatchers.flatMap((dispatcher, index) => dispatcherSteps(scenario, state, dispatcher, index)),
     ...state.workers.flatMap((worker, index) => workerSteps(scenario, state, worker, index)),
     ...lateSteps,
   ];
 }
 
-function execute(state: State, txn: Txn): State | null {
-  const store = commit(state.store, txn);
-  if (store === null) return null;
-  const jobs = keysBelow(store, 'body/').map((key) => queue.jobAt(store, key));
-  const added = [...state.added, ...jobs.filter((job) => job !== '' && !state.added.includes(job))];
-  return { ...state, store, added, late: state.late.filter((each) => !isDoomed(store, each)) };
-}
-
-/** Returns the ways in which a request can end. */
-function send(
-  scenario: Scenario,
-  state: State,
-  actor: string,
-  what: string,
-  txn: Txn,
-  then: (after: State, outcome: Outcome) => State,
-): Step[] {
-  const name = `${actor} ${what}`;
-  const answered = (): State => {
-    const after = execute(state, txn);
-    return then(after ?? state, after === null ? 'refused' : 'committed');
-  };
-  if (state.timeouts === scenario.timeouts) return [{ name, actor, take: answered }];
-  const timedOut = (after: State): State => then({ ...after, timeouts: state.timeouts + 1 }, 'unknown');
-  const late = isDoomed(state.store, txn) ? state.late : [...state.late, txn];
-  return [
-    { name, actor, take: answered },
-    { name: `${name}, and the reply is lost`, actor: null, take: () => timedOut(execute(state, txn) ?? state) },
-    { name: `${name}, and the request is late`, actor: null, take: () => timedOut({ ...state, late }) },
-  ];
-}
-
-function clientSteps(scenario: Scenario, state: State, { calls, cancellation }: Client, index: number): Step[] {
-  const call = scenario.clients[index]?.[calls];
+function clientSteps(scenario: Scenario, state: State): Step[] {
+  const call = scenario.calls[state.calls];
   if (call === undefined) return [];
-  const actor = `client ${index}`;
-  const id = call.slice(-1);
-  const become = (after: State, client: Client): State => ({ ...after, clients: after.clients.with(index, client) });
-  const returned = (after: State): State => become(after, { calls: calls + 1, cancellation: null });
-  if (call === 'end drain') return send(scenario, state, actor, 'ends its drain', queue.endDrain(scenario), returned);
-  if (call.startsWith('add')) {
-    const ids = call.split(' ').slice(1);
-    const adds = ids.map((each) => queue.add(scenario, each, `${each}${index}${calls}`));
-    return send(scenario, state, actor, `adds ${ids.join(' and ')}`, queue.together(adds), returned);
-  }
-  if (cancellation !== null) {
-    return send(scenario, state, actor, `cancels ${id}`, cancellation, (after, outcome) =>
-      outcome === 'refused' ? become(after, { calls, cancellation: null }) : returned(after),
-    );
-  }
-  const find = (): State => {
-    const key = queue.stateKeys(state.store).find((each) => queue.idIn(each) === id);
-    return key === undefined
-      ? returned(state)
-      : become(state, { calls, cancellation: queue.cancel(scenario, state.store, key) });
-  };
-  return [{ name: `${actor} looks for ${id}`, actor, take: find }];
+  const request = queue.requestOf(scenario, state.store, call, state.calls);
+  return send(state, 'the client', `calls ${call}`, request, (after) => ({ ...after, calls: state.calls + 1 }));
 }
 
-function workerSteps(scenario: Scenario, state: State, worker: Worker, index: number): Step[] {
+function endStream({ mistake }: Scenario, worker: Worker): Worker {
+  return { ...worker, stream: 'ended', inbox: mistake === 'a worker still reads its old stream' ? worker.inbox : [] };
+}
+
+/** What the dispatcher knows of a worker, which includes the results that are still on their way. */
+function toAttached({ concurrency = 1, mistake }: Scenario, worker: Worker): queue.Attached {
+  const { name, revision, jobs, inbox, isSilent, closing } = worker;
+  const results = inbox.filter((each) => each !== 'closed');
+  const sent = jobs.filter(({ phase }) => phase === 'sent');
+  const completions = sent.slice(results.reduce((sum, { completed }) => sum + completed, 0));
+  const taken = jobs.length - sent.length + results.flatMap(({ claims }) => claims).length;
+  const wantsJobs = closing === 'no' && (!isSilent || mistake === 'a dispatcher claims without hearing the worker');
+  return { name, revision, completions, freeSlots: wantsJobs ? Math.max(0, concurrency - taken) : 0 };
+}
+
+function dispatcherSteps(scenario: Scenario, state: State, { plan, cache }: Dispatcher, index: number): Step[] {
+  const { mistake } = scenario;
   const { store } = state;
-  const { name } = worker;
-  const update: Update = (after, changes) => ({
+  const actor = `d${index}`;
+  const isOwn = (worker: Worker, at: number): boolean => scenario.workers[at] === index && worker.stream === 'open';
+  const own = state.workers.filter(isOwn);
+  const update = (after: State, changes: Partial<Dispatcher>, change = (worker: Worker) => worker): State => ({
     ...after,
-    workers: after.workers.with(index, { ...worker, ...changes }),
+    dispatchers: after.dispatchers.with(index, { plan, cache, ...changes }),
+    workers: after.workers.map((worker, at) => (isOwn(worker, at) ? change(worker) : worker)),
   });
-  const steps = loopSteps(scenario, state, worker, update);
-  for (const copy of scenario.watches ? queue.watchedCopies(scenario, store) : []) {
-    const shown = keysBelow(copy, '').join(' ');
-    steps.push({ name: `the watch of ${name} shows [${shown}]`, actor: null, take: () => update(state, { copy }) });
-  }
-  // A handler calls `done()` outside the loop.
-  for (const job of worker.running) {
-    const others = worker.running.filter((each) => each !== job);
-    const onReply = (after: State, outcome: Outcome): State => {
-      if (outcome === 'unknown') return update(after, { running: [...others, { ...job, isRepeated: true }] });
-      const report =
-        outcome === 'committed' ? 'succeeded' : queue.explainRefusal(scenario, store, name, job.job, job.isRepeated);
-      return update(
-        { ...after, reports: [...after.reports, `${job.job} ${name} ${report}`].sort() },
-        { running: others },
-      );
+  const steps: Step[] = [];
+  const offer = (what: string, take: () => State): number => steps.push({ name: `${actor} ${what}`, actor, take });
+
+  const isUnanswered = ({ closing, inbox }: Worker): boolean => closing === 'asked' && !inbox.includes('closed');
+  if (own.some(isUnanswered) && (plan === null || mistake === 'a closing worker is answered during a step'))
+    offer('answers closed', () => update(state, {}, (each) => (isUnanswered(each) ? deliver(each, 'closed') : each)));
+  if (plan !== null) {
+    const onReply = (after: State, outcome: string): State => {
+      if (outcome === 'unknown' && mistake !== 'a stream outlasts an unknown outcome')
+        return update(after, { plan: null, cache: null }, (worker) => endStream(scenario, worker));
+      const isWon = outcome === 'committed' && holds(store, plan.inner);
+      const keys = isWon ? plan.workers.flatMap((each) => each.keys) : [];
+      const [overtaker] = plan.sawUrgent && queue.URGENT in after.store.keys ? keys : [];
+      const isKept =
+        (isWon && scenario.head === 'cached') || mistake === 'a dispatcher repeats its choice after a conflict';
+      const isUnclaimed = (key: string): boolean => !keys.some((each) => queue.idIn(each) === queue.idIn(key));
+      const changes = { plan: null, cache: isKept && cache !== null ? filterKeys(cache, isUnclaimed) : null };
+      return update(overtaker ? { ...after, offence: ['overtook', overtaker] } : after, changes, (worker) => {
+        const part = plan.workers.find(({ revision }) => revision === worker.revision);
+        if (part === undefined || outcome === 'unknown') return worker;
+        if (outcome === 'refused')
+          return holds(store, txn(queue.conditionsOf(scenario, part), [])) ? worker : endStream(scenario, worker);
+        const claims = isWon ? part.keys.map((key) => claimAt(after.store, key)) : [];
+        const completed = part.completions.length;
+        return completed + claims.length === 0 ? worker : deliver(worker, { completed, claims });
+      });
     };
-    steps.push(...send(scenario, state, name, `completes ${job.job}`, queue.complete(scenario, name, job), onReply));
+    return [...steps, ...send(state, actor, 'commits', plan.request, onReply)];
   }
-  if (store.expiredLeases.includes(name)) {
-    const restart = (): State =>
-      update(state, { name: `${name}'`, registered: 0, loop: { type: 'fence' }, running: [], hint: undefined });
-    steps.push({ name: `${name} restarts`, actor: `supervisor of ${name}`, take: restart });
-    if (scenario.countsStalls && !(`outages/${name}` in store.keys))
-      steps.push(...send(scenario, state, name, 'reports an outage', queue.reportOutage(name), (after) => after));
-  } else if (store.expiredLeases.length < scenario.expiries) {
-    steps.push({
-      name: `the lease of ${name} expires`,
-      actor: null,
-      take: () => ({ ...state, store: expire(store, name) }),
-    });
+
+  const silent = state.workers.filter((each) => each.isSilent && each.stream === 'open');
+  if (own.length === 0) return steps;
+  if (mistake === 'a dispatcher waits for a silent worker' && silent.some((each) => own.includes(each))) return steps;
+  if (mistake === "a dispatcher waits for another's turn without a limit" && silent.length > 0) return steps;
+  const offerPlan = (what: string, planned: queue.Plan | null): void => {
+    if (planned === null) return;
+    const [unheard] = silent.flatMap(({ name }) => planned.workers.find((each) => each.name === name)?.keys ?? []);
+    const before: State = unheard ? { ...state, offence: ['unheard', unheard] } : state;
+    offer(`plans ${what}`, () => update(before, { plan: { ...planned, sawUrgent: queue.URGENT in store.keys } }));
+  };
+  const alone = (request: Txn): queue.Plan => ({ request, inner: request, workers: [] });
+  for (const key of own.some(({ isSilent }) => !isSilent) ? keysBelow(store, 'active/') : []) {
+    if (!(`workers/${key.split('/')[1]}` in store.keys))
+      offerPlan(`to requeue ${key}`, alone(queue.requeueStalled(scenario, store, claimAt(store, key))));
   }
+  const isOld = scenario.hasOldWorker === true && index === 1;
+  if (isOld && keysBelow(store, 'requests/').length > 0)
+    offerPlan('an admission', alone(queue.admitAsOldWorker(scenario, store)));
+  const attached = own.map((worker) => toAttached(scenario, worker));
+  const fromCache = cache && queue.planStep(scenario, store, cache, attached);
+  const head = filterKeys(store, (key) => /^(paused|waiting)/.test(key) || (!isOld && key.startsWith('requests/')));
+  const fromRead = queue.planStep(scenario, store, head, attached);
+  offerPlan(fromCache === null ? 'a step' : 'a step from its earlier head', fromCache ?? fromRead);
+  if (!isOld && (scenario.head === 'cached' || (scenario.head === 'read' && fromRead !== null)))
+    steps.push({ name: `${actor} reads the head`, actor: null, take: () => update(state, { cache: head }) });
   return steps;
 }
 
-type Update = (after: State, changes: Partial<Worker>) => State;
+function deliver(worker: Worker, message: Message): Worker {
+  return { ...worker, inbox: [...worker.inbox, message] };
+}
 
-function loopSteps(scenario: Scenario, state: State, worker: Worker, update: Update): Step[] {
+function report(state: State, { name }: Worker, jobs: readonly HeldJob[], outcome: string): State {
+  return { ...state, reports: [...state.reports, ...jobs.map(({ job }) => `${job} ${name} ${outcome}`)].sort() };
+}
+
+/** Records the start of a handler, and whether the worker has judged the job's last stall correctly. */
+function recordStart(scenario: Scenario, state: State, { name }: Worker, { key, job }: queue.Claim): State {
+  const started = { ...state, starts: [...state.starts, `${job} ${name}`].sort() };
+  const id = queue.idIn(key);
+  const lost = queue.jobAt(state.store, `lost/${id}`);
+  const isExcused = lost === '' || `outages/${lost}` in state.store.keys;
+  const isWrong = queue.hasCrashedForGood(scenario, state.store, id) === isExcused;
+  return isWrong ? { ...started, offence: ['misjudged', job] } : started;
+}
+
+function workerSteps(scenario: Scenario, state: State, worker: Worker, index: number): Step[] {
   const { mistake } = scenario;
   const { store } = state;
-  const { name, registered, loop, running, copy } = worker;
-  const step = (what: string, take: () => State): Step => ({ name: `${name} ${what}`, actor: name, take });
-  const goTo = (after: State, type: 'idle' | 'fence' | 'readActive'): State => update(after, { loop: { type } });
-  const claimAt = (after: State, key: string): queue.Claim => ({
-    key,
-    job: queue.jobAt(after.store, key),
-    token: revisionOf(after.store, key),
+  const { name, stream, inbox, jobs, closing } = worker;
+  const update = (after: State, changes: Partial<Worker>): State => ({
+    ...after,
+    workers: after.workers.with(index, { ...worker, ...changes }),
   });
-  const isNew = ({ token }: queue.Claim): boolean => !running.some((each) => each.token === token);
-  const judge = (after: State, { key, job }: queue.Claim): State => {
-    const lost = after.starts.findLast((each) => each.startsWith(job))?.split(' ')[1];
-    if (!scenario.countsStalls || lost === undefined) return after;
-    const isOutage = `outages/${lost}` in after.store.keys;
-    return queue.hasCrashedForGood(scenario, after.store, queue.idIn(key)) === isOutage
-      ? { ...after, misjudged: job }
-      : after;
-  };
-  const claimOf = (read: ModelStore, key: string) => ({
-    txn: queue.claim(scenario, read, key, name, registered),
-    key: `active/${name}/${queue.idIn(key)}`,
-  });
-  const readHint = (after: State): Worker['hint'] => {
-    const unclaimed = Object.entries(store.keys).filter(([key]) => key in after.store.keys);
-    const read = scenario.hints === 'readFirst' ? { ...store, keys: Object.fromEntries(unclaimed) } : after.store;
-    const [first] = scenario.hints === undefined ? [] : queue.claimableKeys(scenario, read);
-    if (first === undefined) return undefined;
-    const { txn, key } = claimOf(read, first);
-    return { txn: queue.fromHint(scenario, read, txn), key };
-  };
-  const claimsFromWatch = () =>
-    copy === undefined
-      ? []
-      : queue.claimableKeys(scenario, copy).map((waiting) => {
-          const { txn, key } = claimOf(copy, waiting);
-          return { txn: queue.fromWatch(scenario, copy, store, txn), key };
-        });
-  const start = (after: State, claims: readonly queue.Claim[]): State =>
-    update(
-      {
-        ...claims.reduce(judge, after),
-        starts: [...after.starts, ...claims.map(({ job }) => `${job} ${name}`)].sort(),
-      },
-      {
-        loop: IDLE,
-        hint: readHint(after),
-        copy: copy && claims.reduce(queue.withoutClaimed, copy),
-        running: [...running, ...claims.map((each) => ({ ...each, isRepeated: false }))],
-      },
-    );
+  const steps: Step[] = [];
+  const offer = (what: string, take: () => State, actor: string | null = name): number =>
+    steps.push({ name: `${name} ${what}`, actor, take });
+  const addFault = (kind: Fault, what: string, then: (after: State) => State): number =>
+    steps.push(...fault(state, kind, `${name} ${what}`, then));
+  const loseLease = (after: State): State => ({ ...after, store: expire(store, name) });
+  const restart = (after: State): State => update(after, { ...NEW_WORKER, name: `${name}'`, stream: 'ended' });
+  const [heldKey] = keysBelow(store, `active/${name}/`);
+  const isExpired = store.expiredLeases.includes(name);
 
-  switch (loop.type) {
-    case 'idle': {
-      const plan = (what: string, next: () => Loop): Step =>
-        step(`plans to ${what}`, () => update(state, { loop: next(), hint: undefined }));
-      const claims = worker.hint
-        ? [worker.hint]
-        : [...queue.claimableKeys(scenario, store).map((key) => claimOf(store, key)), ...claimsFromWatch()];
-      const isRequested = keysBelow(store, 'requests/').length > 0;
-      return [
-        ...queue
-          .stalledKeys(scenario, store, name)
-          .map((key) => plan(`requeue ${key}`, () => ({ type: 'move', txn: queue.requeue(scenario, store, key) }))),
-        ...(isRequested ? [plan('check the group', () => ({ type: 'move', txn: queue.admit(scenario, store) }))] : []),
-        ...(running.length < scenario.concurrency ? claims : []).map((claim) =>
-          plan(`claim ${claim.key}`, () => ({ type: 'claim', ...claim, passesUrgent: queue.URGENT in store.keys })),
-        ),
-      ];
+  if (!isExpired) addFault('expiry', 'loses its lease', loseLease);
+  if (worker.isSilent) {
+    // Its lease may be long, so only the jobs that it already holds may wait for the end of that.
+    if (!isExpired && heldKey !== undefined) offer('loses its lease at last', () => loseLease(state));
+    offer('wakes up', () => update(state, { isSilent: false }), null);
+    return steps;
+  }
+  if (stream === 'open') addFault('break', 'loses its stream', (after) => update(after, endStream(scenario, worker)));
+  if (index === 0) addFault('silence', 'falls silent', (after) => update(after, { isSilent: true }));
+  if (index === 0) addFault('close', 'begins to close', (after) => update(after, { closing: 'asked' }));
+  if (isExpired) offer('restarts', () => restart(state), `supervisor of ${name}`);
+  if (isExpired && scenario.countsStalls && !(`outages/${name}` in store.keys))
+    steps.push(...send(state, name, 'reports an outage', txn([], [put(`outages/${name}`)]), (after) => after));
+
+  const sent = jobs.filter(({ phase }) => phase === 'sent');
+  const without = (ended: readonly HeldJob[]): HeldJob[] => jobs.filter((job) => !ended.includes(job));
+  const accept = (after: State, claims: readonly queue.Claim[], changes: Partial<Worker>): State => {
+    const phase = closing === 'no' ? 'running' : 'unwanted';
+    const isDropped = phase === 'unwanted' && mistake === 'a closing worker drops the jobs that still arrive';
+    const added = isDropped ? [] : claims.map((claim): HeldJob => ({ ...claim, phase }));
+    let started = after;
+    for (const claim of phase === 'running' ? claims : []) started = recordStart(scenario, started, worker, claim);
+    return update(started, { ...changes, jobs: [...(changes.jobs ?? jobs), ...added] });
+  };
+  const [message, ...rest] = inbox;
+  if (message === 'closed') offer('hears closed', () => update(state, { inbox: rest, closing: 'answered' }));
+  else if (message !== undefined) {
+    const completed = sent.slice(0, message.completed);
+    const changes = { inbox: rest, jobs: without(completed) };
+    offer('hears of a step', () => accept(report(state, worker, completed, 'succeeded'), message.claims, changes));
+  }
+
+  if (stream === 'ended' && !isExpired) {
+    const onReply = (after: State, outcome: string): State => {
+      if (outcome !== 'committed') return after;
+      const receipt = queue.jobAt(store, queue.stepReceiptKey(name));
+      const stored = sent.slice(0, sent.findIndex(({ job }) => job === receipt) + 1);
+      const isRepeated = mistake !== 'a worker does not repeat unanswered completions';
+      const claims = keysBelow(store, `active/${name}/`).map((key) => claimAt(store, key));
+      const isNew = ({ token }: queue.Claim): boolean => !jobs.some((each) => each.token === token);
+      return update(report(after, worker, stored, 'succeeded'), {
+        stream: 'registered',
+        revision: after.store.keys[`workers/${name}`]?.revision ?? 0,
+        jobs: without(isRepeated ? stored : sent).map((job) => (sent.includes(job) ? { ...job, phase: 'own' } : job)),
+        unknownClaims: mistake === 'a worker does not read its claims' ? [] : claims.filter(isNew),
+      });
+    };
+    const isSkipped = mistake === 'a worker does not rewrite its key' && worker.revision > 0;
+    steps.push(...send(state, name, 'rewrites its key', isSkipped ? txn([], []) : queue.register(name), onReply));
+  }
+  if (stream === 'registered') {
+    const changes = { stream: 'open', unknownClaims: [], closing: closing === 'no' ? 'no' : 'answered' } as const;
+    offer('opens a stream', () => accept(state, worker.unknownClaims, changes));
+  }
+
+  const isOld = scenario.hasOldWorker === true && scenario.workers[index] === 1;
+  for (const job of jobs) {
+    const becomes = (after: State, phase: HeldJob['phase']): State =>
+      update(after, { jobs: [...without([job]), { ...job, phase }] });
+    const ends = (after: State): State => update(after, { jobs: without([job]) });
+    if (job.phase === 'unwanted') {
+      const onReply = (after: State, outcome: string): State => (outcome === 'unknown' ? after : ends(after));
+      steps.push(...send(state, name, `hands back ${job.job}`, queue.handBack(scenario, job), onReply));
+    } else if (job.phase === 'running' && stream === 'open' && !isOld) {
+      offer(`sends the completion of ${job.job}`, () => becomes(state, 'sent'));
+    } else if (job.phase !== 'sent') {
+      const onReply = (after: State, outcome: string): State => {
+        if (outcome === 'unknown') return becomes(after, 'repeated');
+        const refusal = job.phase === 'repeated' ? queue.explainRefusal(scenario, store, name, job.job) : 'failed';
+        return ends(report(after, worker, [job], outcome === 'committed' ? 'succeeded' : refusal));
+      };
+      steps.push(...send(state, name, `completes ${job.job}`, queue.complete(scenario, name, job), onReply));
     }
-    case 'move':
-      return send(scenario, state, name, 'commits its plan', loop.txn, (after) => goTo(after, 'idle'));
-    case 'claim':
-      return send(scenario, state, name, 'claims', loop.txn, (after, outcome) => {
-        if (outcome === 'committed' && loop.passesUrgent && queue.URGENT in after.store.keys)
-          return { ...after, overtook: loop.key };
-        if (outcome === 'committed') return start(after, [claimAt(after, loop.key)]);
-        if (outcome === 'unknown')
-          return goTo(after, mistake === 'no fence after an unknown claim' ? 'readActive' : 'fence');
-        // A late fence has rewritten the worker's key, or the lease has ended.
-        const isFenced = revisionOf(store, `workers/${name}`) !== registered;
-        const type = isFenced && mistake !== 'no new fence after a late one' ? 'fence' : 'idle';
-        return update(after, { loop: { type }, copy: undefined }); // the worker reads the queue next
-      });
-    case 'fence':
-      if (store.expiredLeases.includes(name)) return [];
-      return send(scenario, state, name, 'rewrites its key', queue.register(name), (after, outcome) => {
-        if (outcome !== 'committed') return after;
-        const type = mistake === 'no read of the active jobs after a fence' ? 'idle' : 'readActive';
-        return update(after, { registered: after.store.revision, loop: { type } });
-      });
-    case 'readActive':
-      return [
-        step('reads its active jobs', () => {
-          const claims = keysBelow(store, `active/${name}/`).map((key) => claimAt(state, key));
-          const isFilteredLater =
-            mistake === 'a job that ended during the read of the active jobs counts as not running';
-          return update(state, { loop: { type: 'start', claims: isFilteredLater ? claims : claims.filter(isNew) } });
-        }),
-      ];
-    case 'start':
-      return [step('starts the jobs that it read', () => start(state, loop.claims.filter(isNew)))];
   }
-}
 
-/** A claim from the copy depends only on which of its jobs are unchanged, and on whether the urgent job is newer. */
-function describeCopy(store: ModelStore, copy: ModelStore): string {
-  const isUnchanged = (key: string): boolean => revisionOf(store, key) === revisionOf(copy, key);
-  const jobs = oldestFirst(copy, 'waiting/').map((key) => `~${key}${isUnchanged(key)}`);
-  return jobs.length === 0 ? '' : `${jobs}${revisionOf(store, queue.URGENT) > copy.revision}`;
-}
-
-/** Describes a state without its revisions, so that runs which differ only in their numbering meet. */
-export function describeState(state: State): string {
-  const { store, workers, clients, late, timeouts, added, starts, reports, overtook, misjudged } = state;
-  let text = `${timeouts}|${added}|${starts}|${reports}|${store.expiredLeases}|${oldestFirst(store, 'blocked/')}|`;
-  text += `${overtook}${misjudged}${oldestFirst(store, 'waiting/')}|`;
-  for (const key of keysBelow(store, '')) {
-    text += `${key}=${store.keys[key]?.value}${key.startsWith('history/') ? store.keys[key]?.version : ''},`;
-  }
-  const describeClaim = ({ key, job, token }: queue.Claim): string => `${job}${revisionOf(store, key) === token}`;
-  for (const { name, registered, loop, hint, copy, running } of workers) {
-    text += `|${name}${revisionOf(store, `workers/${name}`) === registered}${loop.type}`;
-    if ('txn' in loop) text += describeTxn(store, loop.txn);
-    if (loop.type === 'claim') text += loop.passesUrgent;
-    if (hint !== undefined) text += `?${describeTxn(store, hint.txn)}`;
-    if (copy !== undefined) text += describeCopy(store, copy);
-    if ('claims' in loop) text += loop.claims.map(describeClaim);
-    text += `|${running.map((job) => `${describeClaim(job)}${job.isRepeated}`).sort()}`;
-  }
-  for (const { calls, cancellation } of clients) text += `|${calls}${cancellation && describeTxn(store, cancellation)}`;
-  return `${text}|${late.map((txn) => describeTxn(store, txn)).sort()}`;
+  const isHasty = mistake === 'a closing worker takes the end of its stream for an answer' && stream === 'ended';
+  if ((closing === 'answered' || (closing === 'asked' && isHasty)) && jobs.length === 0 && !isExpired)
+    offer('revokes its lease', () =>
+      restart(loseLease(heldKey ? { ...state, offence: ['abandoned', heldKey] } : state)),
+    );
+  return steps;
 }
