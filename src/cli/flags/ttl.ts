@@ -1,4 +1,4 @@
-import { TTL_MS_MAX } from '../../store/client/kv/ttl.ts';
+import { TTL_MS_MAX } from '../../store/api/lease-limit.ts';
 import type { Arguments } from '../arguments.ts';
 import { SECOND_MS, wholeUnits } from '../values/duration.ts';
 

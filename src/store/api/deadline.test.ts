@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { TTL_MS_MAX } from '../client/kv/ttl.ts';
 import {
   CLOCK_ID,
   deadlineIdAfter,
@@ -11,6 +10,7 @@ import {
   requestedTtlMs,
   ttlId,
 } from './deadline.ts';
+import { TTL_MS_MAX } from './lease-limit.ts';
 
 const durationMs = fc.integer({ min: 0, max: 41 }).chain((bits) => fc.integer({ min: 1, max: 2 ** bits }));
 

@@ -42,6 +42,12 @@ export function uploadingBeforeExit(backend: Backend, settings: BackupSettings):
       return backend.takesTtls;
     },
     watch: (request, signal, onOpen) => backend.watch(request, signal, onOpen),
+    openQueue: (queue, hello, onMessage) =>
+      backend.openQueue?.(queue, hello, (message) => {
+        // A dispatcher writes for this process's workers.
+        if (message.type === 'step') writes.onResponse({ revision: message.token });
+        onMessage(message);
+      }) ?? null,
     status: (signal) => backend.status(signal),
     ...(backend.purge && { purge: backend.purge.bind(backend) }),
     ...(backend.backup && { backup: backend.backup.bind(backend) }),

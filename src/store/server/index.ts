@@ -8,7 +8,7 @@ export { BackupError, saveBackup, streamBackup } from '../backup/file/backup-fil
 export { verifyStream } from '../backup/file/backup-stream.ts';
 export * from './api.ts';
 export type { Occasion } from './closed-time/closed-time.ts';
-export { goalOnRequest, watchParts } from './keyspace/watch-parts.ts';
+export { watchResponses } from './keyspace/watch-parts.ts';
 export type { InstanceKind, MemberKind, SharedKind } from './member/kind.ts';
 export type { RunningMember } from './member/member.ts';
 export type { MemberOptions } from './member/options.ts';

@@ -26,7 +26,7 @@ export class SimulatedServer {
   constructor(options: MemberOptions, host: Host) {
     const { name, joins } = options;
     const { network, time } = host.world;
-    const { environment, connections } = host.incarnation;
+    const { environment } = host.incarnation;
     const definition = defineMemberNode(options, joins !== undefined);
     host.data ??= {
       node: name,
@@ -66,7 +66,7 @@ export class SimulatedServer {
     });
     this.member = new RunningMember(options, { node: this.#createNode(), lifecycle, environment, disk: null });
     this.member.reachabilityOf = (peer) => network.reachability(this.#port, peer);
-    serveClients(this.member, connections, CLIENT_PORT);
+    serveClients(this.member, host.incarnation, CLIENT_PORT);
     network.listen(this.#port);
   }
 

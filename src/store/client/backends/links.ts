@@ -2,6 +2,7 @@ import { type Address, address } from '../../../kernel/address.ts';
 import { exponentialBackoff } from '../../../kernel/backoff.ts';
 import {
   type Echo,
+  type FromQueue,
   type ToClient,
   type ToMember,
   type ToSession,
@@ -122,7 +123,7 @@ export interface LinksOptions {
 }
 
 export interface LinksListener {
-  onMessage(from: Address, message: ToSession): void;
+  onMessage(from: Address, message: ToSession | FromQueue): void;
   /**
    * Called when the reachable members or the choice among them change, or when the client learns whether they speak
    * the native protocol or only gRPC.
@@ -132,6 +133,8 @@ export interface LinksListener {
   onSilent(at: string): void;
   /** Called when the connection to the member at this address has failed. */
   onLost(at: string): void;
+  /** Called when any connection has closed, for whatever reason. */
+  onClosed(channel: NativeChannel): void;
   /** Called when a new connection to this address takes the place of one that has failed, or had no leader. */
   onReconnected(at: string): void;
   /** Called when a member at one of the user-supplied addresses reports a different cluster id than before. */
@@ -267,6 +270,11 @@ export class Links {
     if (channel && channel.backlogBytes < BACKLOG_BYTES_MAX) channel.send(message);
   }
 
+  /** Returns the connection to a member, for messages that must not be dropped or follow it to its next connection. */
+  channelTo(member: Address): NativeChannel | null {
+    return this.#reachable.get(member)?.channel ?? null;
+  }
+
   flush(): void {
     for (const { channel } of this.#reachable.values()) channel?.flush?.();
   }
@@ -338,7 +346,7 @@ export class Links {
     }
   }
 
-  #deliver(from: Address, message: ToSession | Echo): void {
+  #deliver(from: Address, message: ToSession | FromQueue | Echo): void {
     if (message[0] === 'echo') return this.choice.onEcho(from, message[1], message[2]);
     if (message[0] === 'view') this.choice.onView(from, message[1]);
     this.#listener.onMessage(from, message);
@@ -463,7 +471,9 @@ export class Links {
       link.isLost = true;
       this.#listener.onLost(link.at);
     }
+    const { channel } = link;
     Object.assign(link, { channel: null, member: null, isLeaderless: false, outdated: null });
+    if (channel !== null) this.#listener.onClosed(channel);
     link.failures += 1;
     if (!this.#isInUse(link)) return;
     if (link.state === 'refused') return this.#changed();

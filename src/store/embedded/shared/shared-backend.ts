@@ -2,6 +2,7 @@ import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import { describeHoldUp } from '../../api/calls/member-warnings.ts';
+import type { QueueAddress, QueueStream, ToWorker, WorkerHello } from '../../api/calls/queue-messages.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
 import type { ResponseTo } from '../../api/response.ts';
@@ -104,6 +105,10 @@ export class SharedBackend implements Backend {
 
   watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncIterable<WatchResponse> {
     return this.#native.watch(request, signal, onOpen);
+  }
+
+  openQueue(queue: QueueAddress, hello: WorkerHello, onMessage: (message: ToWorker) => void): QueueStream | null {
+    return this.#native.openQueue(queue, hello, onMessage);
   }
 
   status(signal: AbortSignal | undefined): Promise<StoreStatus> {

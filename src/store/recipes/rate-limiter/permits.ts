@@ -18,13 +18,14 @@ import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import type { Compare, Operation, RangeRequest } from '../../api/kv_pb.ts';
+import { TTL_MS_MAX } from '../../api/lease-limit.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { compare, op, positive } from '../../client/kv/operations.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { keysRead } from '../../client/kv/results.ts';
-import { TTL_MS_MAX, validTtl } from '../../client/kv/ttl.ts';
+import { validTtl } from '../../client/kv/ttl.ts';
 
 /** At most `limit` permits in any period of `windowMs`. */
 export interface RateLimit {

@@ -1,4 +1,5 @@
 import type { OptionTypes } from '../../../kernel/options.ts';
+import { TTL_MS_MAX } from '../../api/lease-limit.ts';
 import { refuse } from '../../api/refusal.ts';
 import { toKey } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError, RefusedError } from '../../client/kv/errors.ts';
@@ -13,7 +14,6 @@ import { backgroundIterator } from '../../client/kv/traces.ts';
 import { asWrite } from '../../client/kv/transact/outside-writes.ts';
 import { joinTransaction, type OpenTransaction } from '../../client/kv/transact/transact.ts';
 import type { Transaction } from '../../client/kv/transact/transaction.ts';
-import { TTL_MS_MAX } from '../../client/kv/ttl.ts';
 import { CLOSED_STORE_ADVICE } from '../../client/kv/watch-position.ts';
 import { startsFromNow, type WatchStart } from '../../client/kv/watch-start.ts';
 import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';

@@ -1,6 +1,6 @@
 import type { AbortSignalLike } from '../../api/calls/abort.ts';
-import type { WatchCreate } from '../../api/watch_pb.ts';
-import type { WatchPart } from '../../machine/watch/watches.ts';
+import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import { toWatchResponse, type WatchPart } from '../../machine/watch/watches.ts';
 import type { KeyspaceWatches } from './keyspace.ts';
 
 /** A revision that the reader of a watch wants it to reach, even if it has no events up to there. */
@@ -16,12 +16,23 @@ export class WatchGoal {
 }
 
 /** Returns a goal that moves to the store's current revision at each call of the function that `onOpen` receives. */
-export function goalOnRequest(keyspace: KeyspaceWatches, onOpen: (requestProgress: () => void) => void): WatchGoal {
+function goalOnRequest(keyspace: KeyspaceWatches, onOpen: (requestProgress: () => void) => void): WatchGoal {
   const goal = new WatchGoal();
   const raise = async (): Promise<void> => goal.raise((await keyspace.fetchWatchPosition())?.position ?? 0);
   // If the revision is not available, the watch reports the one that it has reached.
   onOpen(() => void raise().catch(() => goal.raise(0)));
   return goal;
+}
+
+/** Like `watchParts`, in the form of a client's backend. */
+export async function* watchResponses(
+  keyspace: KeyspaceWatches,
+  request: WatchCreate,
+  signal: AbortSignalLike,
+  onOpen?: (requestProgress: () => void) => void,
+): AsyncGenerator<WatchResponse, void> {
+  const goal = onOpen && goalOnRequest(keyspace, onOpen);
+  for await (const part of watchParts(keyspace, request, signal, goal)) yield toWatchResponse(part);
 }
 
 /**

@@ -3,9 +3,12 @@ import type { PaxosMessage } from '../../../replication/messages.ts';
 import { Replica } from '../../../replication/replica.ts';
 import { until } from '../../api/calls/retry.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
+import { spanOf } from '../../api/span.ts';
+import { NO_BYTES } from '../../api/wire.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import { REPLICA } from '../../machine/process-names.ts';
-import { CORE, REPLICA_MANAGER } from '../../sharding/map.ts';
+import { CORE, REPLICA_MANAGER, ROUTER, replicaName, shardsForSpan } from '../../sharding/map.ts';
+import { Router } from '../../sharding/router/router.ts';
 import { findStore, GroupMachine } from '../../sharding/shard/machine.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 
@@ -89,6 +92,18 @@ export class Replicas {
   /** Whether any replica is still deleting compacted history. */
   get isSweeping(): boolean {
     return this.#all.some(([, { learner }]) => findStore(learner.machine)?.compaction.isSweeping);
+  }
+
+  /** Asks the shard's replica on this member or else the router, which learns of a new leader only through requests. */
+  shardLeaderOf(key: Uint8Array): NodeId | null {
+    const { node, core, lifecycle } = this.#context;
+    if (lifecycle.failure !== null || lifecycle.isClosing) return null;
+    const [shard] = shardsForSpan(core.machine.state.map, spanOf({ key, end: NO_BYTES }));
+    if (shard === undefined) return null;
+    const name = replicaName(shard.group);
+    const source = node.inspect(node.runs(name) ? name : ROUTER);
+    if (source instanceof Router) return source.links.links.get(shard.group)?.leader ?? null;
+    return source instanceof Replica ? source.election.leader : null;
   }
 
   /**

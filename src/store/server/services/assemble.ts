@@ -5,6 +5,7 @@ import { clusterService, MemberListResponse } from '../../api/cluster_pb.ts';
 import { refuse } from '../../api/refusal.ts';
 import type { Member } from '../api.ts';
 import type { Environment } from '../environment.ts';
+import type { QueueHost } from '../queues/queue-host.ts';
 import { MethodTable } from '../transport/call.ts';
 import type { NativeAcceptor } from '../transport/native/link.ts';
 import { serveAdminSteps } from './admin-steps.ts';
@@ -53,6 +54,8 @@ export interface ServiceOptions extends MaintenanceOptions {
   readonly calls?: CallCounts | undefined;
   /** How new passwords are hashed, where possible. Default: `'scrypt'`. */
   readonly passwordScheme?: PasswordScheme | undefined;
+  /** Runs the dispatchers for the workers of native clients. Default: those run their own. */
+  readonly queues?: QueueHost;
 }
 
 export function createServices(
@@ -62,6 +65,7 @@ export function createServices(
     peerScheme = scheme,
     calls = new CallCounts(member.environment),
     passwordScheme,
+    queues,
     ...maintenanceOptions
   }: ServiceOptions = {},
 ): Services {
@@ -90,7 +94,7 @@ export function createServices(
   const stopLocks = serveLock(registry, member);
   const stopElections = serveElection(registry, member);
   const health = new HealthService(registry, member);
-  const native = new NativeService(member, authenticator, calls);
+  const native = new NativeService(member, authenticator, calls, queues ?? null);
   const stopLeaderChecks = endCallsWithoutLeader(member, registry);
   return {
     methods,

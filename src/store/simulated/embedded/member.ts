@@ -12,9 +12,8 @@ import type { OnWatchOpen } from '../../client/backends/endpoint.ts';
 import type { Clock } from '../../client/kv/clock.ts';
 import { DirectoryError } from '../../client/kv/errors.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
-import { toWatchResponse } from '../../machine/watch/watches.ts';
 import { ClosedTime } from '../../server/closed-time/closed-time.ts';
-import { goalOnRequest, watchParts } from '../../server/keyspace/watch-parts.ts';
+import { watchResponses } from '../../server/keyspace/watch-parts.ts';
 import { Lifecycle } from '../../server/lifecycle.ts';
 import { RunningMember } from '../../server/member/member.ts';
 import { defineMemberNode } from '../../server/member/node-definition.ts';
@@ -94,7 +93,7 @@ export class EmbeddedMember implements Backend {
       disk: null,
       closedTime,
     });
-    if (this.port !== undefined) serveClients(this.member, incarnation.connections, this.port);
+    if (this.port !== undefined) serveClients(this.member, incarnation, this.port);
     this.#isRunning = true;
     program.onEnd(() => this.#stop());
   }
@@ -129,9 +128,7 @@ export class EmbeddedMember implements Backend {
 
   async *watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncGenerator<WatchResponse> {
     this.#recordRequest(contentOfWatch(request))(OK);
-    const { watches } = this.member;
-    for await (const part of watchParts(watches, request, signal, onOpen && goalOnRequest(watches, onOpen))) {
-      const response = toWatchResponse(part);
+    for await (const response of watchResponses(this.member.watches, request, signal, onOpen)) {
       const { events } = response;
       if (events.length > 0) this.#record({ role: 'message', content: contentOfWatchEvents(events) });
       yield response;

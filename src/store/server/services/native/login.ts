@@ -1,6 +1,7 @@
 import { countRefusal } from '../../../../runtimes/host/net/refusals.ts';
 import { authService } from '../../../api/auth_pb.ts';
-import type { ToClient } from '../../../api/calls/native-messages.ts';
+import type { ToClient, ToMember } from '../../../api/calls/native-messages.ts';
+import type { StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';
 import type { Origin } from '../../transport/call.ts';
 import type { NativeLink } from '../../transport/native/link.ts';
 import { type Authenticator, countAuthRefusal } from '../auth/authenticator.ts';
@@ -42,6 +43,11 @@ export class NativeLogin {
     return this.#authenticator.isUser(this.principal, this.#origin);
   }
 
+  /** Checks the user's permissions by this member's copy of the users. Returns null if they allow the request. */
+  authorize(request: StoreRequest): StoreRefusal | null {
+    return this.#authenticator.authorize(this.principal, this.#origin, request);
+  }
+
   async logIn(token: string): Promise<void> {
     if (this.#hasTried) return this.#refuse();
     this.#hasTried = true;
@@ -65,7 +71,7 @@ export class NativeLogin {
    * (a new session) is authorized here; the state machine authorizes reads and writes. But it admits everyone once
    * authentication is disabled, so a client without a certificate is checked on every message.
    */
-  admits(type: 'open' | 'execute' | 'read' | 'echo' | 'cancel'): boolean {
+  admits(type: ToMember[0]): boolean {
     const mustBeUser = type === 'open' || this.#origin.lacksCertificate;
     const isAllowed = this.#isAdmitted && (!mustBeUser || this.#isUser);
     if (!isAllowed) this.#refuse();

@@ -139,6 +139,8 @@ export class NativeConnection implements NativeLink {
   }
 
   send(message: ToClient): void {
+    // Nobody would repeat it. The dispatcher's flow control and the memory budget bound these messages.
+    if (message[0] === 'toWorker') return this.#channel.send(message);
     const endsRead = message[0] === 'readReply' || (message[0] === 'other' && message[1].session === 0);
     if (endsRead && this.#pendingReads > 0) this.releaseReads(1);
     if (this.#inFlight === IN_FLIGHT_MAX) this.#limits.wait(this);
@@ -187,7 +189,7 @@ export class NativeConnection implements NativeLink {
 
   /** Counts a message against the limits. Returns false if it must be dropped. */
   #admit(message: ToMember): boolean {
-    if (message[0] === 'cancel') return true; // gets no reply
+    if (message[0] === 'cancel' || message[0] === 'toDispatcher' || message[0] === 'closeQueue') return true; // no reply
     this.#inFlight += 1;
     if (message[0] === 'read') {
       this.#inFlight += Math.floor(message[2].length / READ_BYTES);

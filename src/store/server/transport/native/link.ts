@@ -4,7 +4,10 @@ import type { Origin } from '../call.ts';
 
 /** The transport's side of one client connection. */
 export interface NativeLink {
-  /** Sends a message. It may be dropped if the client is not reading; the client then retries its request. */
+  /**
+   * Sends a message. It may be dropped if the client is not reading; the client then retries its request. A `toWorker`
+   * message is lost only with the connection.
+   */
   send(message: ToClient): void;
   /**
    * Stops counting this client's unanswered reads against the limit on pending reads. Call it when those reads may

@@ -1,0 +1,140 @@
+/** The streams between the workers of one native connection and this member's dispatchers. */
+import { notExecuted } from '../../../api/calls/errors.ts';
+import { QUEUE_STREAMS_MAX, type ToQueue } from '../../../api/calls/native-messages.ts';
+import type { QueueAddress, QueueStream, ToWorker, WorkerHello } from '../../../api/calls/queue-messages.ts';
+import {
+  decodeHello,
+  decodeToDispatcher,
+  encodeToWorker,
+  QUEUE_MESSAGE_BYTES_MAX,
+  type ShardLeader,
+} from '../../../api/calls/queue-wire.ts';
+import type { StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';
+import type { Member } from '../../api.ts';
+import { pauseKey, type QueueHost, requiredAccess } from '../../queues/queue-host.ts';
+import type { NativeLink } from '../../transport/native/link.ts';
+import { countAuthRefusal } from '../auth/authenticator.ts';
+import type { NativeLogin } from './login.ts';
+
+interface Stream {
+  readonly id: number;
+  readonly access: StoreRequest;
+  readonly pauseKey: Uint8Array;
+  /** Null unless the worker is attached to its dispatcher. */
+  attached: QueueStream | null;
+  /** The leader of the queue's shard, as the client last heard it. */
+  shardLeader: string | null;
+}
+
+export class QueueStreams {
+  readonly #member: Member;
+  readonly #host: QueueHost;
+  readonly #login: NativeLogin;
+  readonly #connection: NativeLink;
+  readonly #streams = new Map<number, Stream>();
+
+  constructor(member: Member, host: QueueHost, login: NativeLogin, connection: NativeLink) {
+    this.#member = member;
+    this.#host = host;
+    this.#login = login;
+    this.#connection = connection;
+  }
+
+  /** @throws Error  if no correct client would send the message */
+  onMessage(message: ToQueue): void {
+    // It is absent if it has ended while the message was on its way.
+    const stream = this.#streams.get(message[1]);
+    switch (message[0]) {
+      case 'openQueue': {
+        if (stream !== undefined || this.#streams.size >= QUEUE_STREAMS_MAX)
+          throw new Error(`native client opened stream ${message[1]} twice, or more than ${QUEUE_STREAMS_MAX} streams`);
+        const { queue, hello } = decodeHello(message[2]);
+        return this.#open(message[1], queue, hello);
+      }
+      case 'toDispatcher':
+        return stream?.attached?.send(decodeToDispatcher(message[2]));
+      case 'closeQueue':
+        return stream && this.#remove(stream);
+      default:
+        return message satisfies never;
+    }
+  }
+
+  /** An idle stream has no step before which its permissions would be checked. */
+  onSecond(): void {
+    for (const stream of this.#streams.values()) {
+      if (stream.attached === null) continue;
+      if (this.#refusal(stream) === null) this.#reportShardLeader(stream);
+      else void this.#refuse(stream);
+    }
+  }
+
+  /** The client ends its side of the streams when the connection closes. */
+  close(): void {
+    for (const stream of this.#streams.values()) this.#remove(stream);
+  }
+
+  #open(id: number, queue: QueueAddress, hello: WorkerHello): void {
+    const access = requiredAccess(queue);
+    const stream: Stream = { id, access, pauseKey: pauseKey(queue), attached: null, shardLeader: null };
+    this.#streams.set(id, stream);
+    if (this.#refusal(stream) !== null) return void this.#refuse(stream);
+    stream.attached = this.#host.attach(queue, hello, {
+      isLocal: false,
+      send: (message) => this.#onDispatcher(stream, message),
+      refusal: () => this.#refusal(stream),
+    });
+    this.#reportShardLeader(stream);
+  }
+
+  #onDispatcher(stream: Stream, message: ToWorker): void {
+    if (stream.attached === null) return;
+    if (message.type !== 'end') return this.#send(stream, message);
+    if (this.#refusal(stream) === null) this.#end(stream, message.error);
+    else void this.#refuse(stream);
+  }
+
+  #refusal({ access }: Stream): StoreRefusal | null {
+    return this.#login.authorize(access);
+  }
+
+  /** A refusal stops the worker, and this member's copy of the users may lag. So it is confirmed before it is sent. */
+  async #refuse(stream: Stream): Promise<void> {
+    detach(stream);
+    const isUpToDate = await this.#member.catchUp();
+    if (this.#streams.get(stream.id) !== stream) return;
+    if (!isUpToDate) return this.#end(stream, notExecuted('no leader has confirmed the permissions of this user'));
+    const refusal = this.#refusal(stream);
+    const error = refusal && Object.assign(new Error(refusal.message), countAuthRefusal('native', refusal));
+    this.#end(stream, error);
+  }
+
+  #reportShardLeader(stream: Stream): void {
+    const leader = this.#member.shardLeaderOf(stream.pauseKey);
+    if (leader === null || leader === stream.shardLeader) return;
+    stream.shardLeader = leader;
+    this.#send(stream, { type: 'shardLeader', member: leader });
+  }
+
+  #end(stream: Stream, error: unknown): void {
+    this.#remove(stream);
+    this.#send(stream, { type: 'end', error });
+  }
+
+  #send(stream: Stream, message: ToWorker | ShardLeader): void {
+    const bytes = encodeToWorker(message);
+    if (bytes.length <= QUEUE_MESSAGE_BYTES_MAX) this.#connection.send(['toWorker', stream.id, bytes]);
+    else this.#end(stream, null); // the worker reads its claims, and so gets its jobs over gRPC
+  }
+
+  #remove(stream: Stream): void {
+    this.#streams.delete(stream.id);
+    detach(stream);
+  }
+}
+
+function detach(stream: Stream): void {
+  const { attached } = stream;
+  stream.attached = null;
+  attached?.close();
+}
