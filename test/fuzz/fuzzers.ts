@@ -2,6 +2,7 @@ import { Random } from '../../src/exports/kernel.ts';
 import { fuzzGrpc } from './grpc.ts';
 import { fuzzMembers } from './members.ts';
 import { fuzzNative } from './native.ts';
+import { fuzzQueueStreams } from './queue-streams.ts';
 import { fuzzRequestReply } from './request-reply.ts';
 
 /** Sends what chance draws to a port of its own, throws if that does harm, and names what came of it. */
@@ -10,6 +11,7 @@ type Fuzzer = (random: Random, saw: (outcome: string) => void) => Promise<void>;
 const FUZZERS: Readonly<Record<string, Fuzzer>> = {
   grpc: fuzzGrpc,
   native: fuzzNative,
+  'queue streams': fuzzQueueStreams,
   members: fuzzMembers,
   'request-reply': fuzzRequestReply,
 };

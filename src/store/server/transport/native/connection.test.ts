@@ -101,6 +101,15 @@ test('silent, dribbling and non-reading clients are disconnected, but idle ones 
   assert.equal(refused('tooSlow'), 3);
 });
 
+test('a backlog drops replies, but no message for a worker', () => {
+  const { connections, dial } = serve();
+  const deaf = dial();
+  deaf.isReading = false;
+  for (let id = 0; id < 20; id += 1) connections[0].send(['toWorker', id, MEBIBYTE]);
+  connections[0].send(['readReply', 1, MEBIBYTE]);
+  assert.equal(Math.floor(deaf.socket.writableLength / MEBIBYTE.length), 20);
+});
+
 test('half-sent frames and unread responses share one budget, and its largest user is disconnected', async () => {
   const { connections, dial } = serve();
   const [deaf, modest] = [dial(), dial()];
