@@ -9,7 +9,7 @@ import { localClock } from '../client/kv/clock.ts';
 import type { Member } from './api.ts';
 import { createClientServer, createSiteServer } from './client-server.ts';
 import { planMemory } from './memory/plan.ts';
-import { QueueHost } from './queues/queue-host.ts';
+import { queueHostOf } from './queues/queue-host.ts';
 import { realEnvironment } from './real-environment.ts';
 import { ALLOWED_HOSTS_SETTING, hostCheckFor } from './security.ts';
 import { createPlaceholderServices, createServices, type ServiceOptions } from './services/assemble.ts';
@@ -57,7 +57,7 @@ export function createMemberServer(
   const services = createServices(member, {
     scheme: tls === undefined ? 'http' : 'https',
     calls: monitor?.calls,
-    queues: new QueueHost(member, localClock),
+    queues: queueHostOf(member, localClock),
     ...serviceOptions,
   });
   return createClientServer(

@@ -1,14 +1,25 @@
 /** Executes the requests of `ThreadedBackend` in the thread of an instance's member. Each request gets one response. */
 import { nextTurn } from '../../../runtimes/host/time.ts';
 import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
+import type { QueueStream, ToWorker } from '../../api/calls/queue-messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { BackupPart } from '../../backup/target.ts';
+import { localClock } from '../../client/kv/clock.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import type { InstanceKind, Server } from '../../server/index.ts';
+import { queueHostOf } from '../../server/queues/queue-host.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { startInstance } from './instance.ts';
-import type { MemberEvents, ThreadMember, ThreadOptions, ThreadRequest } from './thread-protocol.ts';
+import { serializeError } from './thread-errors.ts';
+import type {
+  MemberEvents,
+  QueueCommand,
+  QueueEvent,
+  ThreadMember,
+  ThreadOptions,
+  ThreadRequest,
+} from './thread-protocol.ts';
 
 interface ActiveWatch {
   /** Null until the first `next`, whose response reports the watch's progress anyway. */
@@ -19,6 +30,7 @@ interface ActiveWatch {
 
 const watches = new Map<number, ActiveWatch>();
 const backups = new Map<number, AsyncGenerator<BackupPart>>();
+const queueStreams = new Map<number, QueueStream>();
 /** The cancellable calls in flight, by request id. */
 const calls = new Map<number, AbortController>();
 
@@ -34,9 +46,32 @@ export async function serveInstance(
   const server = await startInstance(kind, options, events);
   return {
     handle: (request) => handle(request, server, options),
+    handleQueue: (command, post) => handleQueue(command, server, post),
     // The requests that the close has ended get their responses before the thread exits.
     close: () => server.close().finally(nextTurn),
   };
+}
+
+function handleQueue(command: QueueCommand, { member }: Server, post: (event: QueueEvent) => void): void {
+  const { stream } = command;
+  switch (command.type) {
+    case 'openQueue': {
+      const link = { isLocal: false, send: (message: ToWorker) => post(toQueueEvent(stream, message)) };
+      return void queueStreams.set(stream, queueHostOf(member, localClock).attach(command.queue, command.hello, link));
+    }
+    case 'toDispatcher':
+      return queueStreams.get(stream)?.send(command.message);
+    case 'closeQueue':
+      queueStreams.get(stream)?.close();
+      return void queueStreams.delete(stream);
+    default:
+      return command satisfies never;
+  }
+}
+
+function toQueueEvent(stream: number, message: ToWorker): QueueEvent {
+  if (!('error' in message) || message.error === null) return { type: 'toWorker', stream, message, error: null };
+  return { type: 'toWorker', stream, message: { ...message, error: null }, error: serializeError(message.error) };
 }
 
 async function handle(

@@ -5,6 +5,7 @@ import { serializeError } from './thread-errors.ts';
 import type {
   FromThread,
   MemberEvents,
+  QueueCommand,
   ThreadMember,
   ThreadRequest,
   ThreadStart,
@@ -51,8 +52,9 @@ async function startMember({ kind, options }: ThreadStart, events: MemberEvents)
   }
 }
 
-function respond(request: ThreadRequest): void {
+function respond(request: ThreadRequest | QueueCommand): void {
   assert(member?.handle !== undefined, 'only an instance that has started gets requests');
+  if ('stream' in request) return member.handleQueue?.(request, post);
   member.handle(request).then(
     (value) => post({ type: 'response', id: request.id, value }),
     (error) => post({ type: 'rejection', id: request.id, error: serializeError(error) }),

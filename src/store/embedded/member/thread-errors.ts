@@ -1,10 +1,12 @@
 import { isError } from '../../../kernel/realms.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
+import { StoreErrorCode } from '../../api/command_pb.ts';
 import type { Blocker } from '../../api/shard.ts';
 import {
   AnswerGoneError,
   DirectoryError,
   InvalidArgumentError,
+  RefusedError,
   UnavailableError,
   UnknownOutcomeError,
 } from '../../client/kv/errors.ts';
@@ -36,7 +38,9 @@ export function deserializeError({ code, message, why, revision, blocker }: Seri
       return new DirectoryError(code, message);
     case 'invalidArgument':
       return new InvalidArgumentError(message);
-    default:
-      return Object.assign(new Error(message), { code });
+    default: {
+      const refusal = StoreErrorCode.find((known) => known === code);
+      return refusal === undefined ? Object.assign(new Error(message), { code }) : new RefusedError(refusal, message);
+    }
   }
 }

@@ -13,7 +13,15 @@ import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.
 import type { Thread } from '../../../runtimes/host/thread.ts';
 import { backupForThread } from '../../backup/destinations/transfer.ts';
 import { deserializeError } from './thread-errors.ts';
-import type { FromThread, ThreadRequest, ThreadResponse, ThreadStart, ToThread } from './thread-protocol.ts';
+import type {
+  FromThread,
+  QueueCommand,
+  QueueEvent,
+  ThreadRequest,
+  ThreadResponse,
+  ThreadStart,
+  ToThread,
+} from './thread-protocol.ts';
 
 export class ThreadHost {
   /** Resolves with the console's URL once the member serves. Rejects, after the thread has ended, if it never does. */
@@ -22,13 +30,13 @@ export class ThreadHost {
   readonly ended: Promise<Error>;
   readonly #thread: Thread;
   readonly #start = Promise.withResolvers<string | null>();
-  readonly #onResponse: ((response: ThreadResponse) => void) | undefined;
+  readonly #onResponse: ((response: ThreadResponse | QueueEvent) => void) | undefined;
   #stopCause: Error | null = null;
   /** What the start or the close of the member has thrown. */
   #failure: Error | null = null;
   #hasEnded = false;
 
-  constructor({ kind, options }: ThreadStart, onResponse?: (response: ThreadResponse) => void) {
+  constructor({ kind, options }: ThreadStart, onResponse?: (response: ThreadResponse | QueueEvent) => void) {
     const { backup, transferList } = backupForThread(options.backup);
     this.#onResponse = onResponse;
     this.#thread = startNodeThread('member', {
@@ -52,7 +60,7 @@ export class ThreadHost {
     return this.#stopCause;
   }
 
-  send(request: ThreadRequest): void {
+  send(request: ThreadRequest | QueueCommand): void {
     this.#thread.port.postMessage(request);
   }
 
@@ -77,6 +85,7 @@ export class ThreadHost {
     switch (message.type) {
       case 'response':
       case 'rejection':
+      case 'toWorker':
         this.#onResponse?.(message);
         break;
       case 'started':

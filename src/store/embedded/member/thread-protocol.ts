@@ -2,6 +2,7 @@
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
+import type { QueueAddress, ToDispatcher, ToWorker, WorkerHello } from '../../api/calls/queue-messages.ts';
 import type { PurgeTarget } from '../../api/purge.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import type { BackupSettings } from '../../backup/uploader/hosted-uploader.ts';
@@ -44,16 +45,33 @@ export interface MemberEvents {
 export interface ThreadMember {
   /** Absent if the member's clients use a socket. */
   readonly handle?: (request: ThreadRequest) => Promise<unknown>;
+  /** Present if `handle` is. */
+  readonly handleQueue?: (command: QueueCommand, post: (event: QueueEvent) => void) => void;
   close(): Promise<void>;
 }
 
-export type ToThread = { readonly type: 'close' } | ThreadRequest;
+export type ToThread = { readonly type: 'close' } | ThreadRequest | QueueCommand;
 
 export type FromThread =
   | { readonly type: 'started'; readonly consoleUrl: string | null }
   | { readonly type: 'warning'; readonly code: WarningCode | undefined; readonly message: string }
   | { readonly type: 'stopped' | 'failed'; readonly error: SerializedError }
-  | ThreadResponse;
+  | ThreadResponse
+  | QueueEvent;
+
+/** The messages of a worker's stream to a dispatcher. They get no response. */
+export type QueueCommand =
+  | { readonly type: 'openQueue'; readonly stream: number; readonly queue: QueueAddress; readonly hello: WorkerHello }
+  | { readonly type: 'toDispatcher'; readonly stream: number; readonly message: ToDispatcher }
+  | { readonly type: 'closeQueue'; readonly stream: number };
+
+export interface QueueEvent {
+  readonly type: 'toWorker';
+  readonly stream: number;
+  readonly message: ToWorker;
+  /** Takes the place of the message's own error. */
+  readonly error: SerializedError | null;
+}
 
 /**
  * Store requests and responses are sent encoded, because cloning an object would copy the whole buffer behind each of

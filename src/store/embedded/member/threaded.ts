@@ -3,6 +3,7 @@ import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { requireInstallation } from '../../../runtimes/host/installation.ts';
 import { onAbort } from '../../api/calls/abort.ts';
+import type { QueueAddress, QueueStream, ToWorker, WorkerHello } from '../../api/calls/queue-messages.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
@@ -27,7 +28,8 @@ import type { InstanceKind } from '../../server/index.ts';
 import { openFailure } from './embedded.ts';
 import { deserializeError } from './thread-errors.ts';
 import { ThreadHost } from './thread-host.ts';
-import type { MemberEvents, ThreadCommand, ThreadOptions, ThreadResponse } from './thread-protocol.ts';
+import type { MemberEvents, QueueEvent, ThreadCommand, ThreadOptions, ThreadResponse } from './thread-protocol.ts';
+import { ThreadQueues } from './thread-queues.ts';
 
 interface PendingRequest {
   readonly resolve: (value: unknown) => void;
@@ -51,6 +53,7 @@ export class ThreadedBackend implements Backend {
   readonly requestBytesMax: number;
   readonly #host: ThreadHost;
   readonly #pending = new Map<number, PendingRequest>();
+  readonly #queues = new ThreadQueues((command) => this.#host.send(command));
   #next = 1;
 
   private constructor(kind: InstanceKind, options: ThreadOptions) {
@@ -126,6 +129,10 @@ export class ThreadedBackend implements Backend {
     }
   }
 
+  openQueue(queue: QueueAddress, hello: WorkerHello, onMessage: (message: ToWorker) => void): QueueStream | null {
+    return this.#host.stopCause === null ? this.#queues.open(queue, hello, onMessage) : null;
+  }
+
   status(): Promise<StoreStatus> {
     return this.#request({ type: 'status' }) as Promise<StoreStatus>;
   }
@@ -173,7 +180,8 @@ export class ThreadedBackend implements Backend {
     });
   }
 
-  #onResponse(response: ThreadResponse): void {
+  #onResponse(response: ThreadResponse | QueueEvent): void {
+    if (response.type === 'toWorker') return this.#queues.receive(response);
     const pending = this.#pending.get(response.id);
     this.#pending.delete(response.id);
     if (response.type === 'response') pending?.resolve(response.value);
@@ -185,5 +193,6 @@ export class ThreadedBackend implements Backend {
       reject(isWrite ? new UnknownOutcomeError(error.message) : new StoppedError(error));
     }
     this.#pending.clear();
+    this.#queues.endAll(new StoppedError(error));
   }
 }

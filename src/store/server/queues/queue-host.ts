@@ -27,6 +27,15 @@ interface NamespaceStore {
   workers: number;
 }
 
+const hosts = new WeakMap<Member, QueueHost>();
+
+/** All listeners of a member, and its own program, share its dispatchers. */
+export function queueHostOf(member: Member, clock: Clock): QueueHost {
+  const host = hosts.get(member) ?? new QueueHost(member, clock);
+  hosts.set(member, host);
+  return host;
+}
+
 export class QueueHost {
   readonly #member: Member;
   readonly #clock: Clock;
