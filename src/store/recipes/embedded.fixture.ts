@@ -24,6 +24,7 @@ export function outliving(backend: Backend): Backend {
     clock: backend.clock,
     call: (request, signal) => backend.call(request, signal),
     watch: (request, signal, onOpen) => backend.watch(request, signal, onOpen),
+    openQueue: (queue, hello, onMessage) => backend.openQueue?.(queue, hello, onMessage) ?? null,
     status: (signal) => backend.status(signal),
     close: async () => {},
   };

@@ -18,6 +18,7 @@ import { hashPassword } from '../auth/passwords.ts';
 const ANN = { user: 'ann', password: 'secret' };
 const ROOT = { user: 'root', password: 'secret' };
 const HASH = await hashPassword('secret', '', 'scrypt');
+const STEP = { type: 'step', completed: 0, jobs: [], token: 2, sentAtMs: 0 };
 const echo = ({ value }) => value;
 
 async function start(t) {
@@ -149,15 +150,49 @@ test("a stream cannot complete another worker's job", async (t) => {
   assert(!owner.heard.some(({ type }) => type === 'end'));
 });
 
-test('a malformed message closes its connection, which detaches its workers and no others', async (t) => {
-  const { served } = await start(t);
-  const listener = createMemberServer(served.member);
+/** Connects a raw client to a member whose dispatchers do nothing. The test can send through their `links`. */
+async function startWithoutDispatchers(t) {
+  const started = await start(t);
+  const listener = createMemberServer(started.served.member);
   t.after(() => listener.close());
-  const attached = new Set();
+  const links = new Set();
   t.mock.method(QueueHost.prototype, 'attach', (_queue, _hello, link) => {
-    attached.add(link);
-    return { send: () => {}, close: () => assert(attached.delete(link)) };
+    links.add(link);
+    return { send: () => {}, close: () => assert(links.delete(link)) };
   });
+  return { ...started, listener, links };
+}
+
+test('a step that commits after a revocation does not show its jobs to the user', async (t) => {
+  const { served, change, permit, revoke, links } = await startWithoutDispatchers(t);
+  await permit('queue/mail/');
+  await change('enable');
+  const { heard, end } = await openStream(connectTo(t, served, ANN));
+  const link = await eventually(() => [...links][0]);
+  await revoke('queue/mail/');
+  link.send({ ...STEP, jobs: [{ id: 'a', progress: '{}', body: '"secret"' }] });
+  assert.deepEqual(heard, [await end()]);
+});
+
+test("a connection's streams hold a bounded number of bytes in hellos and unanswered completions", async (t) => {
+  const { listener, links } = await startWithoutDispatchers(t);
+  const client = new RawClient(listener.accept);
+  const large = 'x'.repeat(2 ** 20);
+  const completion = encodeToDispatcher({ ...PONG, completions: [{ ...COMPLETION, outcome: large }] });
+  await client.sendMessages(['openQueue', 0, encodeHello(MAIL, HELLO)]);
+  for (let count = 0; count < 40; count += 1) {
+    await client.sendMessages(['toDispatcher', 0, completion]);
+    [...links][0].send({ ...STEP, completed: 1 });
+  }
+  for (let count = 0; count < 40; count += 1) await client.sendMessages(['toDispatcher', 0, completion]);
+  assert.equal(links.size, 0);
+  const hello = encodeHello(MAIL, { ...HELLO, running: [{ id: large, aloneMs: 0 }] });
+  for (let id = 1; id <= 40; id += 1) await client.sendMessages(['openQueue', id, hello]);
+  assert.deepEqual([links.size, client.socket.destroyed], [31, false]);
+});
+
+test('a malformed message closes its connection, which detaches its workers and no others', async (t) => {
+  const { listener, links: attached } = await startWithoutDispatchers(t);
   const hello = encodeHello(MAIL, HELLO);
   const bystander = new RawClient(listener.accept);
   await bystander.sendMessages(['openQueue', 1, hello], ['toDispatcher', 2, hello], ['closeQueue', 2]);

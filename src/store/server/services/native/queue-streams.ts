@@ -1,7 +1,7 @@
 /** The streams between the workers of one native connection and this member's dispatchers. */
-import { notExecuted } from '../../../api/calls/errors.ts';
+import { notExecuted, OverloadedError } from '../../../api/calls/errors.ts';
 import { QUEUE_STREAMS_MAX, type ToQueue } from '../../../api/calls/native-messages.ts';
-import type { QueueAddress, QueueStream, ToWorker, WorkerHello } from '../../../api/calls/queue-messages.ts';
+import type { QueueStream, ToWorker } from '../../../api/calls/queue-messages.ts';
 import {
   decodeHello,
   decodeToDispatcher,
@@ -16,10 +16,19 @@ import type { NativeLink } from '../../transport/native/link.ts';
 import { countAuthRefusal } from '../auth/authenticator.ts';
 import type { NativeLogin } from './login.ts';
 
+/** Limit on the hellos and the unanswered completions of one connection, which pile up while the store is full. */
+const HELD_BYTES_MAX = 32 * 1024 * 1024;
+/** The memory that a decoded completion takes besides its text. */
+const COMPLETION_OVERHEAD_BYTES = 128;
+
 interface Stream {
   readonly id: number;
   readonly access: StoreRequest;
   readonly pauseKey: Uint8Array;
+  /** Its part of the connection's held bytes. */
+  heldBytes: number;
+  /** The size of each unanswered completion, oldest first. */
+  readonly completionSizes: number[];
   /** Null unless the worker is attached to its dispatcher. */
   attached: QueueStream | null;
   /** The leader of the queue's shard, as the client last heard it. */
@@ -32,6 +41,7 @@ export class QueueStreams {
   readonly #login: NativeLogin;
   readonly #connection: NativeLink;
   readonly #streams = new Map<number, Stream>();
+  #heldBytes = 0;
 
   constructor(member: Member, host: QueueHost, login: NativeLogin, connection: NativeLink) {
     this.#member = member;
@@ -45,14 +55,12 @@ export class QueueStreams {
     // It is absent if it has ended while the message was on its way.
     const stream = this.#streams.get(message[1]);
     switch (message[0]) {
-      case 'openQueue': {
+      case 'openQueue':
         if (stream !== undefined || this.#streams.size >= QUEUE_STREAMS_MAX)
           throw new Error(`native client opened stream ${message[1]} twice, or more than ${QUEUE_STREAMS_MAX} streams`);
-        const { queue, hello } = decodeHello(message[2]);
-        return this.#open(message[1], queue, hello);
-      }
+        return this.#open(message[1], message[2]);
       case 'toDispatcher':
-        return stream?.attached?.send(decodeToDispatcher(message[2]));
+        return stream && this.#onWorker(stream, message[2]);
       case 'closeQueue':
         return stream && this.#remove(stream);
       default:
@@ -74,10 +82,21 @@ export class QueueStreams {
     for (const stream of this.#streams.values()) this.#remove(stream);
   }
 
-  #open(id: number, queue: QueueAddress, hello: WorkerHello): void {
-    const access = requiredAccess(queue);
-    const stream: Stream = { id, access, pauseKey: pauseKey(queue), attached: null, shardLeader: null };
+  #open(id: number, bytes: Uint8Array): void {
+    const { queue, hello } = decodeHello(bytes);
+    const stream: Stream = {
+      id,
+      access: requiredAccess(queue),
+      pauseKey: pauseKey(queue),
+      heldBytes: 0,
+      completionSizes: [],
+      attached: null,
+      shardLeader: null,
+    };
     this.#streams.set(id, stream);
+    this.#hold(stream, bytes.length);
+    if (this.#heldBytes > HELD_BYTES_MAX)
+      return this.#end(stream, new OverloadedError("this client's workers have too many running jobs"));
     if (this.#refusal(stream) !== null) return void this.#refuse(stream);
     stream.attached = this.#host.attach(queue, hello, {
       isLocal: false,
@@ -87,11 +106,29 @@ export class QueueStreams {
     this.#reportShardLeader(stream);
   }
 
+  #onWorker(stream: Stream, bytes: Uint8Array): void {
+    const message = decodeToDispatcher(bytes);
+    const count = message.completions.length;
+    const size = COMPLETION_OVERHEAD_BYTES + Math.ceil(bytes.length / Math.max(1, count));
+    for (let index = 0; index < count; index += 1) stream.completionSizes.push(size);
+    this.#hold(stream, count * size);
+    if (this.#heldBytes <= HELD_BYTES_MAX) stream.attached?.send(message);
+    else this.#end(stream, null); // the worker writes its completions itself
+  }
+
   #onDispatcher(stream: Stream, message: ToWorker): void {
     if (stream.attached === null) return;
-    if (message.type !== 'end') return this.#send(stream, message);
-    if (this.#refusal(stream) === null) this.#end(stream, message.error);
-    else void this.#refuse(stream);
+    // A step that began before a revocation may have claimed a job that was added after it.
+    if (this.#refusal(stream) !== null) return void this.#refuse(stream);
+    if (message.type === 'end') return this.#end(stream, message.error);
+    if (message.type === 'step')
+      for (const size of stream.completionSizes.splice(0, message.completed)) this.#hold(stream, -size);
+    this.#send(stream, message);
+  }
+
+  #hold(stream: Stream, bytes: number): void {
+    stream.heldBytes += bytes;
+    this.#heldBytes += bytes;
   }
 
   #refusal({ access }: Stream): StoreRefusal | null {
@@ -129,6 +166,7 @@ export class QueueStreams {
 
   #remove(stream: Stream): void {
     this.#streams.delete(stream.id);
+    this.#hold(stream, -stream.heldBytes);
     detach(stream);
   }
 }
