@@ -1,15 +1,17 @@
 // Slow: the quick run omits this file.
-/** Workers that complete and claim jobs in batches. */
+/** Jobs that are claimed, completed and failed in batches. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { forever, numbersBelow } from '../../../../test/support/values.ts';
 import { op, open, RefusedError, UnknownOutcomeError } from '../../../exports/coterie.ts';
 import { calmCluster } from '../../client/calm.fixture.ts';
 import { DEFAULT_REQUEST_LIMITS, isReadOnly, validate } from '../../machine/validate.ts';
+import { withOwnDispatcher } from './dispatch/placement.fixture.ts';
 
 const fill = (queue, count) => queue.addMany(numbersBelow(count).map((value) => ({ value })));
-const isBatch = ({ success }) =>
-  success[0].type === 'txn' && success[0].compares.length > 1 && success[0].compares[0].target === 'create';
+/** Whether it is a step that completes several jobs. A worker's own batch also compares its receipt, and not its key. */
+const isBatch = ({ compares = [] }) =>
+  compares[1]?.target === 'create' && Buffer.from(compares.at(-1).key).includes('/workers/');
 
 function completions(worker, count) {
   const values = [];
@@ -43,7 +45,7 @@ function barrier(count) {
 for (const options of [{}, { rateLimit: { limit: 10_000, windowMs: 1_000 } }]) {
   test(`a backlog starts in order, in batches that the store accepts, with ${JSON.stringify(options)}`, (t) =>
     calmCluster(async ({ store }) => {
-      const queue = store.queue('q', options);
+      const queue = withOwnDispatcher(store).queue('q', options);
       await fill(queue, 300);
       const commit = t.mock.method(store, 'commit');
       const seen = [];
@@ -89,7 +91,7 @@ const MISHAPS = {
 for (const [what, mishap] of Object.entries(MISHAPS)) {
   test(`each job runs once, within the concurrency limit, if every other batch ${what}`, (t) =>
     calmCluster(async ({ store }) => {
-      const queue = store.queue('q');
+      const queue = withOwnDispatcher(store).queue('q');
       await fill(queue, 40);
       const commit = store.commit.bind(store);
       let batches = 0;
@@ -141,7 +143,7 @@ test('a pause stops a busy worker, which then starts with the highest priority',
     assert.equal(seen[150], 'first');
   }));
 
-test('workers that race take the share of a stuck worker too', () =>
+test('a stuck worker holds up no other job', () =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     const stuck = queue.work(forever);
@@ -169,9 +171,9 @@ test('jobs that fail together share a transaction', (t) =>
     assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 60 });
   }));
 
-test('a worker shrinks its batches to a store that allows few operations in a transaction', (t) =>
+test('a dispatcher shrinks its steps to a store that allows few operations in a transaction', (t) =>
   calmCluster(async ({ store }) => {
-    const queue = store.queue('q');
+    const queue = withOwnDispatcher(store).queue('q');
     await fill(queue, 200);
     const refused = limitOperations(t, store, 20);
     const errors = [];

@@ -5,10 +5,11 @@ import { test } from 'node:test';
 import { seedCount } from '../../../../test/support/seeds.ts';
 import { compare } from '../../../exports/coterie.ts';
 import { simulate } from '../../../exports/testing.ts';
+import { BackedKeyValueStore } from '../../client/kv/backed-key-value-store.ts';
 import { Permits } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
-import { JobChooser } from './worker/claim/job-chooser.ts';
-import { Peers } from './worker/claim/peers.ts';
+import { Peers } from './dispatch/peers.ts';
+import { QueueReader } from './dispatch/queue-reader.ts';
 
 const SEEDS = seedCount(2, 10);
 /** The search for a planted bug ends at the first seed that catches it. */
@@ -62,14 +63,16 @@ async function firstViolation(check, seeds = SEARCH_SEEDS) {
   return null;
 }
 
-/** Has the workers claim different jobs at the same time, which their turns make rare. */
+/** Gives each worker its own dispatcher, and has those claim different jobs at the same time, which their turns make rare. */
 function raceForPermits(t) {
-  const { choose } = JobChooser.prototype;
+  const { read } = QueueReader.prototype;
   let calls = 0;
-  t.mock.method(Peers.prototype, 'setWorkers', () => {});
-  t.mock.method(JobChooser.prototype, 'limit', () => JOBS);
-  t.mock.method(JobChooser.prototype, 'choose', function (head, ...rest) {
-    return choose.call(this, calls++ % 2 === 0 ? head : { ...head, waiting: head.waiting.toReversed() }, ...rest);
+  t.mock.method(BackedKeyValueStore.prototype, 'openQueue', () => null);
+  t.mock.method(Peers.prototype, 'set', () => {});
+  t.mock.method(QueueReader.prototype, 'read', async function (...given) {
+    const found = await read.apply(this, given);
+    if (found === null || calls++ % 2 === 0) return found;
+    return { ...found, head: { ...found.head, waiting: found.head.waiting.toReversed() } };
   });
 }
 

@@ -38,6 +38,9 @@ import { Recovery } from './recovery.ts';
 import { type Completions, planStep, type QueueRead, type Step } from './step.ts';
 import { TaskSchedule } from './task-schedule.ts';
 
+/** A store with low limits refuses a step whenever it has grown beyond them again. */
+const COMMITS_PER_GROWTH = 4;
+
 export class Dispatcher {
   readonly #context: DispatchContext;
   readonly #workers: Set<AttachedWorker> = new Set();
@@ -45,9 +48,10 @@ export class Dispatcher {
   readonly #recovery: Recovery;
   readonly #totals: ThroughputCounter;
   readonly #wakeUp: WakeUp;
-  /** The completions and moves of a step together. It halves after a refusal, and grows by one after a commit. */
+  /** The completions and moves of a step together. It halves after a refusal, and grows slowly. */
   readonly #stepSize: BatchSize = new BatchSize(2 * LIMITS.batchJobs);
   readonly #onEnded: () => void;
+  #commitCount = 0;
 
   /** @param onEnded  called when the last worker has left. No worker may attach afterwards. */
   constructor(store: KeyValueStore, keys: JobKeys, onEnded: () => void) {
@@ -146,7 +150,7 @@ export class Dispatcher {
     this.#attendToWorkers(startMs);
     const unverified = [...this.#workers].filter(({ registration }) => registration === null);
     if (unverified.length > 0) await this.#verify(unverified);
-    if (this.#recovery.readyAtMs <= startMs) await this.#recovery.run(heardSinceMs);
+    if (this.#recovery.readyAtMs <= this.#context.store.clock.now()) await this.#recovery.run(heardSinceMs);
     if (this.#context.tasks.isReady('commit')) await this.#step(heardSinceMs);
 
     let atMs = this.#reader.lookAtMs(false);
@@ -274,7 +278,8 @@ export class Dispatcher {
     }
 
     roundTrips.onAnswer(sentAtMs);
-    this.#stepSize.resize(this.#stepSize.items + 1);
+    this.#commitCount += 1;
+    if (this.#commitCount % COMMITS_PER_GROWTH === 0) this.#stepSize.resize(this.#stepSize.items + 1);
     const token = result.revision;
     const bodies = moves === null ? [] : bodiesIn(result, moves.claims.length);
     if (bodies !== null) moves?.reservation?.committed(token);
@@ -301,6 +306,7 @@ export class Dispatcher {
     this.#reader.onFailure();
     if (isStoreFull(error)) return tasks.backOff('commit', error);
     if (count > 1) return this.#stepSize.halve(count);
+    this.#stepSize.resize(Number.POSITIVE_INFINITY);
     // The worker meets the error itself, and can leave out a part of what it stores.
     if (worker !== undefined) return this.#end(worker, null);
     if (item !== undefined && isTooLarge(error)) this.#reader.passOver(item);

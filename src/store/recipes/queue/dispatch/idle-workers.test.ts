@@ -1,11 +1,12 @@
-/** The workers of one store object, which share their watches. */
+/** The idle workers of one dispatcher. */
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { test } from 'node:test';
 import { forever, numbersBelow } from '../../../../../test/support/values.ts';
 import { calm } from '../../../client/calm.fixture.ts';
 import { JobKeys } from '../records/job-keys.ts';
-import { Claimer } from './claim/claimer.ts';
+import { withOwnDispatcher } from './placement.fixture.ts';
+import { QueueReader } from './queue-reader.ts';
 
 const JOBS = 10;
 
@@ -15,13 +16,13 @@ const isWrite = ({ type, success = [] }) => type === 'put' || type === 'delete' 
 for (const count of [1, 50]) {
   test(`a job on a quiet queue has an exact cost with ${count} idle workers`, (t) =>
     calm(async ({ store, connect }) => {
-      const own = connect('workers');
+      const own = withOwnDispatcher(connect('workers'));
       const watch = t.mock.method(own, 'watch');
       const workers = numbersBelow(count).map(() => own.queue('q').work(() => {}, { ttlSeconds: 600 }));
       await store.clock.wait(1_000);
       const commit = t.mock.method(own, 'commit');
       const parse = t.mock.method(JobKeys.prototype, 'identify');
-      const loop = t.mock.method(Claimer.prototype, 'runOnce');
+      const look = t.mock.method(QueueReader.prototype, 'read');
       for (const value of numbersBelow(JOBS)) await Promise.all([store.queue('q').add(value), store.clock.wait(300)]);
       const writes = commit.mock.calls.filter(({ arguments: [txn] }) => isWrite(txn)).length;
       const cost = {
@@ -29,9 +30,9 @@ for (const count of [1, 50]) {
         reads: (commit.mock.callCount() - writes) / JOBS,
         writes: writes / JOBS,
         parsedEvents: parse.mock.callCount() / JOBS,
-        loopRuns: loop.mock.callCount() / JOBS,
+        looks: look.mock.callCount() / JOBS,
       };
-      assert.deepEqual(cost, { watches: 3, reads: 0, writes: 2, parsedEvents: 1, loopRuns: 4 });
+      assert.deepEqual(cost, { watches: 3, reads: 0, writes: 2, parsedEvents: 1, looks: 1 });
       await closeAll(workers);
     }));
 }
@@ -44,7 +45,7 @@ const UNAVAILABLE = {
     return { worker, stop: () => void worker.close() };
   },
   'cut off': ({ connect }, t, index) => {
-    const other = connect(`other-${index}`);
+    const other = withOwnDispatcher(connect(`other-${index}`));
     const worker = other.queue('q').work(forever, { ttlSeconds: 600 });
     return { worker, stop: () => t.mock.method(other, 'commit', forever) };
   },
@@ -53,7 +54,7 @@ const UNAVAILABLE = {
 for (const [what, start] of Object.entries(UNAVAILABLE)) {
   test(`sleeping workers take the jobs of workers that are ${what}`, (t) =>
     calm(async ({ store, connect }) => {
-      const [queue, own] = [store.queue('q'), connect('workers')];
+      const [queue, own] = [store.queue('q'), withOwnDispatcher(connect('workers'))];
       const workers = [];
       for (const index of numbersBelow(6)) {
         const { worker, stop } = start({ own, connect }, t, index);
@@ -92,7 +93,7 @@ test('a worker that joins the watch of a paused queue starts its jobs when the q
 
 test('workers that lose their leases one after another do not keep a watch that has fallen silent', (t) =>
   calm(async ({ store, connect }) => {
-    const [queue, own] = [store.queue('q'), connect('workers')];
+    const [queue, own] = [store.queue('q'), withOwnDispatcher(connect('workers'))];
     // As when the store is replaced by one with a lower revision: the open watches get neither events nor an error.
     const silent = async function* (_keys, { signal }) {
       yield* await own.clock.wait(3_600_000, signal).catch(() => []);
@@ -136,7 +137,7 @@ test('a cancellation reaches its own worker at once, and no other', () =>
 
 test('closed workers leave no watch and no timer', (t) =>
   calm(async ({ store, connect }) => {
-    const own = connect('workers');
+    const own = withOwnDispatcher(connect('workers'));
     const watch = t.mock.method(own, 'watch');
     const timers = new Set();
     const after = own.clock.after.bind(own.clock);

@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { numbersBelow } from '../../../../../test/support/values.ts';
 import { calm } from '../../../client/calm.fixture.ts';
+import { withOwnDispatcher } from './placement.fixture.ts';
 
 const LAG_MS = 200;
 
 /** Starts an idle worker whose watches take `lagMs` for each event. Resolves with the values of the jobs that it starts. */
 async function startWorker(t, { store, connect }, { lagMs = LAG_MS, options = {}, concurrency = 1, run } = {}) {
-  const [own, seen] = [connect('worker'), []];
+  const [own, seen] = [withOwnDispatcher(connect('worker')), []];
   const watch = own.watch.bind(own);
   t.mock.method(own, 'watch', async function* (keys, watchOptions) {
     for await (const change of watch(keys, watchOptions)) yield own.clock.wait(lagMs).then(() => change);
