@@ -49,7 +49,12 @@ export function wallMicros(clock: Clock): number {
  */
 export function requeueMicros(clock: Clock, firstMicros: number): number {
   const micros = wallMicros(clock);
-  return firstMicros - micros > SMALL_CORRECTION_MICROS ? distinctMicros(clock) : micros;
+  return isInFuture(firstMicros, micros) ? distinctMicros(clock) : micros;
+}
+
+/** Whether a time is further ahead than clocks usually differ. */
+export function isInFuture(micros: number, nowMicros: number): boolean {
+  return micros - nowMicros > SMALL_CORRECTION_MICROS;
 }
 
 /** Formats a time so that text order is time order: `2026-12-17T03:00:00.000000Z`. */

@@ -7,6 +7,7 @@ import { op, open, RefusedError, UnknownOutcomeError } from '../../../exports/co
 import { calmCluster } from '../../client/calm.fixture.ts';
 import { needsSpace } from '../../machine/validate.ts';
 import { bytesOf } from './batches.ts';
+import { withOwnDispatcher } from './dispatch/placement.fixture.ts';
 
 const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 
@@ -20,7 +21,7 @@ function fillStore(t, store) {
 
 test('on a full store jobs can be removed, running jobs go on, and the worker says why it waits', (t) =>
   calmCluster(async ({ store }) => {
-    const queue = store.queue('q', { attempts: 1 });
+    const queue = withOwnDispatcher(store).queue('q', { attempts: 1 });
     const [seen, errors, jobs] = [[], [], new Map()];
     const handler = async (job) => {
       seen.push(job.value);
@@ -275,9 +276,9 @@ test('a group goes on after a cancellation on a full store, if its jobs were add
   calmCluster(async ({ store, connect }) => {
     const queue = connect('producer').queue('q');
     await queue.cancel(await queue.add('cancelled', { group: 'g' }));
-    const commit = store.commit.bind(store);
+    const commit = withOwnDispatcher(store).commit.bind(store);
     const jobs = ['first', 'second'].map((id) => ({ value: id, id, group: 'g' }));
-    // The jobs arrive when the worker has found the group's request, just before it reads the group.
+    // The jobs arrive when the dispatcher has found the group's request, just before it reads the group.
     t.mock.method(store, 'commit', async (txn, options) => {
       if (txn.success[0].type === 'txn') await queue.addMany(jobs.splice(0));
       return commit(txn, options);

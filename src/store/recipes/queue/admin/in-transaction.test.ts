@@ -84,7 +84,8 @@ test('an answer is checked at the commit, also one that changes nothing', () =>
     await queue.changeDelay('a', 0);
     await store.clock.wait(1_000);
     assert.deepEqual(await runsOf(store, cancel, fail), [true, false]);
-    assert.deepEqual(await runsOf(store, cancel, () => queue.retry('a')), [false, true]);
+    const retry = () => queue.retry('a').then(() => store.clock.wait(1_000));
+    assert.deepEqual(await runsOf(store, cancel, retry), [false, true]);
   }));
 
 test('a new delay counts from the call, however long the store takes to find the job', (t) =>

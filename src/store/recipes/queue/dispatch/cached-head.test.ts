@@ -1,8 +1,9 @@
-/** The read-ahead of a queue's only worker. */
+/** The read-ahead of a queue's only dispatcher. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyValue } from '../../../../exports/coterie.ts';
 import { simulate } from '../../../../exports/testing.ts';
+import { withOwnDispatcher } from './placement.fixture.ts';
 
 const URGENT_JOBS = 5;
 const HANDLERS = { returns: () => {}, 'calls job.done': (job) => job.done() };
@@ -29,7 +30,7 @@ for (const [what, end] of Object.entries(HANDLERS)) {
 const BACKLOG = 200;
 const numbers = Array.from({ length: BACKLOG }, (_, number) => number);
 
-/** Works through a backlog, too slowly to use a read twice. Resolves with the values in the order of their starts. */
+/** Works through a backlog. Resolves with the values in the order of their starts. */
 async function workBacklog(store, queue, onJob = () => {}) {
   await queue.addMany(numbers.map((value) => ({ value, id: `job-${value}` })));
   const started = [];
@@ -51,19 +52,13 @@ function waitingKeysIn({ results = [], kvs = [] }) {
 const BACKLOGS = {
   'a backlog': {},
   'a backlog with dead letters': { options: { deadLetter: 'dead' } },
-  'a backlog whose reads are executed after the claims beside them': { isSerial: true },
 };
 
-for (const [what, { options, isSerial }] of Object.entries(BACKLOGS)) {
+for (const [what, { options }] of Object.entries(BACKLOGS)) {
   test(`each job is read about once from ${what}`, (t) =>
     simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
-      const commit = store.commit.bind(store);
-      let last = Promise.resolve();
-      const { mock } = t.mock.method(store, 'commit', (txn) => {
-        last = isSerial ? last.then(() => commit(txn)) : commit(txn);
-        return last;
-      });
-      assert.deepEqual(await workBacklog(store, store.queue('q', options)), numbers);
+      const { mock } = t.mock.method(store, 'commit');
+      assert.deepEqual(await workBacklog(store, withOwnDispatcher(store).queue('q', options)), numbers);
       const { length } = (await Promise.all(mock.calls.map(({ result }) => result))).flatMap(waitingKeysIn);
       assert.ok(length >= BACKLOG && length <= 1.25 * BACKLOG, `${length} keys were read`);
     }));

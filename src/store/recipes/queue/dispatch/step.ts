@@ -133,7 +133,7 @@ function planMoves(
   const items: string[] = [];
   for (const group of groups) {
     const freeSlots = group.freeSlots + (freed.get(group.name)?.count ?? 0);
-    const admitted = admit(clock, keys, group, Math.min(freeSlots, read.admissionsMax - admissions.length));
+    const admitted = admit(clock, keys, head, group, Math.min(freeSlots, read.admissionsMax - admissions.length));
     const mayHaveJob = group.hasMore || admitted.length < group.blocked.length;
     const left = admitted.length >= freeSlots ? 'noSlot' : mayHaveJob ? 'both' : 'noJob';
     const hasRequest = read.requestedGroups.has(group.name);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { calm } from '../../../client/calm.fixture.ts';
+import { withOwnDispatcher } from '../dispatch/placement.fixture.ts';
 
 async function anHourAhead(t, { clock }, action) {
   const date = clock.date.bind(clock);
@@ -111,7 +112,7 @@ test('one job from a clock that was ahead does not hold a postponed job behind a
 test('jobs, retries and crons that became due while the machine slept start within a minute', (t) =>
   calm(async ({ store }) => {
     const started = [];
-    const queue = store.queue('q', { backoffMs: 3_000_000 });
+    const queue = withOwnDispatcher(store).queue('q', { backoffMs: 3_000_000 });
     await queue.add('delayed', { delayMs: 3_000_000 });
     await queue.add('grouped', { delayMs: 3_000_000, group: 'g' });
     await queue.add('retried');

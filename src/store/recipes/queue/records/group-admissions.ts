@@ -12,12 +12,12 @@ import type { KeyValue } from '../../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
 import { compare, op } from '../../../client/kv/operations.ts';
 import { keysRead, type OperationResult } from '../../../client/kv/results.ts';
-import { parseMicros, requeueMicros, sortableTimestamp, wallMicros } from '../../names.ts';
+import { isInFuture, parseMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { commitEach, firstKeys } from '../batches.ts';
 import { isDebounceGroup } from './debounce-keys.ts';
 import { LAST_LANE, lanePrefix } from './groups.ts';
 import { type JobKeys, waitingPosition } from './job-keys.ts';
-import { type Candidate, toCandidate } from './queue-head.ts';
+import { type Candidate, type QueueHead, toCandidate } from './queue-head.ts';
 
 /** Maximum number of jobs that one group admits in one transaction. */
 const ADMISSIONS_MAX = 8;
@@ -93,13 +93,15 @@ export async function readGroups(
 }
 
 /** The jobs go to the end of the queue, so that groups take turns. */
-export function admit(clock: Clock, keys: JobKeys, group: GroupState, count: number): Admission[] {
+export function admit(clock: Clock, keys: JobKeys, head: QueueHead, group: GroupState, count: number): Admission[] {
   // A slot holds its job's position, so that the next job goes behind it, whatever the dispatchers' clocks show.
   let micros = group.lastMicros;
+  const lastWaiting = head.waiting.at(-1);
+  const lastWaitingMicros = (): number => (lastWaiting ? microsIn(keys.parse(lastWaiting.keyText).ownerOrTime) : 0);
   return group.blocked.slice(0, Math.max(0, count)).map((kv) => {
     const job = toCandidate(keys, kv);
     const { dueMicros = 0, priority } = job.progress;
-    micros = Math.max(micros + 1, requeueMicros(clock, parseMicros(timeIn(job.ownerOrTime))));
+    micros = Math.max(micros + 1, endOfQueue(clock, microsIn(job.ownerOrTime), lastWaitingMicros));
     const isDelayed = dueMicros > 0 && dueMicros > wallMicros(clock);
     return {
       ...job,
@@ -137,6 +139,12 @@ export function afterCheck(
   return [op.txn({ compares, success: [op.delete({ prefix: keys.groupRequests(name) })], failure: newRequest })];
 }
 
+/** If a job's own time is in the future, so is that of its producer's other jobs, and the clock's would overtake them all. */
+function endOfQueue(clock: Clock, addedMicros: number, lastWaitingMicros: () => number): number {
+  const micros = wallMicros(clock);
+  return isInFuture(addedMicros, micros) ? Math.max(addedMicros, lastWaitingMicros() + 1) : micros;
+}
+
 function nestedRead(result: OperationResult | undefined): Extract<OperationResult, { type: 'txn' }> {
   assert(result?.type === 'txn', `the read of a group has a result of type ${result?.type}`);
   return result;
@@ -145,6 +153,10 @@ function nestedRead(result: OperationResult | undefined): Extract<OperationResul
 function byTime(keys: JobKeys, a: KeyValue, b: KeyValue): number {
   const [first = '', second = ''] = [a, b].map(({ keyText }) => timeIn(keys.parse(keyText).ownerOrTime));
   return first < second ? -1 : Number(first > second);
+}
+
+function microsIn(position: string): number {
+  return parseMicros(timeIn(position)) || 0;
 }
 
 function timeIn(position: string): string {

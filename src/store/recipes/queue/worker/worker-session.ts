@@ -256,10 +256,11 @@ export class WorkerSession<T> {
     const reads = keys.stateRanges('active', this.name).map((range) => op.get(range, { keysOnly: true }));
     const rewrite = [op.put(key, this.#options.dedicatedTo, { lease }), op.get(keys.stepReceipt(this.name))];
     const sentAtMs = store.clock.now();
-    const { succeeded, results, revision } = await store.commit({
+    const txn = {
       compares: rewritesKey && ownJobs.length === 0 ? [] : [compare.version(key).greaterThan(0)],
       success: rewritesKey ? [...reads, ...rewrite] : reads,
-    });
+    };
+    const { succeeded, results, revision } = await store.commit(txn, { signal: lease.signal });
     if (!succeeded) throw new LeaseLostError(lease.id, "the worker's key was deleted");
     this.#confirmedAtMs = store.clock.now();
     if (rewritesKey) {

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { simulate } from '../../../../../exports/testing.ts';
 import { UnavailableError } from '../../../../client/kv/errors.ts';
 import { asOutageOf } from '../../../../client/kv/outage-errors.ts';
+import { withOwnDispatcher } from '../../dispatch/placement.fixture.ts';
 
 const WORKER = { onError() {}, ttlSeconds: 600 };
 const MINUTE_MS = 60_000;
@@ -97,7 +98,7 @@ test('a lease that was revoked uses up the attempt', () =>
 
 /** Runs a new worker for two seconds, with a wall clock that shows `minutes` more. */
 async function workAt(t, { store, connect }, minutes, handler = unanswered) {
-  const own = connect(`at-${minutes}`);
+  const own = withOwnDispatcher(connect(`at-${minutes}`));
   t.mock.method(own.clock, 'date', () => new Date(store.clock.date().getTime() + minutes * MINUTE_MS));
   await using _worker = own.queue('q', { attempts: 2, backoffMs: 10 }).work((job) => handler(own, job), WORKER);
   await store.clock.wait(2_000);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { simulate } from '../../../../../exports/testing.ts';
 import { startFault } from '../../../../../runtimes/sim/faults.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../../../client/kv/errors.ts';
+import { withOwnDispatcher } from '../../dispatch/placement.fixture.ts';
 import { LIMITS } from '../../limits.ts';
 
 const QUIET = { onError() {} };
@@ -166,7 +167,7 @@ test('close() waits for one unanswered request in an outage', () =>
 test("a requeue that fails halfway leaves no job to be taken for its worker's only one", (t) => {
   t.mock.property(LIMITS, 'batchBytes', 1);
   return run([], async ({ store, connect }) => {
-    const [queue, dead, own] = [store.queue('q'), connect('dead'), connect('own')];
+    const [queue, dead, own] = [store.queue('q'), connect('dead'), withOwnDispatcher(connect('own'))];
     await queue.addMany(jobs([1, 2, 3]));
     dead.queue('q').work(() => new Promise(() => {}), { ...QUIET, concurrency: 3, ttlSeconds: 2 });
     await store.clock.wait(500);
@@ -187,7 +188,7 @@ test("a requeue that fails halfway leaves no job to be taken for its worker's on
 
 test('close() resolves once the worker has learnt that an unanswered claim took no job', (t) =>
   run([], async ({ store, connect }) => {
-    const own = connect('own');
+    const own = withOwnDispatcher(connect('own'));
     const worker = own.queue('q').work(() => {}, QUIET);
     await store.clock.wait(500);
     let isClosed = false;
@@ -197,7 +198,7 @@ test('close() resolves once the worker has learnt that an unanswered claim took 
       });
       throw new UnknownOutcomeError('injected');
     };
-    t.mock.method(own, 'commit').mock.mockImplementationOnce(loseClaim, 1); // the request after the read
+    t.mock.method(own, 'commit').mock.mockImplementationOnce(loseClaim);
     await store.queue('q').add(null);
     await store.clock.wait(2_000);
     assert.ok(isClosed);
