@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts } from '../../../../test/support/ports.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { open } from '../../../exports/coterie.ts';
 import { UnknownOutcomeError } from '../../api/calls/errors.ts';
 import { QueueStreams } from '../../client/backends/queue-streams.ts';
+import { ThreadQueues } from '../../embedded/member/thread-queues.ts';
 import { requestLimitsOf } from '../../machine/validate.ts';
 import { replicaName, shardsForSpan } from '../../sharding/map.ts';
 import { enableSharding, serveMember, serveMembers } from '../served.fixture.ts';
@@ -137,6 +139,17 @@ test('jobs and results of the maximum size pass, also if they do not fit into a 
   queue.work((job) => ran.push(job.value.length) && result, { concurrency: 3 });
   for (const id of ids) assert((await queue.result(id)) === result);
   assert.deepEqual(ran.sort(), lengths.sort());
+});
+
+test("an instance's workers use a dispatcher in its member's thread", async (t) => {
+  const received = t.mock.method(ThreadQueues.prototype, 'receive').mock;
+  const [port] = await freePorts(1);
+  await using store = await open(temporaryDirectory(t), { name: 'a', cluster: { a: `127.0.0.1:${port}` } });
+  const tenant = store.namespace('t1/');
+  const worker = tenant.queue('mail').work(echo);
+  await runJob(tenant);
+  await worker.close();
+  assert(received.callCount() > 0);
 });
 
 test("a shared directory's workers use the dispatcher of its owner", async (t) => {
