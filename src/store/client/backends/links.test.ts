@@ -55,6 +55,7 @@ function openLinks(addresses: string[], next: object, login = null) {
       onChange() {},
       onSilent() {},
       onOutdated() {},
+      onClosed() {},
       onLost: (at) => world.lost.push(at),
       onReconnected: (at) => world.reconnected.push(at),
     },
