@@ -6,7 +6,8 @@ import { explore } from '../../../../runtimes/check/explore.ts';
 import { Hasher } from '../../../../runtimes/check/fingerprint.ts';
 import type { Model, Properties } from '../../../../runtimes/check/model.ts';
 import { admittedKeys, idIn, jobAt, stateKeys } from './protocol.fixture.ts';
-import { describeState, type Scenario, type State, type Step } from './state.fixture.ts';
+import type { Scenario } from './scenarios.fixture.ts';
+import { describeState, type State, type Step } from './state.fixture.ts';
 import { keysBelow } from './store.fixture.ts';
 import { initialState, stepsOf } from './system.fixture.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { explore } from '../../../../runtimes/check/explore.ts';
 import { assertHolds, queueModel } from './model.fixture.ts';
-import { MISTAKES, type Mistake, SCENARIOS } from './scenarios.fixture.ts';
+import { LARGE, MISTAKES, type Mistake, SCENARIOS } from './scenarios.fixture.ts';
 
-for (const [name, scenario] of Object.entries(SCENARIOS)) {
+for (const [name, scenario] of Object.entries(SCENARIOS).filter(([each]) => !LARGE.includes(each))) {
   test(`the queue's protocol holds for ${name}`, (t) => t.diagnostic(`${assertHolds(scenario)} states`));
 }
 

@@ -6,19 +6,9 @@
  * or all in none. A state key holds the job's name, which tells apart the jobs that had the same id. The id `u` has a
  * higher priority.
  */
-import type { Mistake } from './scenarios.fixture.ts';
+import type { Protocol } from './scenarios.fixture.ts';
 import type { Compare, ModelStore, Txn, Write } from './store.fixture.ts';
 import { hasNone, keysBelow, notNewer, oldestFirst, put, remove, revisionOf, txn, unchanged } from './store.fixture.ts';
-
-export interface Protocol {
-  /** The group's concurrency. Default: the jobs have no group. */
-  readonly groupLimit?: number;
-  /** Whether a job has one attempt, and a lease may also end by an outage. Default: stalls are not counted. */
-  readonly countsStalls?: boolean;
-  /** Whether the head may be `read` in an earlier request than the group, or `cached` for many steps. Default: neither. */
-  readonly head?: 'read' | 'cached';
-  readonly mistake?: Mistake;
-}
 
 export interface Claim {
   readonly key: string;
@@ -127,11 +117,11 @@ export function planStep(protocol: Protocol, store: ModelStore, head: ModelStore
   const range = admitted.length < groupSlots ? 'blocked/' : 'requests/';
   const clearsUnread =
     range === 'blocked/' && mistake !== 'a step frees a slot and keeps a request that it has not read';
-  const isQuiet =
+  const hasNoNewKey =
     mistake === `requests are deleted without comparing ${range}` ? [] : [notNewer(range, store.revision)];
   const clear = hasRequest || clearsUnread ? [remove('requests/')] : [];
   if (!isChecked) moves.push(...renewal);
-  else if (hasRequest || range === 'blocked/') moves.push(txn(isQuiet, clear, renewal));
+  else if (hasRequest || range === 'blocked/') moves.push(txn(hasNoNewKey, clear, renewal));
   if (moves.length === 0 && ended.length === 0) return null;
 
   const inner = txn(compares, moves, mistake === 'a conflict leaves no request' ? [] : renewal);
@@ -177,7 +167,7 @@ export function complete(protocol: Protocol, worker: string, claim: Claim): Txn 
   return txn(isHeld(protocol, claim), [...outcomeOf(worker, claim), receipt, ...leaveGroup(protocol, idIn(claim.key))]);
 }
 
-/** What a worker reports after it has repeated its own completion in vain, from the reads of the failure branch. */
+/** What a worker reports if the repetition of its own completion is refused, from the reads of the failure branch. */
 export function explainRefusal({ mistake }: Protocol, store: ModelStore, worker: string, job: string): string {
   if (`receipts/${worker}/${job}` in store.keys) return 'succeeded';
   const isTrusted = `workers/${worker}` in store.keys || mistake === 'a receipt is missed after the lease has ended';

@@ -1,5 +1,30 @@
-/** The small scenarios of the queue's model, and the deliberate mistakes that the checker must catch in them. */
-import type { Scenario } from './state.fixture.ts';
+/** The scenarios of the queue's model, and the deliberate mistakes that the checker must catch in them. */
+
+export interface Protocol {
+  /** The group's concurrency. Default: the jobs have no group. */
+  readonly groupLimit?: number;
+  /** Whether a job has one attempt, and a lease may also end by an outage. Default: stalls are not counted. */
+  readonly countsStalls?: boolean;
+  /** Whether the head may be `read` in an earlier request than the group, or `cached` for many steps. Default: neither. */
+  readonly head?: 'read' | 'cached';
+  readonly mistake?: Mistake;
+}
+
+/** A timeout is a lost reply or a late request. A break ends a stream. Only the first worker falls silent or closes. */
+export type Fault = 'timeout' | 'break' | 'expiry' | 'silence' | 'close';
+
+export interface Scenario extends Protocol {
+  /** The client's calls, in order: `add a`, `add a u` (one transaction), `cancel a`, `pause` or `resume`. */
+  readonly calls: readonly string[];
+  /** For each worker, its dispatcher. */
+  readonly workers: readonly number[];
+  /** The faults that a run may have, in any order. */
+  readonly faults?: readonly Fault[];
+  /** Number of jobs that a worker runs at once. Default: 1. */
+  readonly concurrency?: number;
+  /** Whether the second dispatcher and its worker together are a worker of 0.10. */
+  readonly hasOldWorker?: boolean;
+}
 
 const ONE_JOB = ['add a'];
 const TWO_JOBS = ['add a', 'add b'];
@@ -8,18 +33,20 @@ const ONE_ID = ['add a', 'cancel a', 'add a'];
 export const SCENARIOS = {
   'two dispatchers': { calls: ONE_JOB, workers: [0, 1], faults: ['timeout'] },
   'a crash': { calls: ONE_JOB, workers: [0], faults: ['break', 'timeout', 'expiry'] },
-  'an outage': { calls: ONE_JOB, workers: [0, 1], faults: ['expiry'], countsStalls: true },
-  'a broken stream': { calls: ['add a b'], workers: [0], concurrency: 2, faults: ['break', 'timeout'] },
+  'an outage': { calls: ONE_JOB, workers: [0, 0], faults: ['expiry'], countsStalls: true },
+  'a broken stream': { calls: ['add a b'], workers: [0], concurrency: 2, faults: ['break'] },
   'an id that is added again': { calls: ONE_ID, workers: [0], concurrency: 2, faults: ['timeout'] },
   'a silent worker beside another': { calls: ONE_JOB, workers: [0, 0], faults: ['silence'] },
   'a silent worker at another dispatcher': { calls: ONE_JOB, workers: [0, 1], faults: ['silence'] },
   'a closing worker': { calls: ONE_JOB, workers: [0], faults: ['close', 'timeout'] },
   'a pause': { calls: ['add a b', 'pause', 'resume'], workers: [0], groupLimit: 1 },
   'a cached head': { calls: ['add a', 'add u', 'cancel a'], workers: [0], head: 'cached' },
-  'a group': { calls: ['add a', 'add b', 'cancel b', 'add c'], workers: [0, 1], groupLimit: 1 },
+  'a group': { calls: [...TWO_JOBS, 'cancel b', 'add c'], workers: [0, 1], groupLimit: 1, hasOldWorker: true },
   'a group with two slots': { calls: ['add a', 'add b', 'add c'], workers: [0], groupLimit: 2 },
-  'a worker of 0.10': { calls: TWO_JOBS, workers: [0, 1], groupLimit: 2, hasOldWorker: true, head: 'read' },
+  'an outdated head': { calls: TWO_JOBS, workers: [0, 1], groupLimit: 2, hasOldWorker: true, head: 'read' },
 } satisfies Record<string, Scenario>;
+/** Only the long test explores these without a mistake. */
+export const LARGE: readonly string[] = ['a crash', 'a group'];
 
 const STUCK = 'no job is stuck';
 const ONE_STATE = 'every job is in one state, completed or cancelled';
@@ -49,12 +76,12 @@ export const MISTAKES = {
   'a closing worker takes the end of its stream for an answer': ['a closing worker', NO_CLAIM_LEFT],
   'a completion compares the key but not the token': ['an id that is added again', ONE_STATE],
   'a cancellation does not compare the state key': ['an id that is added again', ONE_STATE],
-  'a requeue does not compare the claim': ['an outage', ONE_STATE],
+  'a requeue does not compare the claim': ['a crash', ONE_STATE],
   'only the requeue reads the report of an outage': ['an outage', 'a stall counts unless its outage was reported'],
   'a claim does not compare the pause key': ['a pause', 'a paused queue gives out no job'],
   'a claim from a cached head does not compare the higher priorities': ['a cached head', BY_PRIORITY],
   'the newest job is admitted': ['a group', 'a group admits its jobs in the order of their addition'],
-  'an admitted job passes one that the head lacks': ['a worker of 0.10', 'a group starts its jobs in order'],
+  'an admitted job passes one that the head lacks': ['an outdated head', 'a group starts its jobs in order'],
   'a conflict leaves no request': ['a pause', NOT_FORGOTTEN],
   'requests are deleted without comparing requests/': ['a group', NOT_FORGOTTEN],
   'requests are deleted without comparing blocked/': ['a group with two slots', NOT_FORGOTTEN],

@@ -1,23 +1,8 @@
 /** The state of the queue's model, and the faults between its actors and the store. */
-import { type Claim, jobAt, type Plan, type Protocol } from './protocol.fixture.ts';
+import { type Claim, jobAt, type Plan } from './protocol.fixture.ts';
+import type { Fault } from './scenarios.fixture.ts';
 import type { ModelStore, Txn } from './store.fixture.ts';
 import { commit, describeWrite, isDoomed, keysBelow, oldestFirst, revisionOf } from './store.fixture.ts';
-
-/** A timeout is a lost reply or a late request. A break ends a stream. Only the first worker falls silent or closes. */
-export type Fault = 'timeout' | 'break' | 'expiry' | 'silence' | 'close';
-
-export interface Scenario extends Protocol {
-  /** The client's calls, in order: `add a`, `add a u` (one transaction), `cancel a`, `pause` or `resume`. */
-  readonly calls: readonly string[];
-  /** For each worker, its dispatcher. */
-  readonly workers: readonly number[];
-  /** The faults that a run may have, in any order. */
-  readonly faults?: readonly Fault[];
-  /** Number of jobs that a worker runs at once. Default: 1. */
-  readonly concurrency?: number;
-  /** Whether the second dispatcher and its worker together are a worker of 0.10. */
-  readonly hasOldWorker?: boolean;
-}
 
 export interface HeldJob extends Claim {
   /** Its completion is `sent` to the dispatcher, the worker's `own` to write, or `repeated` after an unknown outcome. */
@@ -30,7 +15,7 @@ export type Message = { readonly completed: number; readonly claims: readonly Cl
 export interface Worker {
   /** Also the name of its lease. */
   readonly name: string;
-  /** `registered`: the worker has rewritten its key, and has yet to start the claims that it read. */
+  /** `registered`: the worker has rewritten its key, and has no stream yet. A closing worker opens none. */
   readonly stream: 'open' | 'ended' | 'registered';
   /** The mod revision of the worker's key, as the worker knows it. */
   readonly revision: number;

@@ -6,11 +6,14 @@
  * that notices later can do nothing that it could not have done before the end.
  */
 import * as queue from './protocol.fixture.ts';
-import type { Dispatcher, Fault, HeldJob, Message, Scenario, State, Step, Worker } from './state.fixture.ts';
+import type { Fault, Scenario } from './scenarios.fixture.ts';
+import type { Dispatcher, HeldJob, Message, State, Step, Worker } from './state.fixture.ts';
 import { claimAt, execute, fault, send } from './state.fixture.ts';
 import type { Txn } from './store.fixture.ts';
 import { commit, EMPTY_STORE, expire, filterKeys, holds, keysBelow, put, txn } from './store.fixture.ts';
 
+/** A dispatcher that does not look for jobs plans the same step as for a paused queue. */
+const PAUSED = commit(EMPTY_STORE, txn([], [put('paused')])) ?? EMPTY_STORE;
 const NEW_WORKER = { revision: 0, unknownClaims: [], inbox: [], jobs: [], isSilent: false, closing: 'no' } as const;
 
 export function initialState(scenario: Scenario): State {
@@ -126,6 +129,7 @@ function dispatcherSteps(scenario: Scenario, state: State, { plan, cache }: Disp
   const head = filterKeys(store, (key) => /^(paused|waiting)/.test(key) || (!isOld && key.startsWith('requests/')));
   const fromRead = queue.planStep(scenario, store, head, attached);
   offerPlan(fromCache === null ? 'a step' : 'a step from its earlier head', fromCache ?? fromRead);
+  if (scenario.head === 'read') offerPlan('only completions', queue.planStep(scenario, store, PAUSED, attached));
   if (!isOld && (scenario.head === 'cached' || (scenario.head === 'read' && fromRead !== null)))
     steps.push({ name: `${actor} reads the head`, actor: null, take: () => update(state, { cache: head }) });
   return steps;
@@ -217,9 +221,9 @@ function workerSteps(scenario: Scenario, state: State, worker: Worker, index: nu
     const isSkipped = mistake === 'a worker does not rewrite its key' && worker.revision > 0;
     steps.push(...send(state, name, 'rewrites its key', isSkipped ? txn([], []) : queue.register(name), onReply));
   }
-  if (stream === 'registered') {
-    const changes = { stream: 'open', unknownClaims: [], closing: closing === 'no' ? 'no' : 'answered' } as const;
-    offer('opens a stream', () => accept(state, worker.unknownClaims, changes));
+  if (stream === 'registered' && closing !== 'answered') {
+    const changes: Partial<Worker> = closing === 'no' ? { stream: 'open' } : { closing: 'answered' };
+    offer('takes up its claims', () => accept(state, worker.unknownClaims, { ...changes, unknownClaims: [] }));
   }
 
   const isOld = scenario.hasOldWorker === true && scenario.workers[index] === 1;
