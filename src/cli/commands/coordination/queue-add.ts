@@ -16,7 +16,16 @@ import { reportOutages } from '../../output/outages.ts';
 import type { Terminal } from '../../terminal.ts';
 import { parseDuration, SECOND_MS } from '../../values/duration.ts';
 
-const JOB_FIELDS: readonly string[] = ['value', 'id', 'delayMs', 'priority', 'timeoutMs', 'group', 'debounceKey'];
+const JOB_FIELDS: readonly string[] = [
+  'value',
+  'id',
+  'delayMs',
+  'priority',
+  'attempts',
+  'timeoutMs',
+  'group',
+  'debounceKey',
+];
 
 export const add: Command = {
   name: 'queue add',
@@ -26,6 +35,7 @@ export const add: Command = {
     id: { value: 'ID', help: 'Job ID; nothing is added if a job with this ID exists or existed in the last hour' },
     delay: { value: 'TIME', help: 'Delay the job by this time, such as 90s or 1h30m' },
     priority: { value: 'N', help: 'Jobs with a higher priority start first; may be negative (default: 0)' },
+    attempts: { value: 'N', help: "Mark the job as failed after N failed attempts (default: the worker's)" },
     timeout: { value: 'TIME', help: 'Fail an attempt that takes longer than this' },
     group: { value: 'NAME', help: 'Run the jobs of this group one at a time, in the order in which they were added' },
     'debounce-key': {
@@ -159,6 +169,7 @@ function parseAddOptions(given: Arguments): AddOptions & DebounceOption {
   const group = given.text('group');
   const debounceKey = given.text('debounce-key');
   const priority = given.text('priority');
+  const attempts = given.number('attempts', { min: 1, max: 1_000_000 });
   const timeoutMs = given.duration('timeout', TIMEOUT);
   if (priority !== undefined && !(/^-?\d+$/.test(priority) && Math.abs(Number(priority)) <= PRIORITY_MAX)) {
     throw new UsageError(`--priority must be an integer from -${PRIORITY_MAX} to ${PRIORITY_MAX}: got '${priority}'`);
@@ -176,6 +187,7 @@ function parseAddOptions(given: Arguments): AddOptions & DebounceOption {
     ...(id !== undefined && { id }),
     ...(group !== undefined && { group }),
     ...(priority !== undefined && { priority: Number(priority) }),
+    ...(attempts !== undefined && { attempts }),
     ...(timeoutMs !== undefined && { timeoutMs }),
   };
 }

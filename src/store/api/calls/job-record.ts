@@ -26,6 +26,8 @@ import { errorMessage } from '../../../kernel/realms.ts';
 /** The length to which a job's `error` is cut. */
 export const ERROR_LENGTH_MAX = 1_000;
 
+const DEFAULT_ATTEMPTS = 5;
+
 /** The job whose failure added a job to a dead-letter queue. */
 export interface FailedJob {
   readonly queue: string;
@@ -44,7 +46,22 @@ export interface JobHistory {
   readonly worker?: string | undefined;
 }
 
+/** The options that a producer and a worker can both give to a queue. Only those that were given are set. */
+export interface RunOptions {
+  readonly attempts?: number | undefined;
+  readonly backoffMs?: number | undefined;
+  readonly backoffMaxMs?: number | undefined;
+  readonly backoffJitter?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly rateLimit?: { readonly limit: number; readonly windowMs: number } | undefined;
+  readonly groupConcurrency?: number | undefined;
+}
+
 interface NewerProgress extends JobHistory {
+  /** The `attempts` that was given to `add`. It wins over the worker's. */
+  readonly attemptsMax?: number | undefined;
+  /** The options of the producer's queue, if it has any. Each applies unless the worker has its own. */
+  readonly producer?: RunOptions | undefined;
   /** The producer's `deadLetter`, if it has one. */
   readonly deadLetter?: string | undefined;
   readonly deadLetterOf?: FailedJob | undefined;
@@ -134,6 +151,20 @@ const HISTORY: Fields<JobHistory> = {
 
 const failedJobV1 = record<FailedJob>({ queue: ['queue', text], id: ['id', text], error: ['error', text] });
 
+const isPositive = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) > 0;
+const positive = scalar<number>('a whole number from 1', isPositive);
+const duration = scalar<number>('a number above 0', (value) => Number.isFinite(value) && Number(value) > 0);
+
+const runOptionsV1 = record<RunOptions>({
+  attempts: ['attempts', optional(positive)],
+  backoffMs: ['backoff', optional(count)],
+  backoffMaxMs: ['backoffMax', optional(count)],
+  backoffJitter: ['jitter', optional(finite)],
+  timeoutMs: ['timeout', optional(positive)],
+  rateLimit: ['rate', optional(record({ limit: ['limit', positive], windowMs: ['window', duration] }))],
+  groupConcurrency: ['groups', optional(positive)],
+});
+
 export const progressFormat: Format<JobProgress> = format(
   'job state key',
   record<OlderProgress>({
@@ -149,6 +180,8 @@ export const progressFormat: Format<JobProgress> = format(
   }),
   record<NewerProgress>({
     ...HISTORY,
+    attemptsMax: ['attemptsMax', optional(positive)],
+    producer: ['producer', optional(runOptionsV1)],
     deadLetter: ['deadLetter', optional(text)],
     deadLetterOf: ['deadLetterOf', optional(failedJobV1)],
     bodyBytes: ['bytes', optional(count)],
@@ -211,9 +244,14 @@ function format<Older extends object, Newer>(
   };
 }
 
+/** @param workerAttempts  the worker's option, if it has one */
+export function attemptsMaxOf({ attemptsMax, producer }: JobProgress, workerAttempts: number | undefined): number {
+  return attemptsMax ?? workerAttempts ?? producer?.attempts ?? DEFAULT_ATTEMPTS;
+}
+
 /** Whether a job's worker died during its last attempt. Such a job is claimed only to store its failure. */
-export function hasCrashedForGood(waiting: JobProgress, attemptsMax: number): boolean {
-  return (waiting.stalls ?? 0) > 0 && chargedAttempts(waiting) >= attemptsMax;
+export function hasCrashedForGood(waiting: JobProgress, workerAttempts: number | undefined): boolean {
+  return (waiting.stalls ?? 0) > 0 && chargedAttempts(waiting) >= attemptsMaxOf(waiting, workerAttempts);
 }
 
 /** Returns the number of attempts that count against the limit. */

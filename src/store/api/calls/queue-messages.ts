@@ -2,6 +2,7 @@
  * What a worker and a queue's dispatcher say to each other; see docs/internals/queue.md. Messages arrive in order until
  * either side ends the stream. Whoever cannot deliver a message must end the stream.
  */
+import type { RunOptions } from './job-record.ts';
 
 /** Opens a stream. */
 export interface WorkerHello {
@@ -9,11 +10,12 @@ export interface WorkerHello {
   /** The mod revision of the worker's key. Rewriting that key fences every step of this stream. */
   readonly revision: number;
   readonly concurrency: number;
-  readonly attempts: number;
   /** How long the worker has to report an outage once its lease has ended. */
   readonly graceMs: number;
-  readonly groupConcurrency: number;
-  readonly rateLimit: { readonly limit: number; readonly windowMs: number } | null;
+  /** These three are undefined unless the worker was given them. Each job's own option then applies. */
+  readonly attempts: RunOptions['attempts'];
+  readonly groupConcurrency: RunOptions['groupConcurrency'];
+  readonly rateLimit: RunOptions['rateLimit'];
   /** The jobs that take up its slots. */
   readonly running: readonly RunningJob[];
   /** Whether the worker has lost an earlier lease. */

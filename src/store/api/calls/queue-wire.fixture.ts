@@ -10,7 +10,7 @@ export const HELLO: WorkerHello = {
   attempts: 5,
   graceMs: 1_000,
   groupConcurrency: 1,
-  rateLimit: null,
+  rateLimit: undefined,
   running: [],
   hasLostLease: false,
   outageMs: 0,

@@ -8,7 +8,7 @@ import { toByteString } from '../../api/byte-string.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
 import type { QueueAddress, QueueStream, ToWorker, WorkerHello } from '../../api/calls/queue-messages.ts';
 import type { StoreRefusal, StoreResponse } from '../../api/command_pb.ts';
-import type { KeyValue, Operation, OperationResponse, RangeRequest } from '../../api/kv_pb.ts';
+import type { KeyValue, Operation, OperationResponse } from '../../api/kv_pb.ts';
 import { keysInside, spanInside } from '../../api/namespace-prefix.ts';
 import { refuse } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
@@ -169,7 +169,6 @@ export class PrefixedBackend implements Backend {
 export function prefixedOperation(prefix: Uint8Array, operation: Operation): Operation {
   switch (operation.type) {
     case 'range':
-      return prefixedRange(prefix, withWorkerFilter(prefix, operation));
     case 'delete':
       return prefixedRange(prefix, operation);
     case 'put':
@@ -189,13 +188,6 @@ export function prefixedRange<Range extends KeyRange>(prefix: Uint8Array, range:
   const key = prefixedKey(prefix, range.key);
   if (range.end.length === 0) return { ...range, key };
   return { ...range, key, end: isUnbounded(range.end) ? prefixEnd(prefix) : prefixedKey(prefix, range.end) };
-}
-
-/** The store finds a job's id by its place in the key, so the request must give the length of the prefix. */
-function withWorkerFilter(prefix: Uint8Array, request: RangeRequest): RangeRequest {
-  if (request.workerCount === undefined) return request;
-  const { workerCount, ...others } = request;
-  return { ...others, namespaceWorkerCount: workerCount, namespaceLength: prefix.length };
 }
 
 function prefixedKey(prefix: Uint8Array, key: Uint8Array): Uint8Array {

@@ -1,16 +1,19 @@
 import type { OptionTypes } from '../../../kernel/options.ts';
 import { describe } from '../../../kernel/text/describe-value.ts';
+import type { RunOptions } from '../../api/calls/job-record.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { positive, wholeNumber } from '../../client/kv/operations.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { validTtl } from '../../client/kv/ttl.ts';
 import { type RateLimit, validRateLimit } from '../rate-limiter/permits.ts';
 import { validDelay } from './producer/new-jobs.ts';
-import { BACKOFF_MS_MAX } from './records/job-keys.ts';
 import { DEFAULT_KEEP_MS } from './records/job-outcomes.ts';
 import type { Job } from './worker/job.ts';
 
-/** Give every process the same options. Workers apply their own, except that a job carries its `keepResultsMs` and `deadLetter`. */
+/**
+ * A job carries the options that its producer was given. An option of `add` wins, then the worker's, then the producer's.
+ * For `keepResultsMs` and `deadLetter`, the producer's wins.
+ */
 export interface QueueOptions {
   /**
    * Maximum number of attempts per job. After the last one, the job stays in the `failed` state until `retry()` or
@@ -69,11 +72,12 @@ export interface WorkOptions<T = unknown> {
   readonly onError?: (error: unknown, job: Job<T> | undefined) => unknown;
 }
 
-/** The options of a queue, validated and with their defaults. */
-export interface QueueSettings extends Required<Omit<QueueOptions, 'timeoutMs' | 'rateLimit' | 'deadLetter'>> {
+/** The options of a queue, validated. */
+export interface QueueSettings {
   readonly name: string;
-  readonly timeoutMs: number | undefined;
-  readonly rateLimit: RateLimit | undefined;
+  /** Undefined if none of these options was given. */
+  readonly run: RunOptions | undefined;
+  readonly keepResultsMs: number;
   readonly deadLetter: string | undefined;
 }
 
@@ -91,24 +95,35 @@ const QUEUE_OPTIONS: OptionTypes<QueueOptions> = {
 
 export function toSettings(name: string, options: QueueOptions): QueueSettings {
   checkOptions('queue()', options, QUEUE_OPTIONS);
-  const { attempts = 5, backoffMs = 1_000, backoffMaxMs = BACKOFF_MS_MAX, backoffJitter = 0 } = options;
-  const { timeoutMs, rateLimit, keepResultsMs = DEFAULT_KEEP_MS, groupConcurrency = 1, deadLetter } = options;
+  const { keepResultsMs = DEFAULT_KEEP_MS, deadLetter } = options;
   if (wholeNumber(keepResultsMs, 'keepResultsMs') > 0) validTtl(keepResultsMs, 'keepResultsMs');
-  if (!(backoffJitter >= 0 && backoffJitter <= 1))
-    throw new InvalidArgumentError(`backoffJitter must be a number from 0 to 1: got ${describe(backoffJitter)}`);
   const isOtherQueue = deadLetter?.isWellFormed() && !['', name].includes(deadLetter);
   if (deadLetter !== undefined && !isOtherQueue)
     throw new InvalidArgumentError(`deadLetter must be the name of another queue: got ${describe(deadLetter)}`);
-  return {
-    name,
-    attempts: positive(attempts, 'attempts'),
-    backoffMs: wholeNumber(backoffMs, 'backoffMs'),
-    backoffMaxMs: validDelay(backoffMaxMs, 'backoffMaxMs'),
-    backoffJitter,
-    timeoutMs: timeoutMs === undefined ? undefined : positive(timeoutMs, 'timeoutMs'),
-    rateLimit: rateLimit === undefined ? undefined : validRateLimit('"rateLimit"', rateLimit),
-    keepResultsMs,
-    groupConcurrency: positive(groupConcurrency, 'groupConcurrency'),
-    deadLetter,
+  return { name, run: toRunOptions(options), keepResultsMs, deadLetter };
+}
+
+function toRunOptions(options: QueueOptions): RunOptions | undefined {
+  const ifGiven = <Name extends keyof RunOptions>(
+    name: Name,
+    validate: (value: NonNullable<QueueOptions[Name]>, name: string) => RunOptions[Name],
+  ): RunOptions[Name] => {
+    const value = options[name];
+    return value === undefined ? undefined : validate(value, name);
   };
+  const run: RunOptions = {
+    attempts: ifGiven('attempts', positive),
+    backoffMs: ifGiven('backoffMs', wholeNumber),
+    backoffMaxMs: ifGiven('backoffMaxMs', validDelay),
+    backoffJitter: ifGiven('backoffJitter', validJitter),
+    timeoutMs: ifGiven('timeoutMs', positive),
+    rateLimit: ifGiven('rateLimit', (rate) => validRateLimit('"rateLimit"', rate)),
+    groupConcurrency: ifGiven('groupConcurrency', positive),
+  };
+  return Object.values(run).some((value) => value !== undefined) ? run : undefined;
+}
+
+function validJitter(share: number): number {
+  if (share >= 0 && share <= 1) return share;
+  throw new InvalidArgumentError(`backoffJitter must be a number from 0 to 1: got ${describe(share)}`);
 }

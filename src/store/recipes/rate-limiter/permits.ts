@@ -85,6 +85,11 @@ export function validRateLimit(call: string, rate: RateLimit): RateLimit {
   return { limit: positive(rate.limit, 'limit'), windowMs: validTtl(rate.windowMs, 'windowMs') };
 }
 
+/** Returns the folder for the buckets of a window. */
+export function windowFolder({ windowMs }: RateLimit): string {
+  return `.window-${windowMs}/`;
+}
+
 /** One client's view of a rate limit. Keep it for as long as the limit is in use: it knows how old the buckets are. */
 export class Permits {
   readonly rate: RateLimit;

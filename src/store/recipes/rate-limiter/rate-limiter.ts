@@ -12,7 +12,7 @@ import { keysRead } from '../../client/kv/results.ts';
 import { asRecipe } from '../../client/kv/transact/bodies.ts';
 import { keyPrefix } from '../names.ts';
 import { type ActiveKey, KeyMemory, type LeaseExpiry, type PackedState } from './key-memory.ts';
-import { Permits, type RateLimit, validRateLimit } from './permits.ts';
+import { Permits, type RateLimit, validRateLimit, windowFolder } from './permits.ts';
 
 export interface RateLimitResult {
   /** Whether the call got a permit. */
@@ -106,7 +106,7 @@ class LimitedKey implements ActiveKey {
   constructor(store: KeyValueStore, prefix: string, rate: RateLimit, secondsLeft: SecondsLeft, onIdle: () => void) {
     this.#store = store;
     this.#rate = rate;
-    this.#permits = new Permits(store, prefix, rate, `.window-${rate.windowMs}/`);
+    this.#permits = new Permits(store, prefix, rate, windowFolder(rate));
     this.#secondsLeft = secondsLeft;
     this.#onIdle = onIdle;
   }

@@ -1,7 +1,12 @@
-/** Decides which worker gets which job. Each job, in the order of the queue, goes to the worker that has the fewest. */
+/**
+ * Decides which worker gets which job. Each job, in the order of the queue, goes to the worker that has the fewest.
+ * A retry first prefers another host than the one on which it has failed, and then another process.
+ */
+import type { Permits } from '../../rate-limiter/permits.ts';
 import { LIMITS } from '../limits.ts';
 import type { Candidate } from '../records/queue-head.ts';
 import type { IsolationRule } from '../worker/recovery/isolation.ts';
+import { distance, failedWorker } from '../worker/worker-name.ts';
 import type { AttachedWorker } from './attached-worker.ts';
 
 /** A worker with a free slot. */
@@ -18,24 +23,36 @@ export interface Taker {
 export interface AssignmentRules {
   /** Maximum number of jobs to take besides those that the step admits. */
   readonly waitingMax: number;
-  /** The number of jobs that the workers with a rate limit may take together. */
-  readonly permitCount: number;
   /** What the live workers of a cron are dedicated to. */
   readonly dedications: readonly string[];
   /** Whether no worker should take the job now. */
   isPassedOver(job: Candidate): boolean;
+  /** Whether a retry is left to a better place than this worker's, which another dispatcher serves. */
+  isLeftToOtherHost(worker: AttachedWorker, job: Candidate): boolean;
+  /** Returns null if no rate limit applies. */
+  permitsFor(worker: AttachedWorker, job: Candidate): Permits | null;
+}
+
+interface AssignedJob {
+  readonly job: Candidate;
+  readonly worker: AttachedWorker;
+  /** Whether it needs a permit. */
+  readonly isLimited: boolean;
 }
 
 export interface Assignment {
   /** The jobs to claim, in order. */
-  readonly jobs: readonly { readonly job: Candidate; readonly worker: AttachedWorker }[];
+  readonly jobs: readonly AssignedJob[];
   /** The workers that would get a job if they had been heard. The jobs from the first of those on wait for their answer. */
   readonly unheard: ReadonlySet<AttachedWorker>;
   readonly skippedCount: number;
   /** Whether every candidate was considered. */
   readonly isAtEnd: boolean;
-  /** Whether a job was left for lack of a permit. */
-  readonly lacksPermit: boolean;
+  /** The rate limit from which the jobs take their permits. A step has at most one. */
+  readonly permits: Permits | null;
+  /** The limits that have lacked a permit, and the number of jobs that were skipped for that. */
+  readonly exhausted: ReadonlySet<Permits>;
+  readonly limitedCount: number;
 }
 
 /** @param takers  among workers with equally many jobs, the earlier one goes first */
@@ -53,11 +70,13 @@ export function assignJobs(
 }
 
 class Assigner implements Assignment {
-  readonly jobs: { readonly job: Candidate; readonly worker: AttachedWorker }[] = [];
+  readonly jobs: AssignedJob[] = [];
   readonly unheard: Set<AttachedWorker> = new Set();
   skippedCount = 0;
   isAtEnd = false;
-  lacksPermit = false;
+  permits: Permits | null = null;
+  readonly exhausted: Set<Permits> = new Set();
+  limitedCount = 0;
   readonly #rules: AssignmentRules;
   /** The workers that can take another job, those with the fewest first. */
   readonly #takers: Taker[];
@@ -65,12 +84,11 @@ class Assigner implements Assignment {
   readonly #heldGroups: Set<string> = new Set();
   #waitingCount = 0;
   #bytes = 0;
-  #permitCount: number;
+  #permitCount = 0;
 
   constructor(takers: readonly Taker[], rules: AssignmentRules) {
     this.#takers = takers.toSorted((a, b) => a.stayingCount - b.stayingCount);
     this.#rules = rules;
-    this.#permitCount = rules.permitCount;
   }
 
   /** Returns false if this job and all that follow must wait for another step. */
@@ -84,6 +102,7 @@ class Assigner implements Assignment {
     if (this.#takers.length === 0) return false;
     if (group !== undefined && attempts === 0) this.#heldGroups.add(group);
     this.skippedCount += 1;
+    if (job.progress.producer?.rateLimit !== undefined && this.exhausted.size > 0) this.limitedCount += 1;
     return true;
   }
 
@@ -98,15 +117,13 @@ class Assigner implements Assignment {
   /** Returns whether a worker takes the job. */
   #assign(job: Candidate): boolean {
     const takers = this.#takers;
-    for (let index = 0; index < takers.length; index += 1) {
-      const taker = takers[index] as Taker;
+    const failedOn = failedWorker(job.progress);
+    const farness = ({ worker }: Taker): number => (failedOn === null ? 0 : distance(failedOn, worker.hello.name));
+    for (const taker of failedOn === null ? [...takers] : takers.toSorted((a, b) => farness(b) - farness(a))) {
       const ruling = this.#judge(taker, job);
       if (ruling === 'skip') continue;
-      takers.splice(index, 1);
-      if (ruling === 'stop') {
-        index -= 1;
-        continue;
-      }
+      takers.splice(takers.indexOf(taker), 1);
+      if (ruling === 'stop') continue;
       this.#take(taker, job);
       const load = loadOf(taker);
       if (ruling === 'take' && load < taker.worker.hello.concurrency)
@@ -119,9 +136,17 @@ class Assigner implements Assignment {
   #judge({ worker, isolation, takenCount }: Taker, job: Candidate): ReturnType<IsolationRule['judge']> {
     // A handler may outlive its claim, and must not run beside its job's next attempt.
     if (worker.running.has(job.id) || !this.#respectsDedications(worker, job.id)) return 'skip';
-    if (worker.permits === null || this.#permitCount > 0) return isolation.judge(job, takenCount);
-    this.lacksPermit = true;
-    return 'stop';
+    if (this.#rules.isLeftToOtherHost(worker, job)) return 'skip';
+    if (this.#hasPermit(worker, job)) return isolation.judge(job, takenCount);
+    return worker.hello.rateLimit === undefined ? 'skip' : 'stop';
+  }
+
+  #hasPermit(worker: AttachedWorker, job: Candidate): boolean {
+    const permits = this.#rules.permitsFor(worker, job);
+    if (permits === null) return true;
+    const isFree = permits.available > (permits === this.permits ? this.#permitCount : 0);
+    if (!isFree) this.exhausted.add(permits);
+    return isFree && permits === (this.permits ?? permits);
   }
 
   /**
@@ -138,9 +163,11 @@ class Assigner implements Assignment {
     taker.takenCount += 1;
     if (!job.isBlocked) this.#waitingCount += 1;
     this.#bytes += job.bytes;
-    if (worker.permits !== null) this.#permitCount -= 1;
+    const permits = this.#rules.permitsFor(worker, job);
+    this.permits ??= permits;
+    if (permits !== null) this.#permitCount += 1;
     if (!isHeard) this.unheard.add(worker);
-    if (this.unheard.size === 0) this.jobs.push({ job, worker });
+    if (this.unheard.size === 0) this.jobs.push({ job, worker, isLimited: permits !== null });
   }
 }
 

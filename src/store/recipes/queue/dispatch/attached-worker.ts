@@ -1,6 +1,5 @@
 import type { Completion, StepResult, ToDispatcher, ToWorker, WorkerHello } from '../../../api/calls/queue-messages.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
-import type { Permits } from '../../rate-limiter/permits.ts';
 import { LIMITS } from '../limits.ts';
 import type { Claim } from '../records/job-claims.ts';
 import { NEVER } from '../wake-up.ts';
@@ -22,8 +21,6 @@ export interface WorkerLink {
 export class AttachedWorker {
   readonly hello: WorkerHello;
   readonly link: WorkerLink;
-  /** Null without a rate limit. The workers with the same limit share this object. */
-  readonly permits: Permits | null;
   readonly isolation: Isolation;
   /** The ids of the jobs that take up its slots. A handler may outlive its claim. */
   readonly running: Set<string> = new Set();
@@ -35,7 +32,7 @@ export class AttachedWorker {
   registration: { readonly lease: bigint; readonly dedicatedTo: string } | null = null;
   /** Whether a job was cancelled, and the worker has yet to be told. */
   hasCancellation = false;
-  /** When the rate limit may have a free permit again. */
+  /** When the worker's own rate limit may have a free permit again. */
   blockedUntilMs: number = Number.NEGATIVE_INFINITY;
   /** When a ping becomes overdue. `NEVER` if none is unanswered, or if the worker already counts as silent. */
   pongDueAtMs: number = NEVER;
@@ -49,11 +46,10 @@ export class AttachedWorker {
   #clockOffsetMs: number;
   #bytesSincePong = 0;
 
-  constructor(clock: Clock, hello: WorkerHello, link: WorkerLink, permits: Permits | null) {
+  constructor(clock: Clock, hello: WorkerHello, link: WorkerLink) {
     this.#clock = clock;
     this.hello = hello;
     this.link = link;
-    this.permits = permits;
     this.isolation = new Isolation(clock, hello.attempts);
     this.#heardAtMs = clock.now();
     this.#clockOffsetMs = hello.sentAtMs - this.#heardAtMs;
@@ -72,7 +68,7 @@ export class AttachedWorker {
   }
 
   get aloneUntilMs(): number {
-    return Math.max(...this.#suspects.values());
+    return this.#suspects.values().reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY);
   }
 
   wasHeardSince(sinceMs: number): boolean {

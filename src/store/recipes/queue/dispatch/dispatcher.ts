@@ -19,7 +19,6 @@ import { keysRead, type TxnResult } from '../../../client/kv/results.ts';
 import { inBackground } from '../../../client/kv/traces.ts';
 import { isGuardFailure, isTooLarge } from '../../../client/kv/transact/commit-if.ts';
 import { BatchSize } from '../../batch-size.ts';
-import { Permits } from '../../rate-limiter/permits.ts';
 import { commitEach, countFitting } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import { claimKey, completionBytes, valueIn } from '../records/job-claims.ts';
@@ -27,7 +26,6 @@ import type { JobKeys } from '../records/job-keys.ts';
 import { ThroughputCounter } from '../records/throughput.ts';
 import { RoundTrips } from '../round-trips.ts';
 import { NEVER, WakeUp } from '../wake-up.ts';
-import { untilNextPermitMs } from '../worker/attempt/queue-limiter.ts';
 import { isFatal, isStoreFull } from '../worker/worker-errors.ts';
 import type { Taker } from './assign-jobs.ts';
 import { AttachedWorker, HEARD_MS, type WorkerLink } from './attached-worker.ts';
@@ -76,7 +74,7 @@ export class Dispatcher {
   attach(hello: WorkerHello, link: WorkerLink): QueueStream {
     const { store, peers } = this.#context;
     const isFirst = this.#workers.size === 0;
-    const worker = new AttachedWorker(store.clock, hello, link, this.#permitsFor(hello));
+    const worker = new AttachedWorker(store.clock, hello, link);
     this.#workers.add(worker);
     peers.onOwnChanged();
     // The store may have been replaced by one with a lower revision, and a watch then gets no events and no error.
@@ -87,15 +85,6 @@ export class Dispatcher {
     if (isFirst) void inBackground(() => this.#run());
     this.#reader.requireLook();
     return { send: (message) => this.#receive(worker, message), close: () => this.#detach(worker) };
-  }
-
-  #permitsFor({ rateLimit }: WorkerHello): Permits | null {
-    if (rateLimit === null) return null;
-    const { limit, windowMs } = rateLimit;
-    const same = this.#workers
-      .values()
-      .find(({ hello }) => hello.rateLimit?.limit === limit && hello.rateLimit.windowMs === windowMs);
-    return same?.permits ?? new Permits(this.#context.store, this.#context.keys.rateLimit, rateLimit);
   }
 
   #receive(worker: AttachedWorker, message: ToDispatcher): void {
@@ -215,11 +204,6 @@ export class Dispatcher {
     const step = planStep(store.clock, keys, this.#totals, { completions, read, takers });
     for (const worker of step.assignment?.unheard ?? []) worker.ping();
     await this.#commit(step, completions, read);
-    const permits = step.assignment?.lacksPermit ? read?.permits : null;
-    if (!permits) return;
-    const untilMs = store.clock.now() + untilNextPermitMs(permits);
-    for (const worker of this.#workers) if (worker.permits === permits) worker.blockedUntilMs = untilMs;
-    this.#reader.requireLook();
   }
 
   /** Returns the oldest completions of the workers, as far as they fit into a step. */
@@ -240,13 +224,12 @@ export class Dispatcher {
   }
 
   /** The workers with completions in the step come first, because their claims cost no further message. */
-  #takers({ head, permits }: QueueRead, completions: Completions, heardSinceMs: number): Taker[] {
+  #takers({ head }: QueueRead, completions: Completions, heardSinceMs: number): Taker[] {
     const takers: Taker[] = [];
     const nowMs = this.#context.store.clock.now();
     for (const worker of new Set([...completions.keys(), ...this.#workers])) {
       const stayingCount = worker.running.size - (completions.get(worker)?.list.length ?? 0);
-      const mayClaim = worker.blockedUntilMs <= nowMs && (worker.permits === null || worker.permits === permits);
-      if (!worker.isAvailable || !mayClaim || stayingCount >= worker.hello.concurrency) continue;
+      if (!worker.isAvailable || worker.blockedUntilMs > nowMs || stayingCount >= worker.hello.concurrency) continue;
       if (!this.#workers.has(worker)) continue;
       const staying = { count: stayingCount, aloneUntilMs: worker.aloneUntilMs };
       const isolation = this.#context.peers.isSenior(worker.hello.name)

@@ -1,5 +1,6 @@
 import { preferredWorker } from '../../../api/queue-keys.ts';
 import type { JobKeys } from '../records/job-keys.ts';
+import { distance } from '../worker/worker-name.ts';
 import type { AttachedWorker } from './attached-worker.ts';
 
 interface Ranking {
@@ -42,6 +43,17 @@ export class Peers {
   /** Whether the queue has no other dispatcher, and no worker of 0.10. */
   get isAlone(): boolean {
     return this.#ranked().isAlone;
+  }
+
+  get count(): number {
+    return this.#ranked().byName.length;
+  }
+
+  /** Returns at how many `distance`s from a failure other dispatchers have workers that are farther than `worker`. */
+  fartherPlaces(failedOn: string, worker: string): number {
+    const { byName, ranks } = this.#ranked();
+    const distances = byName.filter((_, index) => ranks[index] !== 0).map((name) => distance(failedOn, name));
+    return new Set(distances.filter((each) => each > distance(failedOn, worker))).size;
   }
 
   /** Whether a worker is in the older half, rounded up. */

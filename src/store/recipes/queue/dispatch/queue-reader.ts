@@ -6,16 +6,19 @@
  * - Otherwise it is read, as it is whenever groups, a rate limit or a cron are involved, and after a conflict.
  */
 import type { KeyValue } from '../../../client/kv/key-value.ts';
-import type { Permits } from '../../rate-limiter/permits.ts';
 import { LIMITS } from '../limits.ts';
 import { type GroupsRead, readGroups } from '../records/group-admissions.ts';
 import { groupsIn } from '../records/groups.ts';
-import { dueMs } from '../records/job-keys.ts';
-import { type QueueHead, readHead } from '../records/queue-head.ts';
+import { dueMs, timeMs } from '../records/job-keys.ts';
+import { type Candidate, type QueueHead, readHead } from '../records/queue-head.ts';
+import { untilNextPermitMs } from '../records/rate-limits.ts';
 import { NEVER } from '../wake-up.ts';
+import { failedWorker } from '../worker/worker-name.ts';
+import type { Assignment } from './assign-jobs.ts';
 import type { AttachedWorker } from './attached-worker.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { requeueDueJobs } from './due-jobs.ts';
+import { KnownPermits } from './known-permits.ts';
 import { QueueWatch } from './queue-watch.ts';
 import type { QueueRead, Step } from './step.ts';
 
@@ -30,11 +33,14 @@ const EXTRA_JOBS_DECAY = 0.9;
 /** How long a dispatcher passes over a job or a group that the store has refused to move. */
 const REFUSED_SKIP_MS = 60_000;
 const CONFLICT_BACKOFF_MS_MAX = 100;
+const LIMITED_LOOK_MS_MAX = 1_000;
+const RETRY_EXTRA_TURNS = 4;
 const NO_GROUPS: GroupsRead = { groups: [], hasCheckedKey: true };
 
 export class QueueReader {
   readonly #context: DispatchContext;
   readonly #watch: QueueWatch;
+  readonly #permits: KnownPermits;
   /** When to try each refused item of a step again. */
   readonly #refused: Map<string, number> = new Map();
   /** Whether to look for jobs as soon as a slot is free, without waiting for the watch. */
@@ -55,6 +61,7 @@ export class QueueReader {
   constructor(context: DispatchContext) {
     const { store, keys, peers, roundTrips, wake } = context;
     this.#context = context;
+    this.#permits = new KnownPermits(store, keys);
     this.#watch = new QueueWatch(store, keys, peers, roundTrips, {
       onChange: wake,
       onLost: (error) => {
@@ -105,20 +112,20 @@ export class QueueReader {
     const { store, keys, peers, workers } = this.#context;
     const nowMs = store.clock.now();
     const free = [...workers].filter((worker) => hasFreeSlot(worker) && worker.blockedUntilMs <= nowMs);
-    const permits = free.find((worker) => worker.permits !== null)?.permits ?? null;
+    for (const worker of free) this.#permits.of(worker);
     const slots = free.reduce((sum, { freeSlots }) => sum + freeSlots, 0);
     const wanted = Math.max(1, Math.min(jobsMax, slots));
-    const mayUseCache = !this.#mustRead && keys.isQueue && permits === null && freedGroups.length === 0;
+    const mayUseCache = !this.#mustRead && keys.isQueue && !this.#permits.isInUse && freedGroups.length === 0;
     this.#watch.takeTurns();
     this.#mustLook = false;
     this.#mustRead = false;
     for (const [item, atMs] of this.#refused) if (atMs <= nowMs) this.#refused.delete(item);
 
-    let head = (mayUseCache ? this.#cachedHead(wanted) : null) ?? (await this.#readHead(wanted, permits));
+    let head = (mayUseCache ? this.#cachedHead(wanted) : null) ?? (await this.#readHead(wanted));
     this.#rest = null;
     if (!head.isPaused && head.delayed.some((kv) => this.#isOwnDueJob(kv))) {
       await this.#requeueDueJobs();
-      head = await this.#readHead(wanted, permits);
+      head = await this.#readHead(wanted);
     }
     if (head.source === 'read') this.#readRevision = head.revision;
     if (head.isPaused) return null;
@@ -133,10 +140,11 @@ export class QueueReader {
     return {
       ...groups,
       head,
-      permits,
       admissionsMax,
       jobsMax,
       requestedGroups: new Set(requested),
+      permitsFor: (worker, { progress }) => this.#permits.of(worker, progress),
+      isLeftToOtherHost: (worker, job) => !peers.isAlone && this.#isLeftToOtherHost(worker, job),
       isRefused: (key) => this.#refused.has(key),
       isLeftToOthers: (key) => !peers.isAlone && this.#watch.isLeftToOthers(key),
     };
@@ -145,10 +153,14 @@ export class QueueReader {
   /** @param revision  at which the step's moves have committed, or null if it has none */
   onStep({ head, groups }: QueueRead, { assignment, moves }: Step, revision: number | null): void {
     if (assignment === null) return;
-    const { isAtEnd, skippedCount, unheard } = assignment;
-    this.#extraJobs = Math.max(Math.floor(this.#extraJobs * EXTRA_JOBS_DECAY), 2 * skippedCount);
+    const { isAtEnd, skippedCount, limitedCount, unheard } = assignment;
+    const extraJobs = this.#extraJobs;
+    // A backlog may consist of jobs that wait for a permit, so the search for others ends after a page of them.
+    const passedJobs = 2 * (skippedCount - limitedCount) + Math.min(2 * limitedCount, LIMITS.pageKeys);
+    this.#extraJobs = Math.max(Math.floor(extraJobs * EXTRA_JOBS_DECAY), passedJobs);
     this.#isDrained = isAtEnd && !head.hasMore && skippedCount === 0 && unheard.size === 0;
-    const mayContinue = revision === null ? isAtEnd && head.hasMore : !this.#isDrained;
+    const mayContinue = revision === null ? isAtEnd && head.hasMore && passedJobs > extraJobs : !this.#isDrained;
+    if (unheard.size === 0 && (revision !== null || !mayContinue)) this.#awaitPermits(assignment);
     this.#mustLook ||= mayContinue && unheard.size === 0;
     if (head.source !== 'watch' && revision !== null) this.#readRevision = revision;
     for (const { job } of moves?.claims ?? []) this.#watch.onClaimed(job);
@@ -181,13 +193,38 @@ export class QueueReader {
     return this.#watch.headSince(this.#readRevision);
   }
 
-  #readHead(wanted: number, permits: Permits | null): Promise<QueueHead> {
+  #readHead(wanted: number): Promise<QueueHead> {
     const { store, keys, peers } = this.#context;
-    const readsAhead = peers.isAlone && permits === null && this.#busySteps > 0 && this.#afterGroup === null;
+    const readsAhead = peers.isAlone && !this.#permits.isInUse && this.#busySteps > 0 && this.#afterGroup === null;
     const steps = readsAhead ? Math.max(1, Math.floor(READ_AHEAD_JOBS / wanted)) : 1;
     // One more job than needed shows whether the queue has run out.
     const limit = (keys.isQueue ? steps * wanted + 1 : CRON_KEYS) + this.#extraJobs;
-    return readHead(store, keys, { limit, afterGroup: this.#afterGroup, permits });
+    const onPermits = this.#permits.isInUse ? (buckets: readonly KeyValue[]) => this.#permits.observe(buckets) : null;
+    return readHead(store, keys, { limit, afterGroup: this.#afterGroup, onPermits });
+  }
+
+  /** A retry that has just become due is left to other dispatchers' workers for longer than their turns take. */
+  #isLeftToOtherHost(worker: AttachedWorker, job: Candidate): boolean {
+    const { store, peers, roundTrips } = this.#context;
+    const failedOn = failedWorker(job.progress);
+    if (failedOn === null) return false;
+    const turnsMs = (Math.ceil(Math.log2(peers.count)) + RETRY_EXTRA_TURNS) * roundTrips.waitMs;
+    const waitedMs = store.clock.date().getTime() - timeMs(job);
+    return waitedMs >= 0 && waitedMs < peers.fartherPlaces(failedOn, worker.hello.name) * turnsMs;
+  }
+
+  /** A worker's own limit stops that worker. A job's limit only slows the looks, because other jobs may have none. */
+  #awaitPermits({ exhausted, jobs }: Assignment): void {
+    const { store, tasks, workers } = this.#context;
+    let lookInMs = NEVER;
+    for (const permits of exhausted) {
+      const waitMs = untilNextPermitMs(permits);
+      const limited = [...workers].filter((worker) => this.#permits.of(worker) === permits);
+      for (const worker of limited) worker.blockedUntilMs = store.clock.now() + waitMs;
+      if (limited.length === 0) lookInMs = Math.min(lookInMs, waitMs, LIMITED_LOOK_MS_MAX);
+      this.#mustLook = true;
+    }
+    if (lookInMs !== NEVER && jobs.length === 0) tasks.schedule('look', lookInMs);
   }
 
   #isOwnDueJob(delayed: KeyValue): boolean {
@@ -222,7 +259,8 @@ export class QueueReader {
   async #readGroups(names: readonly string[], workers: readonly AttachedWorker[]): Promise<GroupsRead> {
     if (names.length === 0 || workers.length === 0) return NO_GROUPS;
     const { store, keys, tasks } = this.#context;
-    const concurrency = workers.reduce((least, { hello }) => Math.min(least, hello.groupConcurrency), NEVER);
+    const given = workers.flatMap(({ hello }) => hello.groupConcurrency ?? []);
+    const concurrency = given.length === 0 ? undefined : given.reduce((a, b) => Math.min(a, b));
     return (await tasks.runIfReady('readGroups', () => readGroups(store, keys, names, concurrency))) ?? NO_GROUPS;
   }
 }

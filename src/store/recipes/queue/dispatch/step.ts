@@ -14,7 +14,7 @@ import type { Compare, Operation, TxnRequest } from '../../../api/kv_pb.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
 import { compare, op } from '../../../client/kv/operations.ts';
 import { guards } from '../../../client/kv/transact/commit-if.ts';
-import type { Permits, Reservation } from '../../rate-limiter/permits.ts';
+import type { Reservation } from '../../rate-limiter/permits.ts';
 import { inChunks } from '../batches.ts';
 import { type Admission, admit, afterCheck, enqueue, type GroupsRead } from '../records/group-admissions.ts';
 import { requestCheck, volunteerForRepair } from '../records/groups.ts';
@@ -22,7 +22,7 @@ import { type Claim, claimJob, claimKey, completeJob, receiptFor } from '../reco
 import { isUnchanged, type JobKeys, priorityAt } from '../records/job-keys.ts';
 import { type Candidate, isNotOvertaken, type QueueHead, toCandidate } from '../records/queue-head.ts';
 import type { ThroughputCounter } from '../records/throughput.ts';
-import { type Assignment, assignJobs, type Taker } from './assign-jobs.ts';
+import { type Assignment, type AssignmentRules, assignJobs, type Taker } from './assign-jobs.ts';
 import type { AttachedWorker } from './attached-worker.ts';
 
 /** Up to this many compares and checked groups, a step stays within etcd's limit on operations without guards. */
@@ -39,12 +39,10 @@ export interface StepInput {
 }
 
 /** What a dispatcher has found when it looked for jobs. */
-export interface QueueRead extends GroupsRead {
+export interface QueueRead extends GroupsRead, Pick<AssignmentRules, 'permitsFor' | 'isLeftToOtherHost'> {
   readonly head: QueueHead;
   /** Those of the groups that have a request. */
   readonly requestedGroups: ReadonlySet<string>;
-  /** The rate limit of the takers that have one. */
-  readonly permits: Permits | null;
   readonly admissionsMax: number;
   /** Maximum number of jobs to admit or to claim. */
   readonly jobsMax: number;
@@ -126,7 +124,7 @@ function planMoves(
   takers: readonly Taker[],
   freed: ReadonlyMap<string, FreedSlots>,
 ): Pick<Step, 'assignment' | 'moves'> {
-  const { head, groups, permits } = read;
+  const { head, groups } = read;
   const admissions: Admission[] = [];
   const claimable: Admission[] = [];
   const writes: Operation[] = [];
@@ -135,7 +133,7 @@ function planMoves(
     const freeSlots = group.freeSlots + (freed.get(group.name)?.count ?? 0);
     const admitted = admit(clock, keys, head, group, Math.min(freeSlots, read.admissionsMax - admissions.length));
     const mayHaveJob = group.hasMore || admitted.length < group.blocked.length;
-    const left = admitted.length >= freeSlots ? 'noSlot' : mayHaveJob ? 'both' : 'noJob';
+    const left = !mayHaveJob ? 'noJob' : admitted.length >= freeSlots ? 'noSlot' : 'both';
     const hasRequest = read.requestedGroups.has(group.name);
     writes.push(...afterCheck(keys, group, left, hasRequest, requestFor(keys, freed, group.name)));
     admissions.push(...admitted);
@@ -148,7 +146,8 @@ function planMoves(
   const hasOnePriority = priorityOf(keys, head.waiting[0]) === priorityOf(keys, head.waiting.at(-1));
   const assignment = assignJobs(inQueueOrder(keys, head, claimable), takers, head.hasMore, {
     waitingMax: read.jobsMax - items.length,
-    permitCount: permits?.available ?? 0,
+    permitsFor: read.permitsFor,
+    isLeftToOtherHost: read.isLeftToOtherHost,
     dedications: head.dedications,
     isPassedOver: ({ keyText }) => read.isRefused(keyText) || (hasOnePriority && read.isLeftToOthers(keyText)),
   });
@@ -164,7 +163,7 @@ function planMoves(
   for (const job of admissions) writes.push(job.slot, ...(claimed.has(job) ? [] : enqueue(keys, job)));
   for (const claim of claims) writes.push(...claim.writes);
 
-  const reservation = permits?.reserve(claims.filter(({ worker }) => worker.permits !== null).length) ?? null;
+  const reservation = assignment.permits?.reserve(assignment.jobs.filter(({ isLimited }) => isLimited).length) ?? null;
   if (reservation !== null) {
     compares.push(reservation.compare);
     writes.push(...reservation.operations);

@@ -28,7 +28,9 @@ export interface AddOptions {
   readonly delayMs?: number | undefined;
   /** Jobs with a higher number start first. An integer from -9,999,999 to 9,999,999. Default: 0. */
   readonly priority?: number | undefined;
-  /** Time limit for each attempt, in milliseconds. Default: the `timeoutMs` of the worker's queue. */
+  /** Maximum number of attempts. Default: the queue's `attempts`. */
+  readonly attempts?: number | undefined;
+  /** Time limit for each attempt, in milliseconds. Default: the queue's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
   /**
    * The jobs of a group start in the order in which they were added, and each waits until the one before it has
@@ -72,6 +74,7 @@ export const JOB_OPTIONS: OptionTypes<JobOptions> = {
   id: 'custom',
   delayMs: 'number',
   priority: 'number',
+  attempts: 'number',
   timeoutMs: 'number',
   group: 'custom',
   debounceKey: 'custom',
@@ -81,7 +84,7 @@ const NEW_JOB_FIELDS: OptionTypes<NewJob<unknown> & DebounceOption> = { value: '
 export const DELAY_MS_MAX: number = 100 * 365 * 86_400_000;
 
 /** The queue options that a job carries. */
-type CarriedOptions = Pick<JobProgress, 'keepResultsMs' | 'deadLetter'>;
+type CarriedOptions = Pick<JobProgress, 'keepResultsMs' | 'deadLetter' | 'producer'>;
 
 /** Where a job comes from. */
 type Origin = Pick<JobProgress, 'traceparent' | 'deadLetterOf'>;
@@ -91,10 +94,10 @@ export class NewJobs {
   readonly #keys: JobKeys;
   readonly #carried: CarriedOptions;
 
-  constructor(clock: Clock, keys: JobKeys, { keepResultsMs, deadLetter }: CarriedOptions) {
+  constructor(clock: Clock, keys: JobKeys, carried: CarriedOptions) {
     this.#clock = clock;
     this.#keys = keys;
-    this.#carried = { keepResultsMs, deadLetter };
+    this.#carried = carried;
   }
 
   one(value: unknown, options: JobOptions, span: ProducerSpan): Addition {
@@ -133,7 +136,7 @@ export class NewJobs {
   }
 
   #build(json: string, options: JobOptions, { traceparent, deadLetterOf }: Origin): Addition {
-    const { id: chosenId, priority = 0, timeoutMs } = options;
+    const { id: chosenId, priority = 0, attempts, timeoutMs } = options;
     const delayMs = toDelayMs(options.delayMs);
     if (chosenId === '') throw new InvalidArgumentError("a job's id must not be empty: omit id to generate one");
     if (!Number.isInteger(priority) || Math.abs(priority) > PRIORITY_MAX) {
@@ -156,6 +159,7 @@ export class NewJobs {
       ...(chosenId !== undefined && { named: true as const }),
       ...(priority !== 0 && { priority }),
       ...(timeoutMs !== undefined && { timeoutMs: positive(timeoutMs, 'timeoutMs') }),
+      ...(attempts !== undefined && { attemptsMax: positive(attempts, 'attempts') }),
       ...this.#carried,
       addedMicros,
       group,

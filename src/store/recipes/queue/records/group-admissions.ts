@@ -50,46 +50,54 @@ export interface Admission extends Candidate {
   readonly slot: Operation;
 }
 
+/** @param concurrency  the workers' option. Without it, that of each group's oldest blocked job applies. */
 export async function readGroups(
   store: KeyValueStore,
   keys: JobKeys,
   names: readonly string[],
-  concurrency: number,
+  concurrency: number | undefined,
 ): Promise<GroupsRead> {
-  const slotCount = (group: string): number => (isDebounceGroup(group) ? 1 : concurrency);
-  const limit = (group: string): number => Math.min(slotCount(group), ADMISSIONS_MAX);
-  const lane = (group: string, number: number) => ({ prefix: lanePrefix(keys, group, number) });
-  const read = (group: string, laterLanes: readonly Operation[]): Operation => {
-    const slots = op.get({ prefix: keys.slots(group) }, { limit: 1, sortBy: 'value', order: 'descend' });
-    return op.txn({ success: [slots, firstKeys(lane(group, 0), limit(group)), ...laterLanes] });
+  const slotCount = (group: string, oldest?: KeyValue): number => {
+    if (isDebounceGroup(group)) return 1;
+    return concurrency ?? (oldest && keys.readLeniently(oldest).progress.producer?.groupConcurrency) ?? 1;
   };
+  const lane = (group: string, number: number) => ({ prefix: lanePrefix(keys, group, number) });
+  const read = (group: string, limit: number, laterLanes: readonly Operation[]): Operation => {
+    const slots = op.get({ prefix: keys.slots(group) }, { limit: 1, sortBy: 'value', order: 'descend' });
+    return op.txn({ success: [slots, firstKeys(lane(group, 0), limit), ...laterLanes] });
+  };
+  const quickLimit = (group: string): number => Math.min(slotCount(group), ADMISSIONS_MAX);
   // The later lanes are empty unless a producer's clock is behind, so at first one read covers them all.
   const quickRead = (group: string): Operation =>
-    read(group, [firstKeys({ from: lanePrefix(keys, group, 1), to: `${keys.blocked(group)}~` }, 1)]);
+    read(group, quickLimit(group), [firstKeys({ from: lanePrefix(keys, group, 1), to: `${keys.blocked(group)}~` }, 1)]);
   const fullRead = (group: string): Operation =>
-    read(group, [
-      ...Array.from({ length: LAST_LANE - 1 }, (_, index) => firstKeys(lane(group, index + 1), limit(group))),
-      firstKeys(lane(group, LAST_LANE), limit(group) + TIES_MAX, { sortBy: 'create' }),
+    read(group, ADMISSIONS_MAX, [
+      ...Array.from({ length: LAST_LANE - 1 }, (_, index) => firstKeys(lane(group, index + 1), ADMISSIONS_MAX)),
+      firstKeys(lane(group, LAST_LANE), ADMISSIONS_MAX + TIES_MAX, { sortBy: 'create' }),
     ]);
-
-  const quick = await commitEach(store, [...names.map(quickRead), op.get(keys.groupsChecked)]);
-  const withLanes = names.filter((_, index) => keysRead(nestedRead(quick[index]).results.at(-1)).length > 0);
-  const full = await commitEach(store, withLanes.map(fullRead));
-  const groups = names.map((name, index): GroupState => {
-    const { revision, results } = nestedRead(full[withLanes.indexOf(name)] ?? quick[index]);
+  const toGroup = (name: string, result: OperationResult | undefined, limit: number) => {
+    const { revision, results } = nestedRead(result);
     const [slots, ...lanes] = results;
     const found = lanes.flatMap(keysRead).sort((a, b) => a.createRevision - b.createRevision || byTime(keys, a, b));
+    const count = slotCount(name, found[0]);
     return {
       name,
       revision,
-      freeSlots: slotCount(name) - (slots?.type === 'get' ? slots.count : 0),
+      freeSlots: count - (slots?.type === 'get' ? slots.count : 0),
       lastMicros: Number(keysRead(slots)[0]?.valueText) || 0,
       lastRevision: keysRead(slots)[0]?.modRevision ?? 0,
-      blocked: found.slice(0, limit(name)),
-      hasMore: found.length >= limit(name),
+      blocked: found.slice(0, limit),
+      hasMore: found.length >= limit,
+      needsFullRead: keysRead(lanes.at(-1)).length > 0 || limit < Math.min(count, ADMISSIONS_MAX),
     };
-  });
-  return { groups, hasCheckedKey: keysRead(quick.at(-1)).length > 0 };
+  };
+
+  const quick = await commitEach(store, [...names.map(quickRead), op.get(keys.groupsChecked)]);
+  const groups = new Map(names.map((name, index) => [name, toGroup(name, quick[index], quickLimit(name))]));
+  const again = names.filter((name) => groups.get(name)?.needsFullRead);
+  const full = await commitEach(store, again.map(fullRead));
+  for (const [index, name] of again.entries()) groups.set(name, toGroup(name, full[index], ADMISSIONS_MAX));
+  return { groups: [...groups.values()], hasCheckedKey: keysRead(quick.at(-1)).length > 0 };
 }
 
 /** The jobs go to the end of the queue, so that groups take turns. */
@@ -120,7 +128,7 @@ export function enqueue(keys: JobKeys, { key, state, ownerOrTime, id, progress }
 
 /**
  * Returns the writes that keep the invariant of `groups.ts` after a check of a group.
- * @param left  what the admissions leave: no free slot, a free slot and no blocked job, or perhaps both
+ * @param left  what the admissions leave: no blocked job, else no free slot, or else perhaps both
  * @param newRequest  the request for a slot that the same transaction frees, if it frees one
  */
 export function afterCheck(

@@ -1,5 +1,5 @@
 /** The writes with which a step claims a job, and completes it. */
-import { hasCrashedForGood, progressFormat } from '../../../api/calls/job-record.ts';
+import { attemptsMaxOf, hasCrashedForGood, progressFormat } from '../../../api/calls/job-record.ts';
 import type { Completion, WorkerHello } from '../../../api/calls/queue-messages.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
@@ -59,7 +59,7 @@ export function receiptFor({ token, id }: Completion): string {
 
 function nextAttempt(progress: JobProgress, worker: WorkerHello, startedAtMs: number): JobProgress {
   const attempts = progress.attempts + 1;
-  const graceMs = attempts >= worker.attempts ? worker.graceMs : undefined;
+  const graceMs = attempts >= attemptsMaxOf(progress, worker.attempts) ? worker.graceMs : undefined;
   if (hasCrashedForGood(progress, worker.attempts)) return { ...progress, attempts, graceMs };
   return {
     ...progress,

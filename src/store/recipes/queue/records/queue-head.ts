@@ -8,7 +8,6 @@ import { compare, op } from '../../../client/kv/operations.ts';
 import { keysRead } from '../../../client/kv/results.ts';
 import type { Selection } from '../../../client/kv/selection.ts';
 import { sortableTimestamp } from '../../names.ts';
-import type { Permits } from '../../rate-limiter/permits.ts';
 import { firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import { dueMs, type JobKeys, type StateKey } from './job-keys.ts';
@@ -38,8 +37,8 @@ export interface HeadOptions {
   readonly limit: number;
   /** The group after which the page of requests starts, or null for the first page. */
   readonly afterGroup: string | null;
-  /** The rate limit to bring up to date in the same request. */
-  readonly permits: Permits | null;
+  /** Gets the buckets of the queue's rate limits, which the same request then reads. */
+  readonly onPermits: ((buckets: readonly KeyValue[]) => void) | null;
 }
 
 /** A job that a step may claim. */
@@ -50,7 +49,7 @@ export interface Candidate extends StateKey {
 }
 
 export async function readHead(store: KeyValueStore, keys: JobKeys, options: HeadOptions): Promise<QueueHead> {
-  const { limit, afterGroup, permits } = options;
+  const { limit, afterGroup, onPermits } = options;
   const { isQueue } = keys;
   const { results, revision } = await store.commit({
     success: [
@@ -63,12 +62,12 @@ export async function readHead(store: KeyValueStore, keys: JobKeys, options: Hea
         : op.get({ prefix: keys.worker() }),
       ...keys.stateRanges('delayed').map((range) => firstKeys(range, isQueue ? 1 : limit, { keysOnly: isQueue })),
       ...keys.claimable.map((range) => firstKeys(range, limit)),
-      ...(permits === null ? [] : [permits.query]),
+      ...(onPermits === null ? [] : [op.get({ prefix: keys.rateLimit })]),
     ],
   });
   const [paused = [], requestsOrWorkers = [], delayed = [], newerDelayed = [], waiting = [], newer = [], buckets = []] =
     results.map(keysRead);
-  permits?.observe(buckets);
+  onPermits?.(buckets);
   const both = newer.length === 0 ? waiting : inOrder(keys, [...waiting, ...newer]);
   const nowMs = store.clock.date().getTime();
   const due = isQueue ? [] : delayed.filter((kv) => dueMs(keys, kv) <= nowMs);

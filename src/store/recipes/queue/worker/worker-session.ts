@@ -16,14 +16,16 @@ import { ClientLease, type Lease } from '../../../client/kv/lease.ts';
 import { compare, op } from '../../../client/kv/operations.ts';
 import { isOutageOf } from '../../../client/kv/outage-errors.ts';
 import { keysRead } from '../../../client/kv/results.ts';
+import type { RateLimit } from '../../rate-limiter/permits.ts';
 import { valueIn } from '../records/job-claims.ts';
 import { isNewer, type JobKeys, type StateKey } from '../records/job-keys.ts';
+import { rateLimitOf } from '../records/rate-limits.ts';
 import { RoundTrips } from '../round-trips.ts';
 import { NEVER, WakeUp } from '../wake-up.ts';
 import type { CompletionPolicy } from './attempt/attempt-outcome.ts';
 import { type ClaimedJob, HeldJob, type JobContext } from './attempt/held-job.ts';
 import { Endings } from './attempt/job-endings.ts';
-import type { QueueLimiter } from './attempt/queue-limiter.ts';
+import { lateMs, QueueLimiter } from './attempt/queue-limiter.ts';
 import { DispatcherClient } from './dispatcher-client.ts';
 import { aloneMs } from './recovery/isolation.ts';
 import { isFatal, isLeaseGone, isStoreFull, retryDelayMs } from './worker-errors.ts';
@@ -35,10 +37,10 @@ const CHECK_INTERVAL_MS = 1_000;
 const GRACE_TTLS = 2;
 
 export interface WorkerSessionOptions<T> {
-  readonly limiter: QueueLimiter | null;
+  readonly rateLimit: RateLimit | undefined;
   readonly completion: CompletionPolicy;
   readonly concurrency: number;
-  readonly groupConcurrency: number;
+  readonly groupConcurrency: number | undefined;
   readonly batchCompletions: boolean;
   /** The id of the one job that the worker is meant to run, or '' if it takes any job. */
   readonly dedicatedTo: string;
@@ -50,7 +52,7 @@ export interface WorkerSessionOptions<T> {
   readonly hasLostLease: boolean;
   readonly isAfterOutage: boolean;
   /** Adds the job to `running`, and passes it to `JobRunner.run`. */
-  start(job: HeldJob<T>, needsPermit: boolean): void;
+  start(job: HeldJob<T>, limiter: QueueLimiter | null): void;
   /** Called with each error that the session survives. */
   onError(error: unknown): void;
 }
@@ -70,6 +72,8 @@ export class WorkerSession<T> {
   #state: 'new' | 'registered' | 'broken' = 'new';
   /** The error with which the dispatcher has ended the stream, if that stops the worker. */
   #fatalError: unknown = null;
+  /** For the jobs whose claims have arrived late. */
+  #limiter: QueueLimiter | null = null;
   #checkAtMs = Number.NEGATIVE_INFINITY;
   /** When the store last confirmed the worker's claims. */
   #confirmedAtMs = 0;
@@ -185,12 +189,20 @@ export class WorkerSession<T> {
 
   /** @param sentAtMs  when the claim was sent, or -Infinity if that is unknown */
   #start(claimed: ClaimedJob, sentAtMs: number): void {
-    const { store, lease } = this.#context;
-    const { limiter, running } = this.#options;
-    if (lease.signal.aborted) return; // the end of the lease returns the job
-    assert(!running.has(claimed.stateKey.id), `job ${claimed.stateKey.id} was claimed while its handler is running`);
-    const needsPermit = limiter !== null && store.clock.now() - sentAtMs > limiter.lateMs;
-    this.#options.start(new HeldJob<T>(this.#context, claimed), needsPermit);
+    if (this.#context.lease.signal.aborted) return; // the end of the lease returns the job
+    assert(
+      !this.#options.running.has(claimed.stateKey.id),
+      `job ${claimed.stateKey.id} was claimed while its handler is running`,
+    );
+    this.#options.start(new HeldJob<T>(this.#context, claimed), this.#limiterIfLate(claimed.stateKey, sentAtMs));
+  }
+
+  #limiterIfLate({ progress }: StateKey, sentAtMs: number): QueueLimiter | null {
+    const { store, keys } = this.#context;
+    const limit = rateLimitOf(keys, this.#options.rateLimit, progress);
+    if (limit === null || store.clock.now() - sentAtMs <= lateMs(limit.rate)) return null;
+    if (this.#limiter?.name !== limit.name) this.#limiter = new QueueLimiter(store, limit);
+    return this.#limiter;
   }
 
   #onStreamEnded(error: unknown): void {
@@ -221,7 +233,7 @@ export class WorkerSession<T> {
 
   async #register(): Promise<void> {
     const { store, lease, completion } = this.#context;
-    const { concurrency, groupConcurrency, limiter, running, closing, hasLostLease, isAfterOutage } = this.#options;
+    const { concurrency, groupConcurrency, rateLimit, running, closing, hasLostLease, isAfterOutage } = this.#options;
     const { revision, unknown } = await this.#readClaims(true);
     for (const claimed of await Promise.all(unknown.map((claim) => this.#readJob(claim))))
       if (claimed !== null) this.#start(claimed, Number.NEGATIVE_INFINITY);
@@ -239,7 +251,7 @@ export class WorkerSession<T> {
       attempts: completion.attempts,
       graceMs: GRACE_TTLS * ttlMs,
       groupConcurrency,
-      rateLimit: limiter?.rate ?? null,
+      rateLimit,
       running: Array.from(running.values(), (job) => ({ id: job.id, aloneMs: stillAloneMs(job) })),
       hasLostLease: hasLostLease && isFirst,
       // The store keeps the leases of an outage for up to a TTL after it.

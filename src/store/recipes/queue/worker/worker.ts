@@ -13,10 +13,12 @@ import { wholeNumber } from '../../../client/kv/operations.ts';
 import { checkOptions } from '../../../client/kv/options/check-options.ts';
 import { isUnanswered } from '../../../client/kv/outage-errors.ts';
 import { inBackground } from '../../../client/kv/traces.ts';
+import type { RateLimit } from '../../rate-limiter/permits.ts';
 import { retryTransient } from '../../retry.ts';
 import type { JobKeys } from '../records/job-keys.ts';
 import type { HeldJob } from './attempt/held-job.ts';
 import { JobRunner, type RunnerConfig } from './attempt/job-runner.ts';
+import type { QueueLimiter } from './attempt/queue-limiter.ts';
 import { callListener, JobEvents, type WorkerEvents, warnOfFailure } from './job-events.ts';
 import { describeFailure } from './job-failure.ts';
 import { reportOutage } from './recovery/outages.ts';
@@ -58,7 +60,8 @@ export interface Worker<T = unknown, Result = unknown> extends AsyncDisposable {
 export interface WorkerConfig<T> extends RunnerConfig<T> {
   readonly concurrency: number;
   readonly ttlSeconds: number;
-  readonly groupConcurrency?: number;
+  readonly groupConcurrency?: number | undefined;
+  readonly rateLimit?: RateLimit | undefined;
   readonly batchCompletions?: boolean;
   /**
    * The id of the one job that this worker is meant to run, such as its own cron schedule. By default it takes any job.
@@ -217,9 +220,9 @@ export class QueueWorker<T> implements Worker<T> {
       ttlSeconds,
       concurrency,
       completion,
-      groupConcurrency = 1,
+      groupConcurrency,
       batchCompletions = false,
-      limiter = null,
+      rateLimit,
       dedicatedTo = '',
     } = this.#config;
     const closing = this.#stopping.signal;
@@ -229,13 +232,13 @@ export class QueueWorker<T> implements Worker<T> {
       concurrency,
       groupConcurrency,
       batchCompletions,
-      limiter,
+      rateLimit,
       dedicatedTo,
       closing,
       running: this.#running,
       hasLostLease: this.#session !== null,
       isAfterOutage: this.#session?.hadOutage ?? false,
-      start: (job, needsPermit) => void this.#runInSlot(job, session, needsPermit),
+      start: (job, limiter) => void this.#runInSlot(job, session, limiter),
       onError: (error) => this.#onStoreError(error),
     });
     this.#session = session;
@@ -253,10 +256,10 @@ export class QueueWorker<T> implements Worker<T> {
   }
 
   /** Keeps one of the worker's slots for the job until its attempt is over. */
-  async #runInSlot(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
+  async #runInSlot(job: HeldJob<T>, session: WorkerSession<T>, limiter: QueueLimiter | null): Promise<void> {
     this.#running.set(job.id, job);
     try {
-      await this.#runner.run(job, session, needsPermit);
+      await this.#runner.run(job, session, limiter);
     } finally {
       // The slot is free already if the dispatcher has stored the outcome.
       if (this.#running.get(job.id) === job) {

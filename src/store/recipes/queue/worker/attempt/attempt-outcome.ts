@@ -58,8 +58,8 @@ interface Excused {
  * job's `active/` key. Queues and crons each have their own implementation.
  */
 export interface CompletionPolicy {
-  /** Maximum number of attempts per job. */
-  readonly attempts: number;
+  /** The worker's maximum number of attempts per job, if it has one. See `attemptsMaxOf`. */
+  readonly attempts: number | undefined;
   /** @param body  the job's value as stored, in JSON */
   done(job: StateKey, body: string, result: unknown): Operation[];
   /** The same as `done`, for a dispatcher to write. Without it, the worker writes every completion itself. */

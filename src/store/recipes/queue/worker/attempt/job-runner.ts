@@ -34,7 +34,6 @@ export interface RunnerConfig<T> {
   readonly completion: CompletionPolicy;
   /** Time limit for the attempts of jobs that have none of their own. */
   readonly timeoutMs?: number | undefined;
-  readonly limiter?: QueueLimiter | undefined;
   /** Makes each call of the handler a span. */
   readonly spans?: JobSpans;
 }
@@ -59,15 +58,15 @@ export class JobRunner<T> {
     this.#worker = worker;
   }
 
-  /** @param needsPermit  whether the handler must first wait for a new permit of the rate limit */
-  async run(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
+  /** @param limiter  null unless the handler must first wait for a new permit of the rate limit */
+  async run(job: HeldJob<T>, session: WorkerSession<T>, limiter: QueueLimiter | null): Promise<void> {
     const { events } = this.#worker;
     if (job.stalls > 0) events.emit('stalled', job);
     try {
       if (!job.hasValue) await this.#dropAndThrow(job);
       if (job.hasCrashedForGood) await this.#requireWithdrawnStall(job);
       if (this.#worker.closing.aborted) job.abandon();
-      else if (needsPermit) await this.#acquirePermit(job);
+      else if (limiter !== null) await this.#acquirePermit(job, limiter);
 
       const result = await this.#callHandler(job);
       const ownWrites = job.settled();
@@ -99,10 +98,10 @@ export class JobRunner<T> {
   }
 
   /** Abandons the job if the worker closes first. */
-  async #acquirePermit(job: HeldJob<T>): Promise<void> {
+  async #acquirePermit(job: HeldJob<T>, limiter: QueueLimiter): Promise<void> {
     const { closing } = this.#worker;
     try {
-      await this.#config.limiter?.acquire(AbortSignal.any([job.signal, closing]));
+      await limiter.acquire(AbortSignal.any([job.signal, closing]));
     } catch (error) {
       if (!closing.aborted) throw error;
       job.abandon();
@@ -112,7 +111,8 @@ export class JobRunner<T> {
   /** Rejects without calling the handler if the job was already abandoned, cancelled or lost. */
   #callHandler(job: HeldJob<T>): Promise<unknown> {
     const { spans } = this.#config;
-    const call = () => job.run(() => this.#config.handler(job), job.timeoutMs ?? this.#config.timeoutMs);
+    const timeoutMs = job.timeoutMs ?? this.#config.timeoutMs ?? job.producer?.timeoutMs;
+    const call = () => job.run(() => this.#config.handler(job), timeoutMs);
     return inNewTrace(() => (spans === undefined || job.signal.aborted ? call() : spans.process(job, call)));
   }
 
@@ -151,7 +151,7 @@ export class JobRunner<T> {
   async #fail(job: HeldJob<T>, error: unknown, verdict: Charged, session: WorkerSession<T>): Promise<void> {
     if (verdict.isCertain) session.failedIds.add(job.id);
     if (job.stalls > 0 && !job.hasCrashedForGood) await job.reviewStall();
-    const isFinal = job.chargedAttempt >= this.#config.completion.attempts || !verdict.isRetryable;
+    const isFinal = job.chargedAttempt >= job.attemptsMax || !verdict.isRetryable;
     const described = describeFailure(error);
     // The stack of a crash would only show this file.
     const failure = job.hasCrashedForGood ? { ...described, stack: undefined } : described;
@@ -172,7 +172,7 @@ export class JobRunner<T> {
 
   /** Reports a job's error to `onError`, or as a process warning, unless it comes from closing the worker's own store. */
   #report(job: HeldJob<T>, error: unknown, verdict: ErrorVerdict['type']): void {
-    const { onError, label, completion } = this.#config;
+    const { onError, label } = this.#config;
     const isStoreClosed = this.#store instanceof BackedKeyValueStore && this.#store.isClosed;
     if (isStoreClosed && matches(error, isClosedByCaller)) return;
     if (verdict !== 'charged' && isClosedByCaller(this.#worker.stopped.reason)) return;
@@ -185,7 +185,7 @@ export class JobRunner<T> {
       leaseLost: interrupted,
       cutOff: interrupted,
       excused: 'will run again without using up an attempt, because the store did not answer',
-      charged: `failed at attempt ${Math.min(job.chargedAttempt, completion.attempts)} of ${completion.attempts}`,
+      charged: `failed at attempt ${Math.min(job.chargedAttempt, job.attemptsMax)} of ${job.attemptsMax}`,
     }[verdict];
     warnOfFailure('jobFailed', `job "${job.id}" of ${label} ${what}`, error);
   }

@@ -6,36 +6,32 @@
 
 import { untilAborted } from '../../../../api/calls/until-aborted.ts';
 import type { KeyValueStore } from '../../../../client/kv/key-value-store.ts';
-import { Permits, type RateLimit } from '../../../rate-limiter/permits.ts';
+import type { Permits, RateLimit } from '../../../rate-limiter/permits.ts';
 import { isTransient } from '../../../retry.ts';
-import type { JobKeys } from '../../records/job-keys.ts';
+import { type QueueRateLimit, untilNextPermitMs } from '../../records/rate-limits.ts';
 
 const RETRY_DELAY_MS = 100;
 const LATE_MS_MIN = 250;
 const LATE_SHARE = 1 / 10;
-const REREAD_MS_MIN = 1_000;
-const REREAD_SHARE = 1 / 16;
 
-/** Returns how long to wait while no permit is free. The store can free one sooner than its clients can know. */
-export function untilNextPermitMs({ retryAfterMs, rate }: Permits): number {
-  return Math.min(retryAfterMs, Math.max(REREAD_MS_MIN, rate.windowMs * REREAD_SHARE));
+/** Returns how long after the request for its permit a handler may start. */
+export function lateMs({ windowMs }: RateLimit): number {
+  return Math.max(LATE_MS_MIN, windowMs * LATE_SHARE);
 }
 
 export class QueueLimiter {
-  readonly rate: RateLimit;
-  /** A handler may start this long after its permit was requested. */
-  readonly lateMs: number;
+  /** That of its `QueueRateLimit`. */
+  readonly name: string;
   readonly #permits: Permits;
   readonly #store: KeyValueStore;
   /** The claimed jobs that need a new permit, oldest first. */
   readonly #waiters: Set<PromiseWithResolvers<void>> = new Set();
   #granting: Promise<void> | null = null;
 
-  constructor(store: KeyValueStore, keys: JobKeys, rate: RateLimit) {
+  constructor(store: KeyValueStore, limit: QueueRateLimit) {
+    this.name = limit.name;
     this.#store = store;
-    this.#permits = new Permits(store, keys.rateLimit, rate);
-    this.lateMs = Math.max(LATE_MS_MIN, rate.windowMs * LATE_SHARE);
-    this.rate = rate;
+    this.#permits = limit.createPermits(store);
   }
 
   /** Waits for a permit that arrives in time. Concurrent calls share their requests, so that they do not race. */
@@ -49,7 +45,7 @@ export class QueueLimiter {
   /** The tolerance doubles with each late response, in case the store is always slow. */
   async #grant(): Promise<void> {
     const { clock } = this.#store;
-    let { lateMs } = this;
+    let toleranceMs = lateMs(this.#permits.rate);
     while (this.#waiters.size > 0) {
       try {
         await this.#permits.read();
@@ -65,7 +61,7 @@ export class QueueLimiter {
         });
         if (!succeeded) continue;
         permits.committed(revision);
-        if (clock.now() - sentAtMs > lateMs) lateMs *= 2;
+        if (clock.now() - sentAtMs > toleranceMs) toleranceMs *= 2;
         else for (const waiter of this.#takeWaiters(permits.count)) waiter.resolve();
       } catch (error) {
         if (isTransient(error)) await this.#pause(RETRY_DELAY_MS);

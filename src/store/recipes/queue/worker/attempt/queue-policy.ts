@@ -12,15 +12,17 @@ import { completionWrites, JobOutcomes } from '../../records/job-outcomes.ts';
 import type { JobFailure } from '../job-failure.ts';
 import type { CompletionPolicy } from './attempt-outcome.ts';
 
+const DEFAULT_BACKOFF_MS = 1_000;
+
 export class QueuePolicy implements CompletionPolicy {
-  readonly attempts: number;
+  readonly attempts: number | undefined;
   readonly #clock: Clock;
   readonly #keys: JobKeys;
   readonly #settings: QueueSettings;
   readonly #outcomes: JobOutcomes;
 
   constructor(clock: Clock, keys: JobKeys, settings: QueueSettings) {
-    this.attempts = settings.attempts;
+    this.attempts = settings.run?.attempts;
     this.#clock = clock;
     this.#keys = keys;
     this.#settings = settings;
@@ -40,7 +42,10 @@ export class QueuePolicy implements CompletionPolicy {
     const micros = wallMicros(this.#clock);
     const progress = { ...job.progress, ...failure };
     if (!isFinal) {
-      const { backoffMs, backoffMaxMs, backoffJitter } = this.#settings;
+      const [own, { producer }] = [this.#settings.run, progress];
+      const backoffMs = own?.backoffMs ?? producer?.backoffMs ?? DEFAULT_BACKOFF_MS;
+      const backoffMaxMs = own?.backoffMaxMs ?? producer?.backoffMaxMs;
+      const backoffJitter = own?.backoffJitter ?? producer?.backoffJitter ?? 0;
       const share = backoffJitter === 0 ? 1 : 1 - backoffJitter * this.#clock.random();
       const delayMs = Math.round(backoff(backoffMs, progress, backoffMaxMs) * share);
       return keys.putIndexed('delayed', sortableTimestamp(micros + delayMs * 1_000), job.id, progress);

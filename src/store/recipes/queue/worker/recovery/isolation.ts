@@ -64,15 +64,15 @@ export function aloneMs(stalls: number = 0): number {
 /** Makes the rules for one worker. */
 export class Isolation {
   readonly #clock: Clock;
-  readonly #attemptsMax: number;
+  readonly #workerAttempts: number | undefined;
   /** Null unless the last rule has come to a suspect while other jobs were running. */
   #drainsUntilMs: number | null = null;
   /** A junior leaves the suspects up to a revision to the seniors, until a time. */
   #passedOver = { revision: 0, untilMs: Number.NEGATIVE_INFINITY };
 
-  constructor(clock: Clock, attemptsMax: number) {
+  constructor(clock: Clock, workerAttempts: number | undefined) {
     this.#clock = clock;
-    this.#attemptsMax = attemptsMax;
+    this.#workerAttempts = workerAttempts;
   }
 
   /** A senior claims nothing past a suspect, starts it when its other jobs have ended, and claims nothing beside it. */
@@ -121,6 +121,6 @@ export class Isolation {
 
   /** A job without attempts left only fails, and does not run. */
   #isSuspect({ progress }: Candidate): boolean {
-    return (progress.stalls ?? 0) >= STALLS_BEFORE_ISOLATION && !hasCrashedForGood(progress, this.#attemptsMax);
+    return (progress.stalls ?? 0) >= STALLS_BEFORE_ISOLATION && !hasCrashedForGood(progress, this.#workerAttempts);
   }
 }

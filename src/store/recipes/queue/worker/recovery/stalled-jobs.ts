@@ -31,7 +31,7 @@ import { OutageReports } from './outages.ts';
 export async function requeueStalledJobs(
   store: KeyValueStore,
   keys: JobKeys,
-  attemptsMax: number,
+  workerAttempts: number | undefined,
   isAfterOutage: boolean,
 ): Promise<boolean> {
   const worker = await findDeadWorker(store, keys);
@@ -52,7 +52,8 @@ export async function requeueStalledJobs(
     const isOutage = isReportedOutage ?? isAfterOutage;
     const progress = isOutage ? withoutCharge(before) : afterStall(before, worker, found.length === 1);
     // A failure cannot be withdrawn, so it waits for the worker's report.
-    const awaitsReport = isReportedOutage === null && graceMs !== undefined && hasCrashedForGood(progress, attemptsMax);
+    const awaitsReport =
+      isReportedOutage === null && graceMs !== undefined && hasCrashedForGood(progress, workerAttempts);
     const writes = awaitsReport
       ? keys.putIndexed('delayed', sortableTimestamp(wallMicros(store.clock) + 1_000 * graceMs), job.id, progress)
       : putBack(store.clock, keys, job.id, progress);
