@@ -163,6 +163,18 @@ async function startWithoutDispatchers(t) {
   return { ...started, listener, links };
 }
 
+test('a dispatcher learns of a revocation at once, and the stream ends even if the dispatcher never asks', async (t) => {
+  const { served, change, permit, revoke, links } = await startWithoutDispatchers(t);
+  await permit('queue/mail/');
+  await change('enable');
+  const { end } = await openStream(connectTo(t, served, ANN));
+  const link = await eventually(() => [...links][0]);
+  assert.equal(link.refusal(), null);
+  await revoke('queue/mail/');
+  assert.equal(link.refusal()?.code, 'permissionDenied');
+  assert.deepEqual([(await end()).error.code, links.size], ['permissionDenied', 0]);
+});
+
 test('a step that commits after a revocation does not show its jobs to the user', async (t) => {
   const { served, change, permit, revoke, links } = await startWithoutDispatchers(t);
   await permit('queue/mail/');
