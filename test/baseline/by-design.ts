@@ -39,10 +39,12 @@ export const KEPT_OBJECTS: readonly RegExp[] = [
   /^KeyMemory\.#(active|idle|oldest|newest)$/,
   // The last 1,000 closed namespaces, and 1,000 prefixes of collections.
   /^UsedPrefixes\.#(views|closed|namespaces)$/,
+  // A member's clients for the last 100 namespaces whose workers have left.
+  /^QueueHost\.#(stores|unused)$/,
   // The samples for the console's charts, and the last metrics of a limited number of queues.
   /^(Monitor\.samples|Sampler\.#last|QueueScan\.#previous)$/,
   // The limited read with which a watch of the lasting worker has last started.
-  /^BackedStore\.#(watches|inFlight), pages$/,
+  /^Backed(KeyValue)?Store\.#(watches|inFlight), pages$/,
   // Pools, which are as large as their peak use.
   /^(ReceiptKeys\.#free|EventQueue\.#freeSlots)$/,
   // The arrays of the dispatcher's lanes, which keep the capacity of their largest burst.
@@ -61,7 +63,7 @@ export const TRANSPARENT_OWNERS: readonly RegExp[] = [
   // V8's own tables, such as that of strings.
   /^roots$/,
   // The lasting worker's watches hold their last response. Either path to it may be the shorter one.
-  /^BackedStore\.#(watches, changes|inFlight, resolve)$/,
+  /^Backed(KeyValue)?Store\.#(watches, changes|inFlight, resolve)$/,
   // Node removes its weak references to signals only after the collection that a snapshot starts with.
   /^global \(global\*\)\.Abort(Signal|Controller), \w+Registry$/,
   /^AbortSignal\.<symbol kDependantSignals>$/,
