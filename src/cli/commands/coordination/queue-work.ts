@@ -26,7 +26,7 @@ export const work: Command = {
   rest: 'COMMAND',
   flags: {
     concurrency: { value: 'N', help: 'Number of jobs to run at once (default: 1)' },
-    attempts: { value: 'N', help: 'Mark a job as failed after N failed attempts (default: the job's, or 5)' },
+    attempts: { value: 'N', help: "Mark a job as failed after N failed attempts (default: the job's, or 5)" },
     backoff: { value: 'TIME', help: 'Delay before the first retry; it doubles after each failure (default: 1s)' },
     'backoff-max': { value: 'TIME', help: 'Maximum delay between attempts (default: 1h)' },
     'backoff-jitter': {

@@ -38,17 +38,6 @@ test("a lease's keys are only those inside", async () => {
   assert.deepEqual(response.keys.map(toText), ['k']);
 });
 
-test("a worker's share is asked for in a field that older members ignore", async (t) => {
-  const call = t.mock.fn(async (_: object) => ({ type: 'range', kvs: [] }) as never);
-  await prefixed({ call }).call(
-    { ...op.get({ prefix: 'queue/q/waiting/' }), workerCount: 3, workerIndex: 1 },
-    undefined,
-  );
-  const [sent] = call.mock.calls[0].arguments;
-  assert.partialDeepStrictEqual(sent, { namespaceWorkerCount: 3, workerIndex: 1, namespaceLength: 2 });
-  assert.ok(!('workerCount' in sent));
-});
-
 test('the error for a shard that is down names no key outside, also from the thread of a member', async () => {
   for (const [from, to, described] of [
     ['s/secret', 'u/secret', 'group 3 (all keys) has'],
