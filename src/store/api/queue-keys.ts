@@ -50,6 +50,11 @@ export class QueueKeys {
     return `${this.prefix}control/paused`;
   }
 
+  /** Returns the key that exists while a group is paused, or the prefix of all such keys. */
+  pausedGroup(group: string = ''): string {
+    return `${this.prefix}control/groups/${encodeURIComponent(group)}`;
+  }
+
   /**
    * The version of `TOTALS/KIND/N` is the number of times that N jobs of that kind have ended together. The count of single
    * completions also has the stripes `TOTALS/completed/1/STRIPE`. Readers ignore what follows N, and add all keys up.

@@ -9,7 +9,7 @@ import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { LIMITS } from '../limits.ts';
 import { type GroupsRead, readGroups } from '../records/group-admissions.ts';
 import { groupsIn } from '../records/groups.ts';
-import { dueMs, timeMs } from '../records/job-keys.ts';
+import { dueMs, type StateKey, timeMs } from '../records/job-keys.ts';
 import { type Candidate, type QueueHead, readHead } from '../records/queue-head.ts';
 import { untilNextPermitMs } from '../records/rate-limits.ts';
 import { NEVER } from '../wake-up.ts';
@@ -19,6 +19,13 @@ import type { AttachedWorker } from './attached-worker.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { requeueDueJobs } from './due-jobs.ts';
 import { KnownPermits } from './known-permits.ts';
+import {
+  isInPausedGroup,
+  jobsWithGroup,
+  type PausedGroups,
+  readPausedGroups,
+  returnPausedJobs,
+} from './paused-groups.ts';
 import { QueueWatch } from './queue-watch.ts';
 import type { QueueRead, Step } from './step.ts';
 
@@ -57,6 +64,8 @@ export class QueueReader {
   /** The number of jobs that the next read must expect to pass over. */
   #extraJobs = 0;
   #busySteps = 0;
+  /** Set by a conflict over groups, and cleared by a read that finds no paused group. */
+  #mayHavePausedGroups = false;
 
   constructor(context: DispatchContext) {
     const { store, keys, peers, roundTrips, wake } = context;
@@ -105,16 +114,16 @@ export class QueueReader {
   }
 
   /**
-   * Resolves with null if the queue is paused.
+   * Resolves with null if the queue is paused, or must be read again.
    * @param freedGroups  the groups of the jobs that the step completes
    */
-  async read(freedGroups: readonly string[], jobsMax: number): Promise<QueueRead | null> {
+  async read(freedGroups: readonly string[], roomInStep: number): Promise<QueueRead | null> {
     const { store, keys, peers, workers } = this.#context;
     const nowMs = store.clock.now();
     const free = [...workers].filter((worker) => hasFreeSlot(worker) && worker.blockedUntilMs <= nowMs);
     for (const worker of free) this.#permits.of(worker);
     const slots = free.reduce((sum, { freeSlots }) => sum + freeSlots, 0);
-    const wanted = Math.max(1, Math.min(jobsMax, slots));
+    const wanted = Math.max(1, Math.min(roomInStep, slots));
     const mayUseCache = !this.#mustRead && keys.isQueue && !this.#permits.isInUse && freedGroups.length === 0;
     this.#watch.takeTurns();
     this.#mustLook = false;
@@ -130,16 +139,24 @@ export class QueueReader {
     if (head.source === 'read') this.#readRevision = head.revision;
     if (head.isPaused) return null;
 
+    const grouped = this.#mayHavePausedGroups ? jobsWithGroup(keys, head) : [];
+    const readsPauses = this.#mayHavePausedGroups && grouped.length + head.requests.length + freedGroups.length > 0;
+    // Each job may then need a second compare, for its group.
+    const jobsMax = readsPauses ? Math.min(roomInStep, Math.ceil(LIMITS.batchJobs / 2)) : roomInStep;
     // The jobs that wait already get up to half of the step.
     const admissionsMax = jobsMax - Math.min(wanted, head.waiting.length, Math.floor(jobsMax / 2));
     const requested = this.#requestedGroups(head, admissionsMax);
     const names = [...new Set([...requested, ...freedGroups.filter((group) => !this.#isRefused(group))])];
-    const groups = await this.#readGroups(names.slice(0, admissionsMax), free);
+    const checked = names.slice(0, admissionsMax);
+    const pausedGroups = readsPauses ? await this.#readPausedGroups(checked, grouped) : null;
+    if (await this.#returnPausedJobs(grouped.filter((job) => isInPausedGroup(pausedGroups, job)))) return null;
+    const groups = await this.#readGroups(checked, free);
     this.#mustRead ||= names.length > 0;
     this.#mustLook ||= names.length > admissionsMax;
     return {
       ...groups,
       head,
+      pausedGroups,
       admissionsMax,
       jobsMax,
       requestedGroups: new Set(requested),
@@ -171,10 +188,11 @@ export class QueueReader {
   }
 
   /** Called when a step's moves have lost to another write. Only an outdated cache is no reason to back off. */
-  onConflict({ head }: QueueRead): void {
-    const { store, tasks, peers } = this.#context;
+  onConflict({ head, groups }: QueueRead): void {
+    const { store, keys, tasks, peers } = this.#context;
     const mustBackOff = (head.source === 'read' || !peers.isAlone) && !store.clock.isFaked?.();
     if (mustBackOff) tasks.schedule('look', store.clock.random() * CONFLICT_BACKOFF_MS_MAX);
+    this.#mayHavePausedGroups ||= groups.length > 0 || jobsWithGroup(keys, head).length > 0;
     this.onFailure();
   }
 
@@ -238,6 +256,23 @@ export class QueueReader {
       const mayHaveMore = await tasks.runIfReady('requeueDue', () => requeueDueJobs(store, keys));
       if (!mayHaveMore) return;
     }
+  }
+
+  async #readPausedGroups(names: readonly string[], jobs: readonly StateKey[]): Promise<PausedGroups> {
+    const groups = new Set([...names, ...jobs.flatMap(({ progress }) => progress.group ?? [])]);
+    const paused = await readPausedGroups(this.#context.store, this.#context.keys, [...groups]);
+    this.#mayHavePausedGroups = paused !== null;
+    return paused;
+  }
+
+  /** Resolves with whether the head is outdated. If the store refuses the moves, the step passes over the jobs. */
+  async #returnPausedJobs(jobs: readonly StateKey[]): Promise<boolean> {
+    if (jobs.length === 0) return false;
+    const { store, keys, tasks } = this.#context;
+    if ((await tasks.runIfReady('returnPaused', () => returnPausedJobs(store, keys, jobs))) === null) return false;
+    this.#extraJobs = Math.max(this.#extraJobs, Math.min(4 * jobs.length, LIMITS.pageKeys));
+    this.onFailure();
+    return true;
   }
 
   /** Returns the groups to check for their requests, and moves on to the next page. */

@@ -3,7 +3,7 @@
  *
  *     if   each worker's key is unchanged, and each completed job is still held by its worker
  *     then complete those jobs, and write the workers' receipts and the totals
- *          if   the queue is not paused, and the jobs to admit and to claim are unchanged
+ *          if   the queue is not paused, and the groups' pauses and the jobs to admit and to claim are unchanged
  *          then admit the next jobs of groups with a free slot, and claim jobs
  *          else request a check of the groups whose slots the completions have freed
  *
@@ -24,6 +24,7 @@ import { type Candidate, isNotOvertaken, type QueueHead, toCandidate } from '../
 import type { ThroughputCounter } from '../records/throughput.ts';
 import { type Assignment, type AssignmentRules, assignJobs, type Taker } from './assign-jobs.ts';
 import type { AttachedWorker } from './attached-worker.ts';
+import { arePausesUnchanged, isInPausedGroup, type PausedGroups } from './paused-groups.ts';
 
 /** Up to this many compares and checked groups, a step stays within etcd's limit on operations without guards. */
 const UNGUARDED_COMPARES_MAX = 80;
@@ -43,6 +44,7 @@ export interface QueueRead extends GroupsRead, Pick<AssignmentRules, 'permitsFor
   readonly head: QueueHead;
   /** Those of the groups that have a request. */
   readonly requestedGroups: ReadonlySet<string>;
+  readonly pausedGroups: PausedGroups;
   readonly admissionsMax: number;
   /** Maximum number of jobs to admit or to claim. */
   readonly jobsMax: number;
@@ -130,7 +132,8 @@ function planMoves(
   const writes: Operation[] = [];
   const items: string[] = [];
   for (const group of groups) {
-    const freeSlots = group.freeSlots + (freed.get(group.name)?.count ?? 0);
+    const isPaused = read.pausedGroups?.has(group.name) ?? false;
+    const freeSlots = isPaused ? 0 : group.freeSlots + (freed.get(group.name)?.count ?? 0);
     const admitted = admit(clock, keys, head, group, Math.min(freeSlots, read.admissionsMax - admissions.length));
     const mayHaveJob = group.hasMore || admitted.length < group.blocked.length;
     const left = !mayHaveJob ? 'noJob' : admitted.length >= freeSlots ? 'noSlot' : 'both';
@@ -149,7 +152,10 @@ function planMoves(
     permitsFor: read.permitsFor,
     isLeftToOtherHost: read.isLeftToOtherHost,
     dedications: head.dedications,
-    isPassedOver: ({ keyText }) => read.isRefused(keyText) || (hasOnePriority && read.isLeftToOthers(keyText)),
+    isPassedOver: (job) =>
+      isInPausedGroup(read.pausedGroups, job) ||
+      read.isRefused(job.keyText) ||
+      (hasOnePriority && read.isLeftToOthers(job.keyText)),
   });
   if (groups.length === 0 && assignment.jobs.length === 0) return { assignment, moves: null };
 
@@ -158,6 +164,8 @@ function planMoves(
   const claimed = new Set(assignment.jobs.map(({ job }) => job));
   const waiting = [...claimed].filter(({ isBlocked }) => !isBlocked);
   const compares = [compare.version(keys.paused).equals(0), ...[...admissions, ...waiting].map(isUnchanged)];
+  const groupNames = [...groups.map(({ name }) => name), ...waiting.flatMap(({ progress }) => progress.group ?? [])];
+  compares.push(...arePausesUnchanged(keys, read.pausedGroups, groupNames));
   const lastWaiting = waiting.at(-1);
   if (lastWaiting !== undefined) compares.push(...isNotOvertaken(keys, lastWaiting, head, nowMs));
   for (const job of admissions) writes.push(job.slot, ...(claimed.has(job) ? [] : enqueue(keys, job)));

@@ -3,7 +3,7 @@ import { isUnanswered } from '../../../client/kv/outage-errors.ts';
 import { NEVER } from '../wake-up.ts';
 import { isFatal, retryDelayMs } from '../worker/worker-errors.ts';
 
-export type Task = 'requeueStalled' | 'repairGroups' | 'requeueDue' | 'readGroups' | 'look' | 'commit';
+export type Task = 'requeueStalled' | 'repairGroups' | 'requeueDue' | 'returnPaused' | 'readGroups' | 'look' | 'commit';
 
 /** When each task of a dispatcher may run. Each backs off by itself after an error, and so holds up no other. */
 export class TaskSchedule {
@@ -18,6 +18,7 @@ export class TaskSchedule {
       requeueStalled: NEVER,
       repairGroups: NEVER,
       requeueDue: now,
+      returnPaused: now,
       readGroups: now,
       look: now,
       commit: now,

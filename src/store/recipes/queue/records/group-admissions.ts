@@ -6,7 +6,6 @@
  */
 import { assert } from '../../../../kernel/assert.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
-import { rankOf } from '../../../api/queue-keys.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
@@ -15,7 +14,7 @@ import { keysRead, type OperationResult } from '../../../client/kv/results.ts';
 import { isInFuture, parseMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { commitEach, firstKeys } from '../batches.ts';
 import { isDebounceGroup } from './debounce-keys.ts';
-import { LAST_LANE, lanePrefix } from './groups.ts';
+import { LAST_LANE, lanePrefix, placeInGroup, timeIn } from './groups.ts';
 import { type JobKeys, waitingPosition } from './job-keys.ts';
 import { type Candidate, type QueueHead, toCandidate } from './queue-head.ts';
 
@@ -78,7 +77,7 @@ export async function readGroups(
   const toGroup = (name: string, result: OperationResult | undefined, limit: number) => {
     const { revision, results } = nestedRead(result);
     const [slots, ...lanes] = results;
-    const found = lanes.flatMap(keysRead).sort((a, b) => a.createRevision - b.createRevision || byTime(keys, a, b));
+    const found = lanes.flatMap(keysRead).sort((a, b) => byPlace(keys, a, b));
     const count = slotCount(name, found[0]);
     return {
       name,
@@ -158,15 +157,11 @@ function nestedRead(result: OperationResult | undefined): Extract<OperationResul
   return result;
 }
 
-function byTime(keys: JobKeys, a: KeyValue, b: KeyValue): number {
-  const [first = '', second = ''] = [a, b].map(({ keyText }) => timeIn(keys.parse(keyText).ownerOrTime));
+function byPlace(keys: JobKeys, a: KeyValue, b: KeyValue): number {
+  const [first, second] = [placeInGroup(keys, a), placeInGroup(keys, b)];
   return first < second ? -1 : Number(first > second);
 }
 
 function microsIn(position: string): number {
   return parseMicros(timeIn(position)) || 0;
-}
-
-function timeIn(position: string): string {
-  return position.slice(rankOf(position).length);
 }

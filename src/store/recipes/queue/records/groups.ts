@@ -2,22 +2,24 @@
  * Order per key. The jobs of a group wait under `x/blocked/`, and at most `concurrency` of them are admitted to the
  * queue at a time. An admitted job has a slot until it completes, is cancelled or fails for good.
  *
- * Invariant: a group with a blocked job has no free slot, or has a request to check it, or `groupsChecked` is not `CHECKED`.
- * The group of a debounce key has one slot, whatever the `concurrency`.
+ * Invariant: a group with a blocked job has no free slot, or is paused, or has a request to check it, or `groupsChecked`
+ * is not `CHECKED`. The group of a debounce key has one slot, whatever the `concurrency`.
  *
  * A job in a group has priority 0, which counts only once it is admitted.
  */
 
 import { type JobProgress, progressFormat } from '../../../api/calls/job-record.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
+import { rankOf } from '../../../api/queue-keys.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { compare, op } from '../../../client/kv/operations.ts';
 import { sortableTimestamp } from '../../names.ts';
-import type { JobKeys, StateKey } from './job-keys.ts';
+import { frontPosition, type JobKeys, type StateKey } from './job-keys.ts';
 
 /** The number of the last lane. Each producer whose clock is behind those of the others needs one more lane. */
 export const LAST_LANE = 4;
 export const CHECKED = 'checked';
+const REVISION_DIGITS = String(Number.MAX_SAFE_INTEGER).length;
 
 /** Returns the writes that put a job at the end of its group. They need no read, so any transaction can have them. */
 export function appendToGroup(
@@ -44,6 +46,26 @@ export function appendToGroup(
 /** Returns the state key for a job of a group that is known to have no blocked job. */
 export function firstBlockedKey(keys: JobKeys, group: string, id: string, micros: number): string {
   return `${lanePrefix(keys, group, 0)}${sortableTimestamp(micros)}/${id}`;
+}
+
+/**
+ * Returns the writes that put an admitted job ahead of the blocked jobs of its group, and free its slot. The job goes to the
+ * front of the first lane, where a worker of 0.10 finds it too.
+ */
+export function returnToGroup(keys: JobKeys, group: string, { id, ownerOrTime, progress }: StateKey): Operation[] {
+  const key = `${lanePrefix(keys, group, 0)}${frontPosition(timeIn(ownerOrTime))}/${id}`;
+  return [op.delete(keys.slots(group) + id), ...keys.withIndex(id, op.put(key, progressFormat.write(progress)))];
+}
+
+/** Returns a text by which a group's blocked jobs sort: first those that have returned, then the others by their commits. */
+export function placeInGroup(keys: JobKeys, { keyText, createRevision }: KeyValue): string {
+  const { ownerOrTime } = keys.parse(keyText);
+  const hasReturned = rankOf(ownerOrTime).endsWith(`:0_${frontPosition('')}`);
+  return String(hasReturned ? 0 : createRevision).padStart(REVISION_DIGITS, '0') + timeIn(ownerOrTime);
+}
+
+export function timeIn(position: string): string {
+  return position.slice(rankOf(position).length);
 }
 
 /**
