@@ -1,6 +1,7 @@
 /** Both ends of the native protocol on a simulated connection, which carries frames: lists of messages. */
 import type { NodeId } from '../../kernel/address.ts';
 import type { ToClient, ToMember } from '../api/calls/native-messages.ts';
+import { decodeToDispatcher } from '../api/calls/queue-wire.ts';
 import type { NativeTransport } from '../client/backends/links.ts';
 import { MEMORY_ORIGIN } from '../server/transport/memory-call.ts';
 import type { NativeAcceptor } from '../server/transport/native/link.ts';
@@ -24,13 +25,18 @@ export function nativeTransport(incarnation: Incarnation, members: ReadonlyMap<s
         backlogBytes: 0,
         send(message) {
           connection.send([message]);
-          if (message[0] === 'execute') incarnation.onStoreWrite();
+          if (isWrite(message)) incarnation.onStoreWrite();
         },
         ping: () => connection.send([]),
         close: () => connection.close(),
       };
     },
   };
+}
+
+function isWrite(message: ToMember): boolean {
+  if (message[0] === 'toDispatcher') return decodeToDispatcher(message[2]).completions.length > 0;
+  return message[0] === 'execute';
 }
 
 export function serveNative(connections: Connections, service: NativeAcceptor, port?: number): void {

@@ -4,6 +4,7 @@ import { isError } from '../../../kernel/realms.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Program } from '../../../runtimes/programs/program.ts';
 import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
+import type { QueueAddress, QueueStream, ToWorker, WorkerHello } from '../../api/calls/queue-messages.ts';
 import type { PurgeOutcome, PurgeTarget } from '../../api/purge.ts';
 import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
@@ -18,6 +19,7 @@ import { Lifecycle } from '../../server/lifecycle.ts';
 import { RunningMember } from '../../server/member/member.ts';
 import { defineMemberNode } from '../../server/member/node-definition.ts';
 import type { MemberOptions } from '../../server/member/options.ts';
+import { queueHostOf } from '../../server/queues/queue-host.ts';
 import { AIMED_DELAY_MS } from '../faults/plan.ts';
 import type { Incarnation } from '../incarnation.ts';
 import { type HostingMachine, IO } from '../machine.ts';
@@ -34,6 +36,7 @@ import {
 import type { Content } from '../report/transfer.ts';
 import type { EmbeddedMessage } from '../run-record.ts';
 import type { SimulatedDirectory } from './directory.ts';
+import { type Instance, openInstanceStream } from './queue-stream.ts';
 
 /** What a member sends to the port of another. `closed` stands for the end of their connection. */
 export type PeerMessage =
@@ -133,6 +136,20 @@ export class EmbeddedMember implements Backend {
       if (events.length > 0) this.#record({ role: 'message', content: contentOfWatchEvents(events) });
       yield response;
     }
+  }
+
+  /** Without a cluster, the dispatcher runs in the worker's thread, as the member does. */
+  openQueue(queue: QueueAddress, hello: WorkerHello, onMessage: (message: ToWorker) => void): QueueStream | null {
+    if (this.#options.cluster === null) return null;
+    const { context, machine } = this.#opener;
+    const instance: Instance = {
+      host: queueHostOf(this.member, this.clock),
+      clock: this.clock,
+      recordRequest: (content) => this.#recordRequest(content),
+      recordMessage: (content) => this.#record({ role: 'message', content }),
+      onSend: (type) => context.plan.onSend(machine.id, type),
+    };
+    return openInstanceStream(instance, queue, hello, onMessage);
   }
 
   async status(): Promise<StoreStatus> {

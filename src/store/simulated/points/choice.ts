@@ -112,17 +112,19 @@ function kindOf({ to, text }: Call | Overtaker): string {
   return withoutNumbers(`${to} ${text}`);
 }
 
-function canStrike(fault: CallFault, { canCrash, canHang, reply, timeoutMs }: Call): boolean {
+function canStrike(fault: CallFault, { canCrash, canHang, hasTakenEffect, reply, timeoutMs }: Call): boolean {
   switch (fault) {
     case 'crashBefore':
+      return canCrash && !hasTakenEffect;
     case 'crashAfter':
       return canCrash;
     case 'lostReply':
       return timeoutMs !== null && reply === 'inTime';
     case 'lostCall':
     case 'lateCall':
-      return timeoutMs !== null;
+      return timeoutMs !== null && !hasTakenEffect;
     case 'pauseBefore':
+      return !hasTakenEffect;
     case 'pauseAfter':
       return true;
     case 'unansweredCall':

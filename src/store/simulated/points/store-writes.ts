@@ -11,8 +11,10 @@ import {
   HOLD_MS,
   type LateCall,
   type MachineTracker,
+  type TrackedCall,
   UNTIL_RESUMED_MS,
 } from './tracked-call.ts';
+import { type ClientCalls, trackStream } from './tracked-stream.ts';
 
 /** How a client's writes reach its store. */
 export interface WritePath {
@@ -34,10 +36,11 @@ interface LateWrite {
 export function trackWrites(backend: Backend, incarnation: Incarnation, path: WritePath): Backend {
   const { tracker } = incarnation;
   if (tracker === null) return backend;
-  const { call } = new WriteTracker(backend, incarnation, tracker, path);
+  const { call, openQueue } = new WriteTracker(backend, incarnation, tracker, path);
   return new Proxy(backend, {
     get(_, key) {
       if (key === 'onLease') return tracker.onLease;
+      if (key === 'openQueue') return openQueue;
       const value: unknown = key === 'call' ? call : Reflect.get(backend, key);
       return typeof value === 'function' ? value.bind(backend) : value;
     },
@@ -77,31 +80,43 @@ class WriteTracker {
     return this.#inTurn(() => this.#write(request, signal));
   };
 
+  readonly openQueue: NonNullable<Backend['openQueue']> = (queue, hello, onMessage) => {
+    const calls: ClientCalls = {
+      incarnation: this.#incarnation,
+      track: (text, hasTakenEffect) => this.#track(() => ({ ...this.#describe(text), hasTakenEffect })),
+      pass: (delivery, next) => (this.#isCrashing ? untilCrash() : this.#pass(delivery, next)),
+    };
+    return trackStream(calls, queue, (receive) => this.#backend.openQueue?.(queue, hello, receive) ?? null, onMessage);
+  };
+
   /** Also takes the renewals of leases, which are not tracked. */
   readonly #read: Backend['call'] = (request, signal) => {
-    const tracked = isReadOnly(request) ? this.#tracker.onRead(() => this.#describe(request)) : null;
+    const tracked = isReadOnly(request) ? this.#tracker.onRead(() => this.#describe(textOfCall(request))) : null;
     const reply = this.#inTurn(() => this.#backend.call(request, signal));
     return tracked === null ? reply : reply.then((response) => this.#pass(tracked.onReply(), async () => response));
   };
 
   readonly #write: Backend['call'] = async (request, signal) => {
     if (this.#isCrashing) return untilCrash();
-    const tracked = this.#tracker.track(() => this.#describe(request));
+    const tracked = this.#track(() => this.#describe(textOfCall(request)));
     const send = () => this.#backend.call(request, signal);
     assert(tracked.request !== 'ignore', 'a write to the store must have a timeout');
     if (tracked.request === 'delay') return this.#delay(request, signal, tracked);
-    if (tracked.request !== 'deliver') {
-      this.#isCrashing = tracked.request === 'crash';
-      return this.#pass(tracked.request, send);
-    }
+    if (tracked.request !== 'deliver') return this.#pass(tracked.request, send);
     const response = await send();
     this.#tracker.onWritten(request, response);
     const delivery = tracked.onReply();
     return delivery === 'deliver' && this.#waiting === null ? response : this.#pass(delivery, async () => response);
   };
 
-  #describe(request: ClientRequest): CallDescription {
-    return { text: textOfCall(request), to: 'the store', timeoutMs: this.#path.timeoutMs, canHang: false };
+  #track(describe: () => CallDescription): TrackedCall {
+    const tracked = this.#tracker.track(describe);
+    this.#isCrashing ||= tracked.request === 'crash';
+    return tracked;
+  }
+
+  #describe(text: string): CallDescription {
+    return { text, to: 'the store', timeoutMs: this.#path.timeoutMs, canHang: false };
   }
 
   /** Passes on a write or a reply, unless the fault prevents that. */

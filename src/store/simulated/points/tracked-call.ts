@@ -19,6 +19,8 @@ export interface CallDescription {
   readonly timeoutMs: number | null;
   /** Whether only a timeout of the program's own would end the wait for a reply. */
   readonly canHang: boolean;
+  /** Whether the machine learns of the call only from its reply, as with a dispatcher's claim. No fault can come before it. */
+  readonly hasTakenEffect?: boolean;
 }
 
 /**

@@ -1,12 +1,15 @@
 /** Decodes the calls that clients make to the simulated store. Handshakes, views and pings are left out. */
 import { decode } from '../../../kernel/data/decode.ts';
 import type { NativeReply, ToClient, ToMember } from '../../api/calls/native-messages.ts';
+import type { QueueAddress } from '../../api/calls/queue-messages.ts';
+import { decodeHello, decodeToDispatcher, decodeToWorker } from '../../api/calls/queue-wire.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { kvService } from '../../api/kv_pb.ts';
 import { leaseService } from '../../api/lease_pb.ts';
 import { nativeService } from '../../api/native_pb.ts';
 import { WatchRequest, WatchResponse, watchService } from '../../api/watch_pb.ts';
 import type { ClientFrame, ServerFrame } from '../grpc-transport.ts';
+import { contentOfAnswer, contentOfHello, contentOfJobs, contentOfNotice, UnansweredCalls } from './queue-content.ts';
 import {
   contentOfFailure,
   contentOfRequest,
@@ -41,12 +44,20 @@ const METHODS: readonly {
   leaseService.leaseKeepAlive,
 ];
 
+/** A worker's stream to a dispatcher. */
+interface Stream {
+  readonly queue: QueueAddress;
+  readonly unanswered: UnansweredCalls<string>;
+}
+
 export class StoreCalls {
   readonly transfers: Transfer[] = [];
   /** The latest request by connection and call. */
   readonly #requests = new Map<string, Transfer>();
   /** The path of each gRPC call, by connection and call. */
   readonly #paths = new Map<string, string>();
+  /** By connection and stream. */
+  readonly #streams = new Map<string, Stream>();
 
   /** Adds a data packet. Packets must be added in the order in which they were sent. */
   add(connection: string, bytes: Uint8Array, route: Route): void {
@@ -76,9 +87,37 @@ export class StoreCalls {
         const call = this.#requests.has(command) ? command : `${connection} ${refusal.of}`;
         return this.#respond(call, contentOfFailure(refusal.reason), route);
       }
+      case 'openQueue':
+        return this.#addHello(`${connection} ${message[1]}`, message[2], route);
+      case 'toDispatcher':
+        return this.#addToDispatcher(`${connection} ${message[1]}`, message[2], route);
+      case 'toWorker':
+        return this.#addToWorker(`${connection} ${message[1]}`, message[2], route);
       default:
         return;
     }
+  }
+
+  #addHello(id: string, bytes: Uint8Array, route: Route): void {
+    const { queue } = decodeHello(bytes);
+    this.#streams.set(id, { queue, unanswered: new UnansweredCalls() });
+    this.transfers.push({ ...route, ...contentOfHello(queue), role: 'message' });
+  }
+
+  #addToDispatcher(id: string, bytes: Uint8Array, route: Route): void {
+    const [stream, message] = [this.#streams.get(id), decodeToDispatcher(bytes)];
+    if (stream === undefined || message.completions.length === 0) return;
+    const call = `${id} completion ${this.transfers.length}`;
+    stream.unanswered.add(message, call);
+    this.#request(call, contentOfJobs('complete', stream.queue, message.completions), route);
+  }
+
+  #addToWorker(id: string, bytes: Uint8Array, route: Route): void {
+    const [stream, message] = [this.#streams.get(id), decodeToWorker(bytes, ([, text]) => new Error(text))];
+    if (stream === undefined || message.type === 'shardLeader') return;
+    for (const call of stream.unanswered.takeAnswered(message)) this.#respond(call, contentOfAnswer(message), route);
+    const notice = contentOfNotice(stream.queue, message);
+    if (notice !== null) this.transfers.push({ ...route, ...notice, role: 'message' });
   }
 
   #addGrpc(connection: string, frame: ClientFrame | ServerFrame, route: Route): void {
