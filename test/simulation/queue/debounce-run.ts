@@ -25,7 +25,7 @@ const KEYS = ['a', 'b'];
 export async function simulateDebounce(seed: number): Promise<void> {
   const random = new Random(`debounce/${seed}`);
   const plan = drawPlan(random, seed);
-  using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare);
+  using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare, plan.placement);
   const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_800_000, shrink: false };
   try {
     await simulate(plan.hasMachineFaults ? options : { ...options, faults: [] }, (cluster) =>

@@ -4,7 +4,7 @@ import type { QueueOptions } from '../../../src/exports/coterie.ts';
 import type { Random } from '../../../src/kernel/random.ts';
 import { LIMITS } from '../../../src/store/recipes/queue/limits.ts';
 import { DEAD_LETTERS } from './history.ts';
-import { REQUEST_FAULTS } from './request-faults.ts';
+import { PLACEMENTS, type Placement, REQUEST_FAULTS } from './request-faults.ts';
 
 const CALLS = [
   ...['add', 'adds', 'addMany', 'cancel', 'replace', 'retry', 'discard', 'drain'],
@@ -22,6 +22,7 @@ export interface Plan {
   readonly hasMachineFaults: boolean;
   readonly requestFaults: readonly (typeof REQUEST_FAULTS)[number][];
   readonly requestFaultShare: number;
+  readonly placement: Placement;
   readonly compacts: boolean;
   readonly fillsQuota: boolean;
   readonly closesWorkers: boolean;
@@ -102,6 +103,7 @@ export function drawPlan(random: Random, seed: number): Plan {
     endsTogether: random.chance(0.4),
     batchCompletions: random.chance(0.5),
     workersPerMachine: random.pick([1, 2]),
+    placement: random.pick(PLACEMENTS),
   };
 }
 

@@ -1,10 +1,13 @@
 /** Faults of single requests, which a simulated network rarely causes because the client hides them by resending. */
 import type { Random } from '../../../src/kernel/random.ts';
+import type { StoreRefusal, StoreRequest, StoreResponse } from '../../../src/store/api/command_pb.ts';
 import { refuse } from '../../../src/store/api/refusal.ts';
 import { NativeBackend } from '../../../src/store/client/backends/native.ts';
 import type { Clock } from '../../../src/store/client/kv/clock.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../../src/store/client/kv/errors.ts';
 import { isIdempotent, needsSpace } from '../../../src/store/machine/validate.ts';
+import { RunningMember } from '../../../src/store/server/member/member.ts';
+import { FaultyStream, type MessageFaults } from './stream-faults.ts';
 
 /** `heldReplies` also delays the client's later replies, which then arrive together and in order. */
 export const REQUEST_FAULTS = [
@@ -17,10 +20,20 @@ export const REQUEST_FAULTS = [
 ] as const;
 type RequestFault = (typeof REQUEST_FAULTS)[number];
 
+/** Where the dispatcher of a worker runs. With `mixed`, that is drawn for each stream. */
+export const PLACEMENTS = ['member', 'worker', 'mixed'] as const;
+export type Placement = (typeof PLACEMENTS)[number];
+
+/** The client as which a member calls itself for the queues outside a namespace. */
+const DISPATCHERS = 'queues of ';
+
+/** A client, known by its clock, or the dispatchers of a member. */
+type Caller = Pick<Clock, 'wait'>;
+
 const DELAYS_MS = [20, 200, 1_000, 4_000];
 export const REQUEST_DELAY_MS_MAX = 2 * Math.max(...DELAYS_MS);
 
-/** Intercepts the requests of all simulated clients until it is disposed. */
+/** Intercepts the requests and streams of all simulated clients, and the requests of members' dispatchers, until it is disposed. */
 export class RequestFaults implements Disposable {
   /** The highest revision in any response so far. */
   revision = 0;
@@ -33,35 +46,38 @@ export class RequestFaults implements Disposable {
   /** Resolves when the requests that have failed so far, but are still on their way, have arrived. */
   lateRequests: Promise<unknown> = Promise.resolve();
   readonly #call = NativeBackend.prototype.call;
+  readonly #openQueue = NativeBackend.prototype.openQueue;
+  readonly #memberCall = RunningMember.prototype.call;
+  readonly #random: Random;
+  readonly #kinds: readonly RequestFault[];
+  /** Resolves when a caller gets replies again. */
+  readonly #holds = new Map<Caller, Promise<void>>();
 
-  constructor(random: Random, kinds: readonly RequestFault[], share: number) {
+  constructor(random: Random, kinds: readonly RequestFault[], share: number, placement: Placement = 'member') {
     this.share = share;
+    this.#random = random;
+    this.#kinds = kinds;
     const faults = this;
-    const holds = new Map<Clock, Promise<void>>();
-    NativeBackend.prototype.call = async function (request, signal) {
-      const { clock } = this;
-      const send = async (until: AbortSignal | undefined) => {
-        if (faults.isFull && needsSpace(request)) return clock.wait(1).then(() => refuse('noSpace'));
-        const response = await faults.#call.call(this, request, until);
-        if (response.type === 'txn' || response.type === 'range') faults.observe(response.revision);
-        await holds.get(clock);
-        return response;
-      };
-      if (clock === faults.exempt || kinds.length === 0 || !random.chance(faults.share)) return send(signal);
-      const delay = (): Promise<void> => clock.wait(random.between(0, random.pick(DELAYS_MS)));
-      const fault = random.pick(kinds);
-      if (fault === 'heldReplies') {
-        holds.set(clock, delay());
-        return send(signal);
-      }
-      if (fault === 'slowRequest') return delay().then(() => send(undefined));
-      if (fault === 'slowReply') return send(signal).finally(delay);
-      if (fault === 'lostReply') await send(signal);
-      await delay();
-      if (fault === 'lateRequest')
-        faults.lateRequests = Promise.allSettled([faults.lateRequests, delay().then(() => send(undefined))]);
-      const wasNotExecuted = isIdempotent(request) || (fault === 'lostRequest' && random.chance(0.5));
-      throw wasNotExecuted ? new UnavailableError(`not executed: ${fault}`) : new UnknownOutcomeError(fault);
+    NativeBackend.prototype.call = function (request, signal) {
+      return faults.#request(this.clock, request, signal, (until) => faults.#call.call(this, request, until));
+    };
+    NativeBackend.prototype.openQueue = function (queue, hello, onMessage) {
+      if (placement === 'worker' || (placement === 'mixed' && random.chance(0.5))) return null;
+      const stream = faults.#openQueue.call(this, queue, hello, (message) => {
+        if (message.type === 'step') faults.observe(message.token);
+        faulty?.receive(message);
+      });
+      const faulty: FaultyStream | null =
+        stream && new FaultyStream(stream, faults.#forMessages(this.clock), onMessage);
+      return faulty;
+    };
+    const dispatchers = new Map<RunningMember, Caller>();
+    RunningMember.prototype.call = function (request, options) {
+      const send = (signal: AbortSignal | undefined) => faults.#memberCall.call(this, request, { ...options, signal });
+      if (options?.client !== DISPATCHERS) return faults.#memberCall.call(this, request, options);
+      const caller = dispatchers.get(this) ?? { wait: (ms: number) => this.environment.sleep(ms) };
+      dispatchers.set(this, caller);
+      return faults.#request(caller, request, options.signal, send);
     };
   }
 
@@ -71,5 +87,50 @@ export class RequestFaults implements Disposable {
 
   [Symbol.dispose](): void {
     NativeBackend.prototype.call = this.#call;
+    NativeBackend.prototype.openQueue = this.#openQueue;
+    RunningMember.prototype.call = this.#memberCall;
+  }
+
+  async #request<Response extends StoreResponse>(
+    caller: Caller,
+    request: StoreRequest,
+    signal: AbortSignal | undefined,
+    call: (signal: AbortSignal | undefined) => Promise<Response>,
+  ): Promise<Response | StoreRefusal> {
+    const send = async (until: AbortSignal | undefined): Promise<Response | StoreRefusal> => {
+      if (this.isFull && needsSpace(request)) return caller.wait(1).then(() => refuse('noSpace'));
+      const response = await call(until);
+      if (response.type === 'txn' || response.type === 'range') this.observe(response.revision);
+      await this.#holds.get(caller);
+      return response;
+    };
+    const fault = this.#draw(caller);
+    const delay = (): Promise<void> => this.#delay(caller);
+    if (fault === null) return send(signal);
+    if (fault === 'slowRequest') return delay().then(() => send(undefined));
+    if (fault === 'slowReply') return send(signal).finally(delay);
+    if (fault === 'lostReply') await send(signal);
+    await delay();
+    if (fault === 'lateRequest')
+      this.lateRequests = Promise.allSettled([this.lateRequests, delay().then(() => send(undefined))]);
+    const wasNotExecuted = isIdempotent(request) || (fault === 'lostRequest' && this.#random.chance(0.5));
+    throw wasNotExecuted ? new UnavailableError(`not executed: ${fault}`) : new UnknownOutcomeError(fault);
+  }
+
+  #forMessages(caller: Caller): MessageFaults {
+    return { draw: () => this.#draw(caller), delay: () => this.#delay(caller), held: () => this.#holds.get(caller) };
+  }
+
+  /** Returns the fault of the caller's next request or message. A hold needs nothing more from it, and starts here. */
+  #draw(caller: Caller): RequestFault | null {
+    if (caller === this.exempt || this.#kinds.length === 0 || !this.#random.chance(this.share)) return null;
+    const fault = this.#random.pick(this.#kinds);
+    if (fault !== 'heldReplies') return fault;
+    this.#holds.set(caller, this.#delay(caller));
+    return null;
+  }
+
+  #delay(caller: Caller): Promise<void> {
+    return caller.wait(this.#random.between(0, this.#random.pick(DELAYS_MS)));
   }
 }

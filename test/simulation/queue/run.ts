@@ -39,7 +39,7 @@ export function planOf(seed: number): Plan {
 export async function simulateQueue(seed: number): Promise<void> {
   const random = new Random(`queue/${seed}`);
   const plan = drawPlan(random, seed);
-  using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare);
+  using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare, plan.placement);
   const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_800_000, shrink: false };
   const limits = { ...LIMITS };
   Object.assign(LIMITS, plan.limits);
