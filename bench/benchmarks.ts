@@ -24,6 +24,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
     failover: { question: 'How long do writes pause when the leader fails?', peer: 'etcd' },
     regions: { question: 'What fails, and how much is sent, over slow links between regions?', peer: 'etcd' },
     jobs: { question: 'How fast is a queue, compared with BullMQ?', peer: 'redis-server' },
+    'job-cost': { question: 'Does a job cost more CPU time than in a commit, in client and server?', peer: 'etcd' },
     indexes: {
       question: 'Do lookups, index builds, imports and bulk deletes slow down as a collection grows?',
       nodeFlags: ['--expose-gc'],

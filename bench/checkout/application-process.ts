@@ -1,5 +1,4 @@
 /** The process that places orders and runs their jobs. Each system has its own, so that they share no heap and no JIT. */
-import { connect } from '../../src/exports/coterie.ts';
 import { Random } from '../../src/exports/kernel.ts';
 import { ownCpuMicros } from '../../test/support/process-usage.ts';
 import { serveParent } from '../child.ts';
@@ -51,12 +50,14 @@ async function openShops(database: Database): Promise<Shop[]> {
       const { open }: Coterie = await import(database.entryPoint ?? '../../src/exports/coterie.ts');
       return [coterieShop(await open(database.directory, database.options))];
     }
-    case 'members':
+    case 'members': {
+      const { connect }: Coterie = await import(database.entryPoint ?? '../../src/exports/coterie.ts');
       return numbersBelow(CLIENTS).map((index) => {
         const store = connect(inTurn(database.addresses, index), { timeoutMs: TIMEOUT_MS });
         const { namespaces, batchCompletions } = database;
         return namespaces === null ? coterieShop(store, { batchCompletions }) : shopInNamespaces(store, namespaces);
       });
+    }
   }
 }
 

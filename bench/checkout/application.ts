@@ -20,6 +20,8 @@ export type Database =
       readonly addresses: readonly string[];
       readonly namespaces: number | null;
       readonly batchCompletions: boolean;
+      /** The URL of the module with `connect`. Default: the working tree's. */
+      readonly entryPoint?: string;
     };
 
 export type Request =

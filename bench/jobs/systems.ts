@@ -11,13 +11,14 @@ import { installBullMq } from './install.ts';
 /** Whether a worker of a server has its own client, or shares the producer's. */
 export type WorkerClient = 'own' | 'shared';
 export type Feature = 'groups' | 'clients';
+export type Handler = () => Promise<unknown>;
 
 export interface BenchQueue {
   add(value: number): Promise<unknown>;
   /** @param groups  the number of groups among which the jobs are divided. Default: none. */
-  addMany(values: readonly number[], groups?: number): Promise<unknown>;
-  /** Starts a worker with an empty handler. A worker of BullMQ always has its own connections. */
-  work(concurrency: number, client: WorkerClient, onCompleted: () => void): void;
+  addMany(values: readonly (number | string)[], groups?: number): Promise<unknown>;
+  /** Starts a worker, by default with an empty handler. A worker of BullMQ always has its own connections. */
+  work(concurrency: number, client: WorkerClient, onCompleted: () => void, handler?: Handler): void;
   close(): Promise<unknown>;
 }
 
@@ -31,7 +32,7 @@ export interface QueueSystem {
   stop(): Promise<unknown>;
 }
 
-interface Counts {
+export interface Counts {
   transactions: number;
   lostClaims: number;
 }
@@ -69,28 +70,35 @@ export async function server(directory: string, keepSeconds: number | null): Pro
   };
 }
 
-function coterieQueue(
+export function coterieQueue(
   name: string,
   keepSeconds: number | null,
   producer: Store,
   newClient: (() => Store) | null,
 ): BenchQueue {
-  const queue = producer.queue<number>(name, keepSeconds === null ? {} : { keepResultsMs: 1_000 * keepSeconds });
-  const resources = new AsyncDisposableStack();
+  const queue = producer.queue<number | string>(
+    name,
+    keepSeconds === null ? {} : { keepResultsMs: 1_000 * keepSeconds },
+  );
+  const workers: AsyncDisposableStack[] = [];
   return {
     add: (value) => queue.add(value),
     addMany: (values, groups) =>
-      queue.addMany(values.map((value) => (groups === undefined ? { value } : { value, group: `${value % groups}` }))),
-    work(concurrency, client, onCompleted) {
+      queue.addMany(
+        values.map((value, index) => (groups === undefined ? { value } : { value, group: `${index % groups}` })),
+      ),
+    work(concurrency, client, onCompleted, handler = async () => {}) {
+      const resources = new AsyncDisposableStack();
+      workers.push(resources);
       const store = newClient === null || client === 'shared' ? producer : resources.use(newClient());
-      resources.use(store.queue(name).work(async () => {}, { concurrency })).on('completed', onCompleted);
+      resources.use(store.queue(name).work(handler, { concurrency })).on('completed', onCompleted);
     },
-    close: () => resources.disposeAsync(),
+    close: () => Promise.all(workers.map((resources) => resources.disposeAsync())),
   };
 }
 
 /** Counts a client's transactions, and the nested ones that fail. Without groups those are lost claims, of one or more jobs. */
-function counted(store: Store, counts: Counts): Store {
+export function counted(store: Store, counts: Counts): Store {
   const countFailed = (results: readonly OperationResult[]): void => {
     for (const each of results) {
       if (each.type !== 'txn') continue;
@@ -120,7 +128,7 @@ interface BullMq {
   };
   Worker: new (
     name: string,
-    handler: () => Promise<void>,
+    handler: Handler,
     options: object,
   ) => { on(event: 'completed', listener: () => void): unknown; close(): Promise<void> };
 }
@@ -152,8 +160,8 @@ export async function bullMq(directory: string, keepSeconds: number | null): Pro
       return {
         add: (value) => queue.add('job', value),
         addMany: (values) => queue.addBulk(values.map((data) => ({ name: 'job', data }))),
-        work(concurrency, _client, onCompleted) {
-          const worker = new Worker(name, async () => {}, { connection, concurrency });
+        work(concurrency, _client, onCompleted, handler = async () => {}) {
+          const worker = new Worker(name, handler, { connection, concurrency });
           worker.on('completed', onCompleted);
           resources.push(worker);
         },

@@ -1,7 +1,7 @@
-/** The workloads of bench/jobs.ts. */
+/** The workloads of bench/jobs.ts, whose parts bench/job-cost.ts uses too. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { numbersBelow } from '../../test/support/values.ts';
-import type { BenchQueue, Feature, WorkerClient } from './systems.ts';
+import type { BenchQueue, Feature, Handler, WorkerClient } from './systems.ts';
 
 export interface Workload {
   readonly name: string;
@@ -14,7 +14,14 @@ export interface Workload {
   prepare(queue: BenchQueue, size: { readonly scale: number; readonly isQuick: boolean }): Promise<Run>;
 }
 
-type Run = () => Promise<{ readonly jobs: number; readonly latenciesMs?: readonly number[] }>;
+export type Run = () => Promise<{ readonly jobs: number; readonly latenciesMs?: readonly number[] }>;
+
+interface DrainOptions {
+  readonly groups?: number;
+  /** The value of every job. Default: its number. */
+  readonly value?: string;
+  readonly handler?: Handler;
+}
 
 const QUIET_JOBS = 100;
 const QUIET_PAUSE_MS = 25;
@@ -30,7 +37,11 @@ export const WORKLOADS: readonly Workload[] = [
   { name: 'Working, one job at a time', prepare: draining(2_000, 1, 1) },
   { name: 'Adding, one job at a time', prepare: adding(2_000, 1) },
   { name: 'Adding, 100 jobs at once', prepare: adding(20_000, 100) },
-  { name: '100 groups, 10 workers with concurrency 10', needs: 'groups', prepare: draining(2_000, 10, 10, 100) },
+  {
+    name: '100 groups, 10 workers with concurrency 10',
+    needs: 'groups',
+    prepare: draining(2_000, 10, 10, { groups: 100 }),
+  },
   { name: 'Quiet queue, 50 workers on one client', measuresLatency: true, prepare: quiet(50, 'shared') },
   { name: 'Quiet queue, 50 workers on 50 clients', needs: 'clients', measuresLatency: true, prepare: quiet(50, 'own') },
   { name: 'Steady state: adding, working, expiry and compaction', keepSeconds: 1, prepare: steady(100) },
@@ -48,26 +59,36 @@ function adding(count: number, producers: number): Workload['prepare'] {
   };
 }
 
-function draining(count: number, workers: number, concurrency: number, groups?: number): Workload['prepare'] {
+export function draining(
+  count: number,
+  workers: number,
+  concurrency: number,
+  { groups, value, handler }: DrainOptions = {},
+): Workload['prepare'] {
   return async (queue, { scale }) => {
     const jobs = Math.ceil(count * scale);
-    await queue.addMany(numbersBelow(jobs), groups);
-    return () => startWorkers(queue, workers, concurrency)(jobs).then(() => ({ jobs }));
+    await queue.addMany(
+      numbersBelow(jobs).map((job) => value ?? job),
+      groups,
+    );
+    return () => startWorkers(queue, workers, concurrency, 'own', handler)(jobs).then(() => ({ jobs }));
   };
 }
 
-/** Adds each job when all workers are idle again. */
-function quiet(workers: number, client: WorkerClient): Workload['prepare'] {
+/** Adds each job when all workers are idle again. The run can be repeated. */
+export function quiet(workers: number, client: WorkerClient, count: number = QUIET_JOBS): Workload['prepare'] {
   return async (queue, { isQuick }) => {
-    const jobs = isQuick ? 1 : QUIET_JOBS;
+    const jobs = isQuick ? 1 : count;
     const completed = startWorkers(queue, workers, 1, client);
     await Promise.all([queue.add(0), completed(1)]);
     if (!isQuick) await delay(WORKER_START_MS);
+    let added = 1;
     return async () => {
       const latenciesMs: number[] = [];
       for (let job = 1; job <= jobs; job += 1) {
         const startMs = performance.now();
-        await Promise.all([queue.add(job), completed(1 + job)]);
+        added += 1;
+        await Promise.all([queue.add(job), completed(added)]);
         latenciesMs.push(performance.now() - startMs);
         await delay(QUIET_PAUSE_MS);
       }
@@ -103,6 +124,7 @@ function startWorkers(
   workers: number,
   concurrency: number,
   client: WorkerClient = 'own',
+  handler?: Handler,
 ): (total: number) => Promise<void> {
   let completed = 0;
   let awaited = { total: 0, resolve: (): void => {} };
@@ -110,7 +132,7 @@ function startWorkers(
     completed += 1;
     if (completed === awaited.total) awaited.resolve();
   };
-  for (let started = 0; started < workers; started += 1) queue.work(concurrency, client, onCompleted);
+  for (let started = 0; started < workers; started += 1) queue.work(concurrency, client, onCompleted, handler);
   return (total) =>
     new Promise((resolve) => {
       if (completed >= total) resolve();
