@@ -117,7 +117,8 @@ async function startServer(row: Row, tree: string, directory: string, started: A
   const main = join(tree, relative(WORKING_TREE, MAIN));
   const command: System['command'] = (...plan) => COTERIE.command(...plan).map((word) => (word === MAIN ? main : word));
   const system = row.store === 'etcd' ? ETCD : { ...COTERIE, command };
-  const server = started.adopt(await Cluster.start(system, directory, 1), (running) => running.kill());
+  // A server that is killed does not save its compile cache.
+  const server = started.adopt(await Cluster.start(system, directory, 1), (running) => running.stop());
   if (row.store === 'sharded') growAt(main, await server.leader(), BOUNDS_ACROSS_SHARDS);
   return server;
 }

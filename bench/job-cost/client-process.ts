@@ -1,5 +1,6 @@
 /** The producer and the workers of one side, with the library of the working tree or of a commit. */
 import assert from 'node:assert/strict';
+import { flushCompileCache } from 'node:module';
 import type * as Coterie from '../../src/exports/coterie.ts';
 import { ownCpuMicros } from '../../test/support/process-usage.ts';
 import { numbersBelow } from '../../test/support/values.ts';
@@ -46,6 +47,7 @@ serveParent<ClientCalls>({
     keepsWorkers = row.keepsWorkers ?? false;
     assert(workload !== 'checkout', 'the checkout has its own process');
     const { open, connect }: typeof Coterie = await import(setup.library);
+    flushCompileCache(); // Node would do so at exit, but this process is killed
     const newClient = store === 'embedded' ? null : () => counted(connect(setup.location), counts);
     const producer = newClient?.() ?? counted(await open(setup.location), counts);
     const queueOf = (turnNumber: number): BenchQueue => {
