@@ -13,7 +13,7 @@ export class RoundTrips {
     this.#clock = clock;
   }
 
-  /** Called with the answer to a write that was sent at this monotonic time. */
+  /** Called with the answer to a request that was sent at this monotonic time. */
   onAnswer(sentAtMs: number): void {
     this.#averageMs = (this.#averageMs + Math.min(this.#clock.now() - sentAtMs, WAIT_MS_MAX)) / 2;
   }

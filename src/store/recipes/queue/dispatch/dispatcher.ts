@@ -179,7 +179,9 @@ export class Dispatcher {
       op.get(keys.worker(hello.name)),
       ...held.map((completion) => op.get(claimKey(keys, hello.name, completion), { keysOnly: true })),
     ]);
+    const sentAtMs = store.clock.now();
     const found = (await commitEach(store, reads)).map((result) => keysRead(result)[0]);
+    this.#context.roundTrips.onAnswer(sentAtMs);
     for (const { worker, held } of checks) {
       const [key, ...claims] = found.splice(0, 1 + held.length);
       const holdsAll = held.every(({ token }, index) => claims[index]?.createRevision === token);

@@ -108,7 +108,7 @@ export class QueueReader {
 
   /** Called before the dispatcher sleeps. It needs the watch if nothing else will make it look for a free worker's job. */
   watchIfIdle(): void {
-    if (this.#mustLook) return;
+    if (this.#mustLook || this.#watch.hasCopy) return;
     const workers = [...this.#context.workers];
     if (workers.some(hasFreeSlot) && workers.every(({ pongDueAtMs }) => pongDueAtMs === NEVER)) this.#watch.start();
   }

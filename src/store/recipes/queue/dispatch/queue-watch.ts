@@ -32,6 +32,8 @@ interface WatchedKey {
   readonly kv: KeyValue;
   /** The wall-clock time at which a delayed job is due, or -Infinity. */
   readonly dueMs: number;
+  /** How many times `RoundTrips.waitMs` this dispatcher leaves the key to others. */
+  readonly waits: number;
   /** The monotonic time at which the key appeared, or the queue resumed. */
   sinceMs: number;
   /** Whether the dispatcher has looked for jobs since its turn came. */
@@ -140,44 +142,37 @@ export class QueueWatch {
   /** Whether another dispatcher goes first for a key. One that the copy lacks has no turns. */
   isLeftToOthers(key: string): boolean {
     const watched = this.#watched.get(key);
-    return watched !== undefined && !watched.wasTried && this.#delayMs(key, watched) > 0;
+    return watched !== undefined && !watched.wasTried && watched.waits > 0;
   }
 
   /** Returns the monotonic time at which the dispatcher should next look for jobs. */
   nextTurnAtMs(): number {
     let atMs = NEVER;
-    if (this.#isPaused) return atMs;
-    for (const [watched, turnAtMs] of this.#turns())
-      atMs = Math.min(atMs, watched.wasTried ? this.#retry.atMs : turnAtMs);
+    if (this.#isPaused || this.#watched.size === 0) return atMs;
+    const turnAtMs = this.#turns();
+    for (const watched of this.#watched.values())
+      atMs = Math.min(atMs, watched.wasTried ? this.#retry.atMs : turnAtMs(watched));
     return atMs;
   }
 
   /** Called when the dispatcher looks for jobs. */
   takeTurns(): void {
+    const turnAtMs = this.#turns();
+    const nowMs = this.#store.clock.now();
     let delayMs = Math.min(2 * this.#retry.delayMs, RETRY_MS.max);
-    for (const [watched, , hasCome] of this.#turns()) {
-      if (hasCome && !watched.wasTried) delayMs = RETRY_MS.first;
+    for (const watched of this.#watched.values()) {
+      const hasCome = turnAtMs(watched) <= nowMs;
+      if (hasCome && !watched.wasTried) delayMs = Math.max(RETRY_MS.first, this.#roundTrips.waitMs);
       watched.wasTried = hasCome;
     }
-    this.#retry = { atMs: this.#store.clock.now() + delayMs, delayMs };
+    this.#retry = { atMs: nowMs + delayMs, delayMs };
   }
 
-  *#turns(): Generator<readonly [watched: WatchedKey, atMs: number, hasCome: boolean]> {
-    if (this.#watched.size === 0) return;
+  /** Returns a function that gives the monotonic time of this dispatcher's turn for a key. */
+  #turns(): (watched: WatchedKey) => number {
     const { clock } = this.#store;
-    const [nowMs, wallMs] = [clock.now(), clock.date().getTime()];
-    for (const [key, watched] of this.#watched) {
-      const readyAtMs = Math.max(watched.sinceMs, nowMs + (watched.dueMs - wallMs));
-      // The rank of a job that is not due yet can wait, because a copy has many of those.
-      const atMs = readyAtMs > nowMs ? readyAtMs : readyAtMs + this.#delayMs(key, watched);
-      yield [watched, atMs, atMs <= nowMs];
-    }
-  }
-
-  /** Returns for how long this dispatcher leaves a key to others. */
-  #delayMs(key: string, { kind, kv }: WatchedKey): number {
-    const rank = this.#peers.rank(key, kind === 'groups' ? kv.valueText : '');
-    return Math.floor(Math.log2(rank + 1)) * this.#roundTrips.waitMs;
+    const [nowMs, wallMs, waitMs] = [clock.now(), clock.date().getTime(), this.#roundTrips.waitMs];
+    return ({ sinceMs, dueMs, waits }) => Math.max(sinceMs, nowMs + (dueMs - wallMs)) + waits * waitMs;
   }
 
   #onChanges(changes: readonly Change[], revision: number): void {
@@ -204,7 +199,8 @@ export class QueueWatch {
     const { kind } = this.#keys.identify(key);
     if (kind !== 'waiting' && kind !== 'delayed' && kind !== 'groups') return;
     const due = kind === 'delayed' ? dueMs(this.#keys, kv) : Number.NEGATIVE_INFINITY;
-    this.#watched.set(key, { kind, kv, dueMs: due, sinceMs: this.#store.clock.now(), wasTried: false });
+    const waits = Math.floor(Math.log2(this.#peers.rank(key, kind === 'groups' ? kv.valueText : '') + 1));
+    this.#watched.set(key, { kind, kv, waits, dueMs: due, sinceMs: this.#store.clock.now(), wasTried: false });
   }
 
   #dropCopy(): void {
