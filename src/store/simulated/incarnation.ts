@@ -14,8 +14,8 @@ import { RequestTracker } from './points/requests.ts';
 import type { MachineTracker } from './points/tracked-call.ts';
 import type { AnyPacket, Happening } from './run-record.ts';
 
-/** Wall-clock time at the start of every run. */
-const EPOCH_MS = Date.UTC(2026, 0, 1);
+/** Wall-clock time at the start of a run without the option `startDate`. */
+export const DEFAULT_START_MS: number = Date.UTC(2026, 0, 1);
 
 /** Name of the fault-free machine on which the test's own code runs. */
 export const OBSERVER = 'observer';
@@ -50,6 +50,8 @@ export class Incarnation implements HostedCode {
   /** Null unless the node's calls are fault points. */
   tracker: MachineTracker | null = null;
   isCrashed = false;
+  /** Wall-clock time at the start of the run. */
+  startMs: number = DEFAULT_START_MS;
   /** The sum of the wall clock's initial error and its steps. They do not move the monotonic clock. */
   clockStepsMs = 0;
   readonly #node: NodeId;
@@ -83,7 +85,7 @@ export class Incarnation implements HostedCode {
     };
     this.host = {
       ...machine,
-      dateMs: () => EPOCH_MS + now() + this.clockStepsMs,
+      dateMs: () => this.startMs + now() + this.clockStepsMs,
       network: new NetworkStack({
         ...machine,
         random: random.fork('network'),

@@ -30,6 +30,8 @@ export interface RunContext {
   readonly stores: EmbeddedStores;
   readonly aliases: Program['aliases'];
   readonly members: readonly NodeId[];
+  /** Wall-clock time at the start of the run. */
+  readonly startMs: number;
   /** Whether this is the seed's first run, in which functions also print for real. */
   readonly isFirst: boolean;
   readonly wake: () => void;
@@ -141,9 +143,10 @@ export class ProgramMachine {
   }
 
   #createIncarnation(count: number): Incarnation {
-    const { simulation, wake, record, plan, calls } = this.#context();
+    const { simulation, wake, record, plan, calls, startMs } = this.#context();
     const incarnation = new Incarnation(this.name, count, simulation, wake);
     const tracker = this.name === OBSERVER ? null : calls;
+    incarnation.startMs = startMs;
     incarnation.clockStepsMs = this.#incarnation?.clockStepsMs ?? tracker?.addMachine(this.name) ?? 0;
     incarnation.onPacket = (happening) => {
       record(happening);

@@ -9,6 +9,7 @@ import { currentProgram } from '../../runtimes/programs/program.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { checkOptions } from '../client/kv/options/check-options.ts';
+import { toDate } from '../client/kv/options/date-option.ts';
 import { SIMULATED_CONNECT } from '../facade/simulated-connect.ts';
 import { runOnce, type TestFunction } from './cluster.ts';
 import type { FaultPoint } from './points/calls.ts';
@@ -31,6 +32,7 @@ const SIMULATE_OPTIONS: OptionTypes<SimulateOptions> = {
   seeds: 'number',
   members: 'number',
   hosts: 'object',
+  startDate: 'custom',
   setup: 'function',
   thorough: 'boolean',
   faults: 'array',
@@ -81,7 +83,7 @@ export async function simulate<R>(
   program: (cluster: SimulatedCluster) => Promise<R>,
 ): Promise<R> {
   checkArguments(options, program);
-  const stages = stagesOf(options);
+  const stages = stagesOf(withStartAsText(options));
   const verdict = new Verdict(stages);
   const tracePath = options.trace === undefined ? undefined : givenPath(options.trace).path;
   const run = async (stage: Stage, seed: number): Promise<R | undefined> => {
@@ -174,6 +176,12 @@ async function errorOf(
   const note = options.faultPoints && point === undefined ? ['the test fails before any fault point is tried'] : [];
   const replay = point === undefined ? options : replayOptions(options, nameOf(point));
   return new SimulationError([headline, ...note, ...explanation].join('\n'), replay, failure.cause);
+}
+
+/** The text can be pasted from a failure's message, and the test cannot change it between two runs. */
+function withStartAsText(options: Partial<SimulateOptions>): Partial<SimulateOptions> {
+  const { startDate } = options;
+  return startDate === undefined ? options : { ...options, startDate: toDate(startDate, 'startDate').toISOString() };
 }
 
 function checkArguments(options: Partial<SimulateOptions>, program: unknown): void {

@@ -25,6 +25,11 @@ export interface SimulateOptions {
   readonly members?: number;
   /** Further host names of machines, such as `{ 'api.example.com': 'provider' }`. Default: none. */
   readonly hosts?: Readonly<Record<string, string>>;
+  /**
+   * The wall-clock time at which every run starts, before `setup`: a `Date`, a time with its zone such as
+   * `'2027-01-31T23:59:00Z'`, or a day in UTC. Default: `'2026-01-01'`.
+   */
+  readonly startDate?: Date | string;
   /** Runs before the program and before any fault, to store data and start services. Times count from its end. */
   readonly setup?: (cluster: SimulatedCluster) => unknown;
   /**
