@@ -60,6 +60,8 @@ interface Excused {
 export interface CompletionPolicy {
   /** The worker's maximum number of attempts per job, if it has one. See `attemptsMaxOf`. */
   readonly attempts: number | undefined;
+  /** Replaces that maximum for a job that has failed. Infinity if the job is retried, and its last attempt is not known. */
+  attemptsAfter?(job: FailedAttempt): number;
   /** @param body  the job's value as stored, in JSON */
   done(job: StateKey, body: string, result: unknown): Operation[];
   /** The same as `done`, for a dispatcher to write. Without it, the worker writes every completion itself. */
@@ -69,6 +71,15 @@ export interface CompletionPolicy {
    * @param isMinimal  whether to leave out large writes, because the store has refused them
    */
   failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean, isMinimal: boolean): Operation[];
+}
+
+/** See `HeldJob`. */
+export interface FailedAttempt {
+  readonly id: string;
+  readonly token: number;
+  readonly value: unknown;
+  readonly chargedAttempt: number;
+  readonly hasCrashedForGood: boolean;
 }
 
 export interface OutcomeContext {

@@ -151,13 +151,17 @@ export class JobRunner<T> {
   async #fail(job: HeldJob<T>, error: unknown, verdict: Charged, session: WorkerSession<T>): Promise<void> {
     if (verdict.isCertain) session.failedIds.add(job.id);
     if (job.stalls > 0 && !job.hasCrashedForGood) await job.reviewStall();
-    const isFinal = job.chargedAttempt >= job.attemptsMax || !verdict.isRetryable;
+    const isFinal = job.chargedAttempt >= this.#attemptsOf(job) || !verdict.isRetryable;
     const described = describeFailure(error);
     // The stack of a crash would only show this file.
     const failure = job.hasCrashedForGood ? { ...described, stack: undefined } : described;
     await job.end({ type: 'failed', failure, isFinal, outage: verdict.outage }, { isHandlerOver: true });
     session.failedIds.delete(job.id);
     this.#worker.events.emit('failed', job, error, { willRetry: !isFinal });
+  }
+
+  #attemptsOf(job: HeldJob<T>): number {
+    return this.#config.completion.attemptsAfter?.(job) ?? job.attemptsMax;
   }
 
   async #onOutcomeNotStored(job: HeldJob<T>, error: unknown, session: WorkerSession<T>): Promise<void> {
@@ -181,11 +185,12 @@ export class JobRunner<T> {
       return;
     }
     const interrupted = 'was interrupted, because its worker lost contact with the store';
+    const attempts = this.#attemptsOf(job);
     const what = {
       leaseLost: interrupted,
       cutOff: interrupted,
       excused: 'will run again without using up an attempt, because the store did not answer',
-      charged: `failed at attempt ${Math.min(job.chargedAttempt, job.attemptsMax)} of ${job.attemptsMax}`,
+      charged: `failed at attempt ${Math.min(job.chargedAttempt, attempts)}${Number.isFinite(attempts) ? ` of ${attempts}` : ''}`,
     }[verdict];
     warnOfFailure('jobFailed', `job "${job.id}" of ${label} ${what}`, error);
   }
