@@ -128,7 +128,7 @@ export type {
 } from '../store/recipes/collection/queries.ts';
 export type { Bounds } from '../store/recipes/collection/query-range.ts';
 export type { CronOptions, Run } from '../store/recipes/cron/cron.ts';
-export type { CronStatus } from '../store/recipes/cron/cron-admin.ts';
+export type { CronStatus, TriggerOptions } from '../store/recipes/cron/cron-admin.ts';
 export type { SkippedRuns } from '../store/recipes/cron/skipped-runs.ts';
 export type { ListOptions } from '../store/recipes/listing.ts';
 export type {

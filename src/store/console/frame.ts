@@ -64,7 +64,9 @@ dd { margin: 0; font-size: 18px; overflow-wrap: anywhere; }
 ${TABLE_STYLE}
 tr:has(+ tr > [colspan]), tr:has(+ tr > [colspan]) td { border: 0; padding-bottom: 0; }
 .crons table { table-layout: fixed; }
-.crons th:nth-last-child(-n+2) { width: 80px; }
+.crons th:nth-last-child(2) { width: 80px; }
+.crons th:last-child { width: 140px; }
+.crons input { display: block; box-sizing: border-box; width: 100%; margin-bottom: 4px; }
 .crons td:not(:last-child) { white-space: normal; overflow-wrap: anywhere; }
 form { display: inline-block; }
 form[role=search] { display: flex; flex-wrap: wrap; gap: 8px; margin-bottom: 12px; }

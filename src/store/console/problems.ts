@@ -169,10 +169,15 @@ async function checkCron({ viewer: { store }, baseUrl, suffix }: Scope, name: st
     const text = `may be hung: its run has outlasted at least ${OVERRUN_DUE_TIMES} due times`;
     problems.push(problem(text, `running since ${formatTime(overrunningSince)}`));
   }
-  if (lastRun?.outcome === 'failed')
-    problems.push(problem('failed', [formatTime(lastRun.at), ' · ', inline(lastRun.error ?? '', ERROR_BYTES_SHOWN)]));
+  if (lastRun?.outcome === 'failed') {
+    const error = inline(lastRun.error ?? '', ERROR_BYTES_SHOWN);
+    const retry = status.retryAt !== undefined && ` · retry at ${formatTime(status.retryAt)}`;
+    problems.push(problem('failed', [formatTime(lastRun.at), ' · ', error, retry]));
+  }
   const missedAt = lastRun?.outcome === 'skipped' ? lastRun.at : skipped.find(({ reason }) => reason === 'missed')?.to;
-  const hasRunSince = missedAt !== undefined && lastRun !== null && lastRun.at > missedAt;
+  // A trigger may stand for any time.
+  const ranAt = lastRun?.isTriggered ? lastRun.finishedAt : lastRun?.at;
+  const hasRunSince = missedAt !== undefined && ranAt !== undefined && ranAt > missedAt;
   if (nextRun !== null && isOverdue(status, nowMs))
     problems.push(
       problem(`missed its run${instances === 0 ? ', and no process runs it' : ''}`, `due ${formatTime(nextRun)}`),

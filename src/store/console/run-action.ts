@@ -11,7 +11,7 @@ import { MESSAGE_LENGTH_MAX, statusOf } from './error-status.ts';
 import { type Form, valueIn } from './form.ts';
 import type { View } from './frame.ts';
 import { alert, link, pick, url } from './html.ts';
-import { removeCron, triggerCron } from './pages/crons.ts';
+import { removeCron, triggerCron, triggerForm } from './pages/crons.ts';
 import { deleteKey } from './pages/delete.ts';
 import { editForm, saveKey } from './pages/edit.ts';
 import { delayForm } from './pages/job.ts';
@@ -29,7 +29,7 @@ const HANDLERS: Readonly<Record<ActionName, Handler>> = {
   save: { run: saveKey, form: ({ query }, text) => editForm(pick(query, 'key', 'digest', 'revision', 'style'), text) },
   delete: { run: deleteKey },
   revoke: { run: revokeLease },
-  trigger: { run: triggerCron },
+  trigger: { run: triggerCron, form: (context, at) => triggerForm(context, context.query.get('name') ?? '', at) },
   remove: { run: removeCron },
   retry: { run: (context) => changeJob(context, 'retry') },
   discard: { run: (context) => changeJob(context, 'discard') },

@@ -20,7 +20,7 @@ import { type Collection, StoredCollection } from '../recipes/collection/collect
 import type { AnyIndexDefinition, CollectionOptions } from '../recipes/collection/indexes/types.ts';
 import type { RegisterCollection } from '../recipes/collection/overlap-check.ts';
 import { type CronOptions, cron, type Run } from '../recipes/cron/cron.ts';
-import { type CronStatus, removeCron, triggerCron } from '../recipes/cron/cron-admin.ts';
+import { type CronStatus, removeCron, type TriggerOptions, triggerCron } from '../recipes/cron/cron-admin.ts';
 import { type ListOptions, listCrons, listQueues } from '../recipes/listing.ts';
 import {
   acquire,
@@ -219,7 +219,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return listCrons(this, options);
   }
 
-  triggerCron(name: string, options: CallOptions = {}): Promise<void> {
+  triggerCron(name: string, options: TriggerOptions = {}): Promise<void> {
     return asWrite(this, 'store.triggerCron()', () => triggerCron(this, name, options));
   }
 

@@ -7,7 +7,7 @@ import type { CallOptions } from '../client/kv/options/call-options.ts';
 import type { Collection } from '../recipes/collection/collection.ts';
 import type { AnyIndexDefinition, CollectionOptions } from '../recipes/collection/indexes/types.ts';
 import type { CronOptions, Run } from '../recipes/cron/cron.ts';
-import type { CronStatus } from '../recipes/cron/cron-admin.ts';
+import type { CronStatus, TriggerOptions } from '../recipes/cron/cron-admin.ts';
 import type { ListOptions } from '../recipes/listing.ts';
 import type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from '../recipes/lock/lock.ts';
 import type { Queue, QueueOptions } from '../recipes/queue/queue.ts';
@@ -124,7 +124,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
   /**
    * Runs `work` on a cron schedule such as `0 3 * * *`. Of all processes that call this with the same name, one
    * executes each run, and another takes over if it crashes. A run that throws is retried with exponential backoff,
-   * starting at one second, for at most 5 attempts in total.
+   * from one second to an hour. It has five attempts, and gets more while the retry falls before the next scheduled time.
    *
    * A pattern has the fields minute, hour, day of month, month and day of week. A sixth field comes first, and is the second.
    * @throws InvalidArgumentError if the pattern or time zone is invalid or ambiguous, or this store already runs a cron
@@ -164,7 +164,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
 
   /**
    * Runs a cron once more, on one of its instances: now, or when its current run has ended. The schedule does not
-   * change. Resolves when the request is durable, without waiting for the run.
+   * change. The run has at most five attempts. Resolves when the request is durable, without waiting for the run.
    * @throws CronError `cronNotFound` or `cronNoInstance`
    *
    * @example
@@ -173,7 +173,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * await store.triggerCron('report');
    * ```
    */
-  triggerCron(name: string, options?: CallOptions): Promise<void>;
+  triggerCron(name: string, options?: TriggerOptions): Promise<void>;
 
   /**
    * Deletes a cron that no live process runs, with its schedule and last outcome. Resolves with false if there is no

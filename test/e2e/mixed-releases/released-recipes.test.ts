@@ -103,6 +103,30 @@ test('recipes beside a client of 0.10', async (t) => {
     });
   }
 
+  await t.test("0.10 runs a trigger with its time, and a run's extra attempt", async () => {
+    const [name, pattern, at] = ['extra', '0 0 0 1 1 * 2020,2199', new Date('2020-01-01')];
+    const runs = [];
+    const untilRun = (count) =>
+      until(
+        () => runs[count - 1],
+        () => `${runs.length} of ${count} runs`,
+      );
+    // The first six attempts take half a minute, so the run starts with five behind it.
+    await store.put(`cron/${name}/body/${pattern} UTC`, JSON.stringify(at));
+    await store.put(`cron/${name}/delayed/2020-01-01T00:00:00.000000Z/${pattern} UTC`, '{"attempts":5}');
+    const failed = Promise.withResolvers();
+    const ours = await store.cron(name, pattern, assert.fail, { onError: failed.resolve, ttlSeconds: 60 });
+    await failed.promise;
+    await ours.close();
+    const [retry] = await Array.fromAsync(store.range({ prefix: `cron/${name}/delayed/` }));
+    await store.delete(retry.key);
+    await store.put(`cron/${name}/delayed/2020-01-01T00:00:00.000000Z/${pattern} UTC`, retry.value);
+    await using _theirs = await old.cron(name, pattern, (run) => runs.push([run.at, run.attempt]), { ttlSeconds: 60 });
+    assert.deepEqual(await untilRun(1), [at, 7]);
+    await store.triggerCron(name, { at: '2198-01-01' });
+    assert.deepEqual(await untilRun(2), [new Date('2198-01-01'), 1]);
+  });
+
   const deploys = {
     'the same pattern': ['* * * * * *', 'UTC'],
     'another time zone': ['* * * * * *', 'Europe/Paris'],

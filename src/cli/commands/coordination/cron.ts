@@ -1,5 +1,6 @@
 import { quotedCommand } from '../../../runtimes/host/shell/words.ts';
 import { CronError } from '../../../store/client/kv/errors.ts';
+import { toDate } from '../../../store/client/kv/options/date-option.ts';
 import type { CronStatus } from '../../../store/recipes/cron/cron-admin.ts';
 import { describeSkipped } from '../../../store/recipes/cron/skipped-runs.ts';
 import type { Command } from '../../command.ts';
@@ -21,6 +22,7 @@ Programs create crons with store.cron(). INSTANCES is the number of live process
 are in UTC. If a cron has skipped due times, because they were missed or passed during a run, the column
 SKIPPED shows the latest of them. With --json, prints one line per cron, with up to ten such ranges.
 OUTCOME says 'may be hung' while a run has outlasted three due times: no other run starts until it ends.
+It says 'retry at' while a run that has failed waits for its next attempt.
 A long error is shortened, except with --json.
 
 Example:
@@ -44,18 +46,27 @@ const trigger: Command = {
   name: 'cron trigger',
   summary: 'Run a cron once, now',
   arguments: ['NAME'],
-  flags: DATA_FLAGS,
+  flags: {
+    at: { value: 'DATE', help: 'The time that the run stands for, such as 2027-03-01T03:00:00Z (default: now)' },
+    ...DATA_FLAGS,
+  },
   notes: `
 One instance starts the run at once, or when the current run has ended. The schedule does not change. The
 command does not wait for the run: 'cron list' shows its outcome. Exits with 4 if there is no such cron, and
 with 1 if no live process runs it.
 
-Example:
+--at sets only the run's time, run.at, for example to repeat a run that has failed. It takes a time with its
+zone, or a day, which starts at midnight in UTC.
+
+Examples:
 
   $0 cron trigger cleanup
+  $0 cron trigger invoices --at 2027-03-01T03:00:00Z
 `,
   async run(given, terminal) {
-    await withNamespace(given, terminal, (store) => store.triggerCron(given.at(0)));
+    const typed = given.text('at');
+    const at = typed === undefined ? undefined : toDate(typed, '--at');
+    await withNamespace(given, terminal, (store) => store.triggerCron(given.at(0), { at }));
     return printResult(given, terminal, { triggered: true }, 'triggered\n');
   },
 };
@@ -86,11 +97,12 @@ Example:
 export const cron: readonly Command[] = [list, trigger, remove];
 
 function toRow(status: CronStatus): (string | number)[] {
-  const { name, pattern, timeZone, instances, nextRun, lastRun, isRunning, overrunningSince } = status;
+  const { name, pattern, timeZone, instances, nextRun, lastRun, retryAt, isRunning, overrunningSince } = status;
   const ended = lastRun?.error == null ? (lastRun?.outcome ?? '-') : `${lastRun.outcome}: ${shorten(lastRun.error)}`;
   const running =
     overrunningSince === undefined ? 'running now' : `may be hung: running since ${formatTime(overrunningSince)}`;
-  const outcome = isRunning ? `${ended} (${running})` : ended;
+  const notes = [...(isRunning ? [running] : []), ...(retryAt ? [`retry at ${formatTime(retryAt)}`] : [])];
+  const outcome = notes.length === 0 ? ended : `${ended} (${notes.join(', ')})`;
   return [name, pattern ?? '-', timeZone ?? '-', instances, formatTime(nextRun), formatTime(lastRun?.at), outcome];
 }
 

@@ -186,6 +186,17 @@ test('crons are listed, triggered and removed', async (t) => {
   for (const verb of ['trigger', 'remove']) await refused(`cron ${verb} report`, 4, /no cron/);
 });
 
+test('cron trigger takes the time that the run stands for, and cron list shows a pending retry', async (t) => {
+  const { store, printed, refused } = await setUp(t);
+  const ran = Promise.withResolvers<Date>();
+  await using _cron = await store.cron('c', '0 0 0 1 1 * 2199', ({ at }) => ran.resolve(at));
+  await refused('cron trigger c --at 2027-03-01T03:00', 2, /--at needs a time zone/);
+  await printed('cron trigger c --at 2027-03-01T03:00+01:00');
+  assert.deepEqual(await ran.promise, new Date('2027-03-01T02:00Z'));
+  await store.put('cron/c/delayed/2198-01-01T00:00:00.000000Z/trigger-1', '{"attempts":1}');
+  assert.match(await printed('cron list'), /retry at 2198-01-01T00:00:00Z/);
+});
+
 test('cron list and the console show a run that may be hung', async (t) => {
   const { served, store, printed } = await setUp(t);
   const schedule = '0 3 * * * UTC';

@@ -1,6 +1,7 @@
 /** Lists crons with their next and last runs, and triggers or removes them. */
 
 import { type Content, type Html, html } from '../../../kernel/html/template.ts';
+import { toDate } from '../../client/kv/options/date-option.ts';
 import { formatTime } from '../../pages/elements.ts';
 import { type CronStatus, readCronStatus } from '../../recipes/cron/cron-admin.ts';
 import { describeSkipped } from '../../recipes/cron/skipped-runs.ts';
@@ -40,11 +41,13 @@ export async function cronsPage(context: PageContext): Promise<View> {
       [
         nextRun === null ? 'never' : formatTime(nextRun),
         isOverdue(status, nowMs) && html`<div class="wrong">overdue</div>`,
+        status.retryAt !== undefined &&
+          html`<div class="wrong">retry at</div><div class="quiet">${formatTime(status.retryAt)}</div>`,
       ],
       describeRun(lastRun),
       describeLatestSkipped(skipped),
       instances === 0 ? html`<span class="wrong">none</span>` : instances,
-      actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
+      instances === 0 ? actionButton(context, 'remove', { name }) : triggerForm(context, name),
     ];
     return lastRun?.error == null ? [row] : [row, [html`<span class="wrong">${inline(lastRun.error, 1_000)}</span>`]];
   });
@@ -57,8 +60,15 @@ export async function cronsPage(context: PageContext): Promise<View> {
   };
 }
 
-export async function triggerCron({ store, query }: PageContext): Promise<string> {
-  await store.triggerCron(requiredParameter(query, 'name'));
+export function triggerForm(context: PageContext, name: string, typed = ''): Content {
+  const label = 'The time that the run stands for, such as 2027-03-01 03:00 UTC. Default: now';
+  const input = html`<input name="value" aria-label="${label}" title="${label}" placeholder="For time: now" value="${typed}"> `;
+  return actionButton(context, 'trigger', { name }, { input });
+}
+
+export async function triggerCron({ store, query }: PageContext, typed: string): Promise<string> {
+  const at = typed.trim() === '' ? undefined : toDate(typed.trim(), 'the time');
+  await store.triggerCron(requiredParameter(query, 'name'), { at });
   return url('crons', noticeParameters('trigger', subjectOf(query)));
 }
 

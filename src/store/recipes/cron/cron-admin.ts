@@ -1,5 +1,6 @@
 /** Inspects, triggers and removes a cron, from any process. */
 
+import type { OptionTypes } from '../../../kernel/options.ts';
 import { type LastRun, parseBody, parseCronState } from '../../api/calls/cron-state.ts';
 import { parseScheduleId, timesOf } from '../../api/calls/cron-times.ts';
 import { CronError } from '../../client/kv/errors.ts';
@@ -8,10 +9,11 @@ import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { compare, op } from '../../client/kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../client/kv/options/call-options.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
+import { toDate } from '../../client/kv/options/date-option.ts';
 import { keysRead } from '../../client/kv/results.ts';
 import { sortableTimestamp, wallMicros } from '../names.ts';
 import { type JobKeys, JobState, type StateKey } from '../queue/records/job-keys.ts';
-import { CronKeys, newTriggerId, parseSkipped } from './cron-keys.ts';
+import { CronKeys, isTrigger, newTriggerId, parseSkipped } from './cron-keys.ts';
 import type { SkippedRuns } from './skipped-runs.ts';
 
 /** A cron as returned by `Store.crons`. */
@@ -30,6 +32,8 @@ export interface CronStatus {
   readonly nextRun: Date | null;
   /** Null until a run has ended. Release 0.2 did not record its runs. */
   readonly lastRun: LastRun | null;
+  /** When a run that has failed is attempted again. Absent if no run waits for a retry, or no instance is alive. */
+  readonly retryAt?: Date;
   /** The latest ten ranges of due times that did not run, newest first. Absent if none is recorded. */
   readonly skipped?: readonly SkippedRuns[];
   /** Whether a live instance is executing a run. */
@@ -39,6 +43,17 @@ export interface CronStatus {
   /** Number of live processes that run this cron. One that crashed counts until its `ttlSeconds` have passed. */
   readonly instances: number;
 }
+
+export interface TriggerOptions extends CallOptions {
+  /**
+   * The time that the run stands for, such as that of a run that was missed: a `Date`, a time with its zone such as
+   * `'2027-03-01T03:00:00Z'`, or a day in UTC. It sets only `run.at`: the run starts now, and replaces no scheduled run.
+   * Default: now.
+   */
+  readonly at?: Date | string | undefined;
+}
+
+const TRIGGER_OPTIONS: OptionTypes<TriggerOptions> = { at: 'custom', ...CALL_OPTIONS };
 
 /** Maximum number of schedules and triggered runs that one status reads. */
 const JOBS_MAX = 128;
@@ -56,17 +71,19 @@ export async function readCronStatus(
     op.get({ prefix: jobs.body('') }, { limit: JOBS_MAX }),
     op.get({ prefix: jobs.worker() }),
     op.get(jobs.stateKeys('active'), { limit: JOBS_MAX }),
+    op.get(jobs.stateKeys('delayed'), { limit: JOBS_MAX }),
     op.get(lastRunKey),
     op.get(skippedKey),
   ];
   const { results } = await store.commit({ success }, options);
-  const [bodies = [], workers = [], active = [], [last] = [], [ranges] = []] = results.map(keysRead);
-  const state = parseCronState(jobs, { bodies, workers, active, lastRun: last });
+  const [bodies = [], workers = [], active = [], delayed = [], [last] = [], [ranges] = []] = results.map(keysRead);
+  const state = parseCronState(jobs, { bodies, workers, active, delayed, lastRun: last });
   if (state === null) return null;
-  const { schedules, dedications, running, lastRun } = state;
+  const { schedules, dedications, running, lastRun, retryAtMs } = state;
   const nowMs = store.clock.date().getTime();
+  // Without a live instance, nothing finishes a run that has started, so the times after it become overdue.
   const nextRuns = schedules.flatMap(({ id, dueMs, hasStarted }) =>
-    hasStarted ? (timesOf(id)(Math.max(dueMs, nowMs)) ?? []) : dueMs,
+    hasStarted ? (timesOf(id)(dedications.length > 0 ? Math.max(dueMs, nowMs) : dueMs) ?? []) : dueMs,
   );
   const schedule = parseScheduleId(schedules[0]?.id ?? dedications[0] ?? '');
   const skipped = parseSkipped(ranges).map(
@@ -81,6 +98,7 @@ export async function readCronStatus(
     timeZone: schedule?.timeZone ?? null,
     nextRun: nextRuns.length === 0 ? null : new Date(Math.min(...nextRuns)),
     lastRun,
+    ...(retryAtMs !== null && dedications.length > 0 && { retryAt: new Date(retryAtMs) }),
     ...(skipped.length > 0 && { skipped }),
     isRunning: running.length > 0,
     ...(isOverrunning && { overrunningSince: new Date(startMs) }),
@@ -88,9 +106,12 @@ export async function readCronStatus(
   };
 }
 
-/** A run starts once it is claimed and due, and the previous one has ended. Releases 0.2 and 0.3 stored no claim time. */
+/**
+ * A run starts once it is claimed and due, and the previous one has ended. Releases 0.2 and 0.3 stored no claim time.
+ * A trigger is due at once, whatever time it stands for.
+ */
 function startOf(run: StateKey, jobs: JobKeys, bodies: readonly KeyValue[], lastRun: LastRun | null): number {
-  const [due] = bodies.filter(({ keyText }) => keyText === jobs.body(run.id)).map(parseBody);
+  const [due] = bodies.filter(({ keyText }) => keyText === jobs.body(run.id) && !isTrigger(run.id)).map(parseBody);
   return Math.max(run.progress.startedAtMs ?? 0, due?.getTime() ?? 0, lastRun?.finishedAt.getTime() ?? 0);
 }
 
@@ -102,11 +123,12 @@ function overrunsAt(schedule: string, startMs: number): number {
 }
 
 /** Adds a job beside the cron's schedule, which stays as it is. */
-export async function triggerCron(store: KeyValueStore, name: string, options: CallOptions): Promise<void> {
-  checkOptions('triggerCron()', options, CALL_OPTIONS);
+export async function triggerCron(store: KeyValueStore, name: string, options: TriggerOptions): Promise<void> {
+  checkOptions('triggerCron()', options, TRIGGER_OPTIONS);
   const { jobs } = new CronKeys(name);
   const { clock } = store;
   const { signal } = options;
+  const at = options.at === undefined ? clock.date() : toDate(options.at, '"at"');
   const id = newTriggerId(clock);
   const workers = { prefix: jobs.worker() };
   const { succeeded } = await store.commit(
@@ -114,7 +136,7 @@ export async function triggerCron(store: KeyValueStore, name: string, options: C
       // False if there is no worker.
       compares: [compare.value(workers).notEquals('')],
       success: [
-        op.put(jobs.body(id), JSON.stringify(clock.date())),
+        op.put(jobs.body(id), JSON.stringify(at)),
         jobs.put('waiting', sortableTimestamp(wallMicros(clock)), id, { attempts: 0 }),
       ],
     },

@@ -28,17 +28,16 @@ import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { compare, op } from '../../client/kv/operations.ts';
 import { keysRead } from '../../client/kv/results.ts';
 import { sortableTimestamp } from '../names.ts';
-import { backoff, type JobKeys, type JobProgress, type StateKey } from '../queue/records/job-keys.ts';
-import type { CompletionPolicy } from '../queue/worker/attempt/attempt-outcome.ts';
+import type { JobKeys, JobProgress, StateKey } from '../queue/records/job-keys.ts';
+import type { CompletionPolicy, FailedAttempt } from '../queue/worker/attempt/attempt-outcome.ts';
 import type { Job } from '../queue/worker/job.ts';
 import type { JobFailure } from '../queue/worker/job-failure.ts';
 import { retryTransient } from '../retry.ts';
 import { CronKeys, isTrigger, parseSkipped } from './cron-keys.ts';
 import { isDue, latestTime, parsePattern, SECOND_MS } from './cron-pattern.ts';
+import { isExtraAttempt, type RunAttempts, retryDelayMs } from './run-attempts.ts';
 import { includesTime, type SkippedRange, skippedRanges } from './skipped-runs.ts';
 
-const ATTEMPTS = 5;
-const BACKOFF_MS = 1_000;
 const RECREATE_PAUSE_MS = 100;
 const OVERLAP_POLL_MS = 100;
 
@@ -66,17 +65,20 @@ export interface DueTime {
 }
 
 export class CronSchedule implements CompletionPolicy {
-  readonly attempts: number = ATTEMPTS;
+  readonly attempts: number;
   readonly id: string;
   readonly keys: JobKeys;
   readonly #store: KeyValueStore;
   readonly #cronKeys: CronKeys;
   readonly #nextTime: NextTime;
+  readonly #runAttempts: RunAttempts;
   /** The decision on the latest job. A cron's worker holds one job at a time. */
   #admission: Admission | null = null;
 
   /** @throws InvalidArgumentError */
-  constructor(store: KeyValueStore, name: string, pattern: string, timeZone: string) {
+  constructor(store: KeyValueStore, name: string, pattern: string, timeZone: string, runAttempts: RunAttempts) {
+    this.attempts = runAttempts.guaranteed;
+    this.#runAttempts = runAttempts;
     this.#cronKeys = new CronKeys(name);
     this.id = `${pattern} ${timeZone}`;
     this.keys = this.#cronKeys.jobs;
@@ -282,11 +284,28 @@ export class CronSchedule implements CompletionPolicy {
     return [...advance, this.#record(job, body, verdict === 'late' ? 'skipped' : 'completed', null)];
   }
 
+  attemptsAfter(job: FailedAttempt): number {
+    const nextMs = this.#nextTimeAfter(job);
+    return this.#runAttempts.totalFor(job, nextMs === null ? null : nextMs - this.#nowMs());
+  }
+
+  /**
+   * Returns the scheduled time that follows a run, or null if there is none. The run of an abandoned schedule is followed
+   * by this worker's pattern, whose times before the attempt may have passed before that pattern was deployed.
+   */
+  #nextTimeAfter({ id, token, value }: FailedAttempt): number | null {
+    if (isTrigger(id)) return null;
+    const admission = this.#admissionOf(token);
+    if (id !== this.id) return this.#nextTime(admission?.decidedAtMs ?? this.#nowMs());
+    const atMs = admission?.atMs ?? Date.parse(String(value));
+    return Number.isNaN(atMs) ? null : this.#nextTime(atMs); // someone may have deleted the body
+  }
+
   failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean): Operation[] {
     const { id, progress } = job;
     const record = this.#record(job, body, 'failed', failure.error);
     if (isFinal) return [...this.#advance(job, body, { attempts: 0, ...failure }), record];
-    return [this.#delayUntil(this.#nowMs() + backoff(BACKOFF_MS, progress), id, { ...progress, ...failure }), record];
+    return [this.#delayUntil(this.#nowMs() + retryDelayMs(progress), id, { ...progress, ...failure }), record];
   }
 
   #record(
@@ -300,7 +319,7 @@ export class CronSchedule implements CompletionPolicy {
       finishedAt: this.#store.clock.date(),
       outcome,
       error,
-      attempt: Math.min(progress.attempts, ATTEMPTS),
+      attempt: progress.attempts,
       isTriggered: isTrigger(id),
     });
   }
@@ -310,16 +329,18 @@ export class CronSchedule implements CompletionPolicy {
    * an abandoned schedule or a triggered run.
    *
    * If the latest due time passed while the handler was executing, all times so far are skipped. If it passed earlier,
-   * as in an outage before a retry, the schedule stays overdue, so that the time is made up.
+   * as in an outage before a retry, the schedule stays overdue, so that the time is made up. It also does after an
+   * extra attempt, which must not cost the next run.
    */
-  #advance({ id, revision }: StateKey, body: string, progress: JobProgress): Operation[] {
+  #advance(job: StateKey, body: string, progress: JobProgress): Operation[] {
+    const { id, revision } = job;
     const admission = this.#admissionOf(revision);
     const operations: Operation[] = [];
     let afterMs = admission?.atMs ?? parseDueMs(body);
     if (admission?.verdict === 'run') {
       const { atMs, decidedAtMs, isResumed, skipped, claimedMs } = admission;
       const toMs = id === this.id ? latestTime(this.#nextTime, atMs, this.#nowMs()) : atMs;
-      if (toMs > Math.max(atMs, decidedAtMs)) {
+      if (toMs > Math.max(atMs, decidedAtMs) && !isExtraAttempt(job.progress)) {
         const startMs = isResumed ? atMs : Math.max(atMs, decidedAtMs);
         const ranges = [
           ...skippedRanges({ schedule: id, reason: 'overlap', fromMs: startMs + 1, toMs }, claimedMs),

@@ -10,6 +10,7 @@ import { traceCronRun } from '../queue/job-spans.ts';
 import type { Job } from '../queue/worker/job.ts';
 import { QueueWorker, type Worker } from '../queue/worker/worker.ts';
 import { CronSchedule } from './cron-schedule.ts';
+import { RunAttempts } from './run-attempts.ts';
 
 export interface CronOptions {
   /**
@@ -22,6 +23,11 @@ export interface CronOptions {
    * were down. Default: no deadline. After an outage, only the latest due time is made up.
    */
   readonly startingDeadlineSeconds?: number | undefined;
+  /**
+   * Maximum number of attempts per run. It only lowers the limits that apply without it: a run has five attempts, and a
+   * scheduled run gets more while the retry falls before the next scheduled time. Default: no further limit.
+   */
+  readonly attempts?: number | undefined;
   /**
    * Time limit for each attempt at a run, in milliseconds. After it the run's signal aborts, and the attempt has failed.
    * A handler that ignores its signal can then overlap with later runs. Default: no limit.
@@ -41,13 +47,14 @@ export interface CronOptions {
 
 /** One run of a cron. */
 export interface Run extends Pick<Job<never>, 'attempt' | 'signal' | 'holds' | 'token' | 'done' | 'transact'> {
-  /** The time for which the run was scheduled, or at which `triggerCron` was called. */
+  /** The time for which the run was scheduled, or the `at` of `triggerCron`, which by default is the time of that call. */
   readonly at: Date;
 }
 
 const CRON_OPTIONS: OptionTypes<CronOptions> = {
   timeZone: 'string',
   startingDeadlineSeconds: 'number',
+  attempts: 'number',
   timeoutMs: 'number',
   ttlSeconds: 'number',
   onError: 'function',
@@ -92,12 +99,13 @@ async function startWorker(
   work: (run: Run) => unknown,
   options: CronOptions,
 ): Promise<QueueWorker<string>> {
-  const { timeZone = 'UTC', startingDeadlineSeconds, timeoutMs, ttlSeconds = 10, onError } = options;
+  const { timeZone = 'UTC', startingDeadlineSeconds, attempts, timeoutMs, ttlSeconds = 10, onError } = options;
   positive(ttlSeconds, 'ttlSeconds');
   if (startingDeadlineSeconds !== undefined) positive(startingDeadlineSeconds, 'startingDeadlineSeconds');
+  if (attempts !== undefined) positive(attempts, 'attempts');
   if (timeoutMs !== undefined) positive(timeoutMs, 'timeoutMs');
   const lateMs = 1_000 * (startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
-  const schedule = new CronSchedule(store, name, pattern, timeZone);
+  const schedule = new CronSchedule(store, name, pattern, timeZone, new RunAttempts(attempts));
   const pending = await schedule.create();
   const label = describeRecipe(store, 'cron', name);
   if (pending === null) {

@@ -20,6 +20,7 @@ async function storeCron(store: Store, name: string, { dueDaysAgo, isAlive = fal
     success: [
       op.put(`cron/${name}/body/${id}`, JSON.stringify(due)),
       ...(state === 'active' ? [op.put(`cron/${name}/active/w/${id}`, '{"attempts":1}')] : []),
+      ...(state === 'delayedRetry' ? [op.put(`cron/${name}/delayed/2199-01-01T00:00Z/${id}`, '{"attempts":9}')] : []),
       ...(state === 'retried' ? [op.put(`cron/${name}/_last-run`, JSON.stringify(lastRun))] : []),
     ],
   });
@@ -67,6 +68,7 @@ test('a cron is overdue if nothing runs it, or a run outlasts the next due time,
   await storeCron(store, 'died-before-retry', { dueDaysAgo: 0.5, state: 'retried' });
   await storeCron(store, 'running', { dueDaysAgo: 0.5, state: 'active', isAlive: true });
   await storeCron(store, 'retrying', { dueDaysAgo: 0.5, state: 'retried', isAlive: true });
+  await storeCron(store, 'retrying-after-trigger', { dueDaysAgo: 0.5, state: 'delayedRetry', isAlive: true });
   await storeCron(store, 'hung', { dueDaysAgo: 3, state: 'active', isAlive: true });
   const sampler = new Sampler(CRONS, served.member);
   const sample = await until(
@@ -76,7 +78,7 @@ test('a cron is overdue if nothing runs it, or a run outlasts the next due time,
   const days = sample.crons.map(({ name, overdueMs }) => [name, Math.round(overdueMs / DAY_SECONDS / 100) / 10]);
   assert.deepEqual(Object.fromEntries(days), {
     ...{ stopped: 0.5, 'died-in-run': 0.5, 'died-before-retry': 0.5 },
-    ...{ running: 0, retrying: 0, hung: 2 },
+    ...{ running: 0, retrying: 0, 'retrying-after-trigger': 0, hung: 2 },
   });
   const anonymous = new Map(cronMetrics(sample, false).map(([name, , series]) => [name, series]));
   assert.deepEqual(anonymous.get('coterie_cron_last_run_failed'), [[{}, 2]]);

@@ -103,10 +103,13 @@ async function readCron(read: ReadKeys, name: string): Promise<CronState<CronKey
     first(SCHEDULES_MAX, jobs.body('')),
     first(WORKERS_MAX, jobs.worker()),
     { ...first(ACTIVE_JOBS_MAX, jobs.stateKeys('active').prefix), keysOnly: true },
+    first(SCHEDULES_MAX, jobs.stateKeys('delayed').prefix),
     RangeRequest.of({ key: Buffer.from(prefix + LAST_RUN_KEY) }),
   ]);
-  const [bodies = [], workers = [], active = [], [lastRun] = []] = results.map(({ kvs }) => kvs.map(toCronKey));
-  return parseCronState(jobs, { bodies, workers, active, lastRun });
+  const [bodies = [], workers = [], active = [], delayed = [], [lastRun] = []] = results.map(({ kvs }) =>
+    kvs.map(toCronKey),
+  );
+  return parseCronState(jobs, { bodies, workers, active, delayed, lastRun });
 }
 
 function toCronKey({ key, value, createRevision, lease }: KeyValue): CronKey {

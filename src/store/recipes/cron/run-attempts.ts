@@ -1,0 +1,44 @@
+/**
+ * Decides how often a run is attempted.
+ *
+ * A run has five attempts, like a job. It gets extra attempts while the retry falls before the next scheduled time, so
+ * that a short failure does not drop a rare run. A crash from the fifth attempt on ends the run, because retrying it for
+ * a month would keep killing instances. The option `attempts` is an upper limit on all of this.
+ */
+
+import { chargedAttempts, type JobProgress } from '../../api/calls/job-record.ts';
+import { backoff } from '../queue/records/job-keys.ts';
+import type { FailedAttempt } from '../queue/worker/attempt/attempt-outcome.ts';
+
+const ATTEMPTS = 5;
+const BACKOFF_MS = 1_000;
+
+export class RunAttempts {
+  /** Number of attempts that every run has. */
+  readonly guaranteed: number;
+  readonly #max: number;
+
+  constructor(max: number = Number.POSITIVE_INFINITY) {
+    this.guaranteed = Math.min(ATTEMPTS, max);
+    this.#max = max;
+  }
+
+  /**
+   * Returns the number of attempts that a run has in all, or infinity if it is retried and its last attempt is not known.
+   * @param untilNextMs  time left until the next scheduled time, or null if the run has no next time
+   */
+  totalFor({ chargedAttempt, hasCrashedForGood }: FailedAttempt, untilNextMs: number | null): number {
+    if (hasCrashedForGood) return chargedAttempt - 1; // the claim that stores the failure is no attempt
+    const mayHaveExtra = this.#max > Math.max(ATTEMPTS, chargedAttempt);
+    const isRetryInTime = untilNextMs !== null && retryDelayMs({ attempts: chargedAttempt }) < untilNextMs;
+    return mayHaveExtra && isRetryInTime ? Number.POSITIVE_INFINITY : Math.max(this.guaranteed, chargedAttempt);
+  }
+}
+
+export function retryDelayMs(progress: JobProgress): number {
+  return backoff(BACKOFF_MS, progress);
+}
+
+export function isExtraAttempt(progress: JobProgress): boolean {
+  return chargedAttempts(progress) > ATTEMPTS;
+}
