@@ -149,6 +149,7 @@ export type {
 } from '../store/recipes/queue/producer/new-jobs.ts';
 export type { QueueInTransaction } from '../store/recipes/queue/producer/queue-in-transaction.ts';
 export type {
+  GroupOption,
   JobHandler,
   ListJobsOptions,
   Queue,

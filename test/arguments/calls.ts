@@ -82,6 +82,7 @@ const READ_SHAPE = { ...REVISION, minModRevision: [0], minCreateRevision: [0] };
 const WATCH = { ...REVISION, after: ['', null] };
 const CONDITION = { if: { ...NOT_UNDEFINED, values: [null] } };
 const JOB = { id: [0], group: [0], debounceKey: [0], delayMs: [0], priority: [0] };
+const GROUP = { group: { ...NOT_UNDEFINED, values: [0] } };
 const KEY_BOUNDS = { from: ENTRY_KEYS, to: ENTRY_KEYS, prefix: ENTRY_KEYS };
 const INDEX_BOUNDS = { from: ['', null], to: ['', null], prefix: ['', null] };
 const CURSOR = { cursor: ['', null] };
@@ -208,12 +209,13 @@ export const CALLS = {
   'Queue.get': [ofQueue('get'), ['job', options()], { 0: [0] }],
   'Queue.cancel': [ofQueue('cancel'), ['job', options()], { 0: [0] }],
   'Queue.changeDelay': [ofQueue('changeDelay'), ['job', 1, options()], { 0: [0], 1: [0] }],
-  'Queue.drain': [ofQueue('drain'), [options()], {}],
-  'Queue.pause': [ofQueue('pause'), [options()], {}],
-  'Queue.resume': [ofQueue('resume'), [options()], {}],
-  'Queue.isPaused': [ofQueue('isPaused'), [options()], {}],
-  'Queue.counts': [ofQueue('counts'), [options()], {}],
-  'Queue.list': [ofQueue('list'), ['delayed', options()], {}],
+  'Queue.drain': [ofQueue('drain'), [options()], GROUP],
+  'Queue.pause': [ofQueue('pause'), [options()], GROUP],
+  'Queue.resume': [ofQueue('resume'), [options()], GROUP],
+  'Queue.isPaused': [ofQueue('isPaused'), [options()], GROUP],
+  'Queue.counts': [ofQueue('counts'), [options()], GROUP],
+  'Queue.list': [ofQueue('list'), ['delayed', options()], GROUP],
+  'Queue.pausedGroups': [ofQueue('pausedGroups'), [options()], {}],
   'Queue.retry': [ofQueue('retry'), ['job', options()], { 0: [0] }],
   'Queue.discard': [ofQueue('discard'), ['job', options()], { 0: [0] }],
   'QueueInTransaction.add': [ofQueueIn('add'), [1, options()], { 0: ANY_JSON, ...JOB }],

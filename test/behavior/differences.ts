@@ -31,7 +31,7 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     program: 'a pause of a group, and a list with a limit',
     modes: MODES,
-    now: { resume: { invalidArgument: 1 } },
-    reason: 'It resumed the whole queue.',
+    now: { pause: { ok: 1 } },
+    reason: 'A group can be paused.',
   },
 ];

@@ -73,6 +73,11 @@ export class QueueKeys {
     return { prefix: `${this.prefix}${state}/${worker === undefined ? '' : `${worker}/`}` };
   }
 
+  /** Selects the state keys of one state of the jobs with a group or a dead-letter queue, except the blocked ones. */
+  newerStateKeys(state: JobState): Prefix {
+    return { prefix: `${this.newer}${state}/` };
+  }
+
   /** Selects all state keys of one state, optionally only those of one worker. The ranges are in key order. */
   stateRanges(state: JobState, worker?: string): Prefix[] {
     const { prefix } = this.stateKeys(state, worker);

@@ -9,12 +9,14 @@
  * | Delayed | Its due time, once that has passed |
  * | Blocked, and first in a group that has no admitted job | It was added, or its due time once that has passed |
  * | Active, in a queue without workers | The start of its attempt, because nothing records when the worker was lost |
+ *
+ * A job of a paused group is never due.
  */
 
 import { RangeRequest } from '../kv_pb.ts';
-import { isFrontRank, type QueueKeys, rankOf } from '../queue-keys.ts';
+import { isFrontRank, type ParsedStateKey, type QueueKeys, rankOf } from '../queue-keys.ts';
 import { successor } from '../span.ts';
-import { readProgressLeniently } from './job-record.ts';
+import { type JobProgress, readProgressLeniently } from './job-record.ts';
 import { timeMs } from './job-time.ts';
 import { keysBelow, type RangeResult, type ReadRanges } from './read-ranges.ts';
 
@@ -23,6 +25,7 @@ const JOBS_PER_RANGE = 16;
 const FRONT_RANGES_MAX = 4;
 const GROUPS_PER_PAGE = 32;
 const GROUP_PAGES_MAX = 16;
+const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 interface Backlog {
@@ -30,24 +33,33 @@ interface Backlog {
   readonly heads: readonly RangeResult[];
   /** Whether there are active jobs, but no workers. */
   readonly isAbandoned: boolean;
+  readonly hasPausedGroups: boolean;
 }
 
 /** Returns a wall-clock time, or null if no job is due. A producer's clock can put it after `nowMs`. */
 export async function findDueSinceMs(
   read: ReadRanges,
   keys: QueueKeys,
-  { heads, isAbandoned }: Backlog,
+  { heads, isAbandoned, hasPausedGroups }: Backlog,
   nowMs: number,
 ): Promise<number | null> {
-  const jobs = heads.flatMap(({ kvs }) => kvs.map(({ key }) => parseHead(keys, key)));
+  // Only its value names a job's group, so the keys that may belong to a paused group are read again with theirs.
+  const withGroups = (['waiting', 'delayed'] as const).map((state) => keys.newerStateKeys(state).prefix);
+  const unsure = hasPausedGroups ? withGroups : [];
+  const texts = heads.flatMap(({ kvs }) => kvs.map(({ key }) => decoder.decode(key)));
+  const jobs = texts
+    .filter((text) => !unsure.some((prefix) => text.startsWith(prefix)))
+    .map((text) => parseHead(keys, text));
   const admitted = jobs
     .filter(({ isBlocked, state, atMs }) => !isBlocked && (state === 'delayed' ? atMs <= nowMs : Number.isFinite(atMs)))
     .sort((a, b) => a.atMs - b.atMs);
   const fronts = [...new Set(admitted.flatMap(({ front }) => front ?? []))].slice(0, FRONT_RANGES_MAX);
   const abandoned = isAbandoned ? keys.stateRanges('active').map(({ prefix }) => prefix) : [];
+  const firstJobs = await readFirstJobs(read, keys, [...fronts, ...abandoned, ...unsure]);
+  const due = firstJobs.filter((job) => job.state !== 'delayed' || timeMs(job) <= nowMs);
   const timesMs = [
     ...admitted.filter(({ front }) => front === null || !fronts.includes(front)).map(({ atMs }) => atMs),
-    ...(await readDueTimesMs(read, keys, [...fronts, ...abandoned])),
+    ...dueTimesMs(hasPausedGroups ? await withoutPausedGroups(read, keys, due) : due),
     ...(jobs.some(({ isBlocked }) => isBlocked) ? await readGroupTimesMs(read, keys, nowMs) : []),
   ];
   return timesMs.length === 0 ? null : Math.min(...timesMs);
@@ -61,8 +73,7 @@ interface Head {
   readonly front: string | null;
 }
 
-function parseHead(keys: QueueKeys, key: Uint8Array): Head {
-  const text = decoder.decode(key);
+function parseHead(keys: QueueKeys, text: string): Head {
   const { state, isBlocked, ownerOrTime } = keys.parse(text);
   const rank = rankOf(ownerOrTime);
   const range = keys.claimable.find(({ prefix }) => text.startsWith(prefix));
@@ -70,11 +81,22 @@ function parseHead(keys: QueueKeys, key: Uint8Array): Head {
   return { state, isBlocked, atMs: timeMs({ ownerOrTime }), front };
 }
 
-/** Returns the due times of the first jobs below each prefix. */
-async function readDueTimesMs(read: ReadRanges, keys: QueueKeys, prefixes: readonly string[]): Promise<number[]> {
+interface Job extends ParsedStateKey {
+  readonly progress: JobProgress;
+}
+
+/** Returns the first jobs below each prefix. */
+async function readFirstJobs(read: ReadRanges, keys: QueueKeys, prefixes: readonly string[]): Promise<Job[]> {
   if (prefixes.length === 0) return [];
   const pages = await read(prefixes.map((prefix) => firstBelow(prefix, JOBS_PER_RANGE)));
-  return pages.flatMap((page) => dueTimesMs(keys, page));
+  return pages.flatMap((page) => jobsIn(keys, page));
+}
+
+async function withoutPausedGroups(read: ReadRanges, keys: QueueKeys, jobs: readonly Job[]): Promise<Job[]> {
+  const groups = [...new Set(jobs.flatMap(({ progress }) => progress.group ?? []))];
+  const pauses = groups.length === 0 ? [] : await read(groups.map((group) => pauseOf(keys, group)));
+  const paused = new Set<string | undefined>(groups.filter((_, at) => pauses[at]?.kvs.length));
+  return jobs.filter(({ progress }) => !paused.has(progress.group));
 }
 
 /**
@@ -90,10 +112,12 @@ async function readGroupTimesMs(read: ReadRanges, keys: QueueKeys, nowMs: number
     const groups = [...new Set(page.kvs.map(({ key }) => groupOfRequest(keys, key)))];
     const results = await read([
       ...groups.map((group) => firstBelow(keys.slots(group), 1)),
+      ...groups.map((group) => pauseOf(keys, group)),
       ...groups.map((group) => firstBelow(keys.blocked(group), 1)),
     ]);
-    const unadmitted = results.slice(groups.length).filter((_, at) => results[at]?.kvs.length === 0);
-    const timesMs = unadmitted.flatMap((head) => dueTimesMs(keys, head)).filter((atMs) => atMs <= nowMs);
+    const [slots = [], pauses = [], heads = []] = [0, 1, 2].map((part) => results.slice(part * groups.length));
+    const unadmitted = heads.filter((_, at) => slots[at]?.kvs.length === 0 && pauses[at]?.kvs.length === 0);
+    const timesMs = dueTimesMs(unadmitted.flatMap((head) => jobsIn(keys, head))).filter((atMs) => atMs <= nowMs);
     if (timesMs.length > 0 || !page.more) return timesMs;
     request = { ...request, key: successor(last.key) };
   }
@@ -109,16 +133,24 @@ function groupOfRequest(keys: QueueKeys, key: Uint8Array): string {
   }
 }
 
-/** Returns for each state key the latest time that it records. */
-function dueTimesMs(keys: QueueKeys, { kvs }: RangeResult): number[] {
-  return kvs.flatMap(({ key, value }) => {
+function jobsIn(keys: QueueKeys, { kvs }: RangeResult): Job[] {
+  return kvs.map(({ key, value }) => {
     const keyText = decoder.decode(key);
-    const job = keys.parse(keyText);
-    const progress = readProgressLeniently({ keyText, valueText: decoder.decode(value) });
-    const { dueMicros = 0, startedAtMs = 0, finishedAtMs = 0 } = progress;
+    return { ...keys.parse(keyText), progress: readProgressLeniently({ keyText, valueText: decoder.decode(value) }) };
+  });
+}
+
+/** Returns for each job the latest time that its state key records. */
+function dueTimesMs(jobs: readonly Job[]): number[] {
+  return jobs.flatMap((job) => {
+    const { dueMicros = 0, startedAtMs = 0, finishedAtMs = 0 } = job.progress;
     const positionMs = job.state === 'active' ? 0 : timeMs(job);
     return Math.max(positionMs, Math.floor(dueMicros / 1_000), startedAtMs, finishedAtMs) || [];
   });
+}
+
+function pauseOf(keys: QueueKeys, group: string): RangeRequest {
+  return RangeRequest.of({ key: encoder.encode(keys.pausedGroup(group)) });
 }
 
 function firstBelow(prefix: string, limit: number): RangeRequest {

@@ -6,6 +6,7 @@ import { until } from '../../../../test/support/until.ts';
 import { type Job, op, type Queue, RefusedError, type Store } from '../../../exports/coterie.ts';
 import type { LockFixture } from '../lock/lock.suite.ts';
 import { changeDelayCases } from './admin/change-delay.suite.ts';
+import { groupControlCases } from './admin/group-control.suite.ts';
 import { changesInTransactionCases } from './admin/in-transaction.suite.ts';
 import { jobControlCases } from './admin/job-control.suite.ts';
 import { stableFieldsOf } from './admin/job-status.fixture.ts';
@@ -232,6 +233,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
     debounceCases(() => store);
     changeDelayCases(() => store);
     changesInTransactionCases(() => store);
+    groupControlCases(() => store);
 
     it('says what is wrong with a value, a name or a number', async () => {
       assert.throws(() => store.queue(''), { code: 'invalidArgument' });

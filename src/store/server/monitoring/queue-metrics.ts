@@ -55,6 +55,11 @@ export function queueMetrics({ queues, totals, isComplete }: Sample<FoundQueues>
       each(({ isPaused }) => Number(isPaused)),
     ),
     gauge(
+      'coterie_queue_paused_groups',
+      'Number of paused groups.',
+      each(({ pausedGroups = 0 }) => pausedGroups),
+    ),
+    gauge(
       'coterie_queue_metrics_complete',
       'Whether the queue metrics are current and cover every queue (1) or not (0).',
       Number(isComplete),

@@ -9,7 +9,7 @@ import { RangeRequest } from '../../api/kv_pb.ts';
 import { JobState, nameIn, namePrefix, QueueKeys } from '../../api/queue-keys.ts';
 import { NAMES_MAX, type ReadKeys } from './sampler.ts';
 
-/** From most to least important. An `idle` queue has no jobs, but has workers or is paused. A `finished` one has only totals. */
+/** From most to least important. An `idle` queue has no jobs, but has workers or a pause. A `finished` one has only totals. */
 const USES = ['hasJobs', 'idle', 'hasResults', 'finished'] as const;
 export type QueueUse = (typeof USES)[number];
 
@@ -74,7 +74,7 @@ export class QueueScan {
 function markersOf(keys: QueueKeys): { readonly use: QueueUse; readonly prefix: string }[] {
   const prefixes = {
     hasJobs: JobState.flatMap((state) => keys.stateRanges(state).map(({ prefix }) => prefix)),
-    idle: [keys.worker(), keys.paused],
+    idle: [keys.worker(), keys.paused, keys.pausedGroup()],
     // A completed job whose id was chosen keeps a blank body.
     hasResults: [keys.outcome(''), keys.body('')],
     finished: [keys.totals],

@@ -1,10 +1,10 @@
 /**
- * Removes the jobs that were waiting or delayed at a revision.
+ * Removes the jobs of a queue, or of one group, that were waiting or delayed at a revision.
  *
  * A pass reads the blocked, then the delayed, then the claimable jobs. Jobs move only in that direction unless a worker
  * runs them, so none escapes, and a group's slot is freed only when no old job is left to take it. Each range is read
  * from a snapshot, so producers cannot prolong a pass. Passes repeat until one removes nothing, which catches the jobs
- * whose attempt has failed meanwhile.
+ * whose attempt has failed meanwhile. There are at least two, because a job of a paused group can move back once.
  */
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { afterUnfaked } from '../../../client/kv/after-unfaked.ts';
@@ -21,6 +21,7 @@ import { LIMITS } from '../limits.ts';
 import type { JobKeys, StateKey } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
 import { findJobAt } from './find-job.ts';
+import { readAdmittedJobs } from './group-jobs.ts';
 import { cancelUnclaimed } from './remove-job.ts';
 
 /** Outcomes take more space than small jobs, so after this many jobs each batch shares one. */
@@ -32,7 +33,8 @@ export interface DrainCursor {
   /** The key at which the pass continues, as a byte string, or '' at its start. */
   readonly start: string;
   readonly removed: number;
-  readonly removedBeforePass: number;
+  /** Null during the first pass. */
+  readonly removedBeforePass: number | null;
 }
 
 /** Yields after each batch. */
@@ -42,19 +44,34 @@ export async function* drainQueue(
   outcomes: JobOutcomes,
   { revision, start, removed, removedBeforePass }: DrainCursor,
   options: CallOptions,
+  group?: string,
 ): AsyncGenerator<DrainCursor> {
-  const admitted = [...keys.stateRanges('delayed'), ...keys.claimable].map(({ prefix }) => prefix);
-  const prefixes = [keys.blocked(), ...admitted, keys.groupRequests()];
+  const admitted = group === undefined ? [...keys.stateRanges('delayed'), ...keys.claimable] : [];
+  const requests = keys.groupRequests(group);
+  const prefixes = [keys.blocked(group), ...admitted.map(({ prefix }) => prefix), requests];
+  /** Resolves with false if a job has moved before it could be removed. */
+  const remove = async (batch: readonly KeyValue[]): Promise<boolean> => {
+    const jobs = await unclaimedAt(store, keys, batch, revision, options);
+    const count = await cancelUnclaimed(store, keys, outcomes, jobs, removed >= OWN_OUTCOMES_MAX, options);
+    removed += count;
+    return count === jobs.length;
+  };
+  const removeAdmitted = async (name: string): Promise<void> => {
+    const { waiting, delayed } = await readAdmittedJobs(store, keys, name, options);
+    for await (const batch of inBatches([...delayed, ...waiting]))
+      if (!(await remove(batch))) return removeAdmitted(name);
+  };
   for (;;) {
     const current = prefixes.findIndex((prefix) => start.startsWith(prefix));
     for (const prefix of prefixes.slice(Math.max(0, current))) {
+      if (prefix === requests && group !== undefined && !start.startsWith(prefix)) {
+        await removeAdmitted(group);
+        yield { revision, start: prefix, removed, removedBeforePass };
+      }
       const range = { from: fromByteString(start.startsWith(prefix) ? start : prefix), to: prefixEnd(toKey(prefix)) };
       for await (const batch of inBatches(scan(store, range, options))) {
-        if (prefix === keys.groupRequests()) await forgetEmptyGroups(store, keys, batch, options);
-        else {
-          const jobs = await unclaimedAt(store, keys, batch, revision, options);
-          removed += await cancelUnclaimed(store, keys, outcomes, jobs, removed >= OWN_OUTCOMES_MAX, options);
-        }
+        if (prefix === requests) await forgetEmptyGroups(store, keys, batch, options);
+        else await remove(batch);
         await yieldToEventLoop(store);
         yield { revision, start: toByteString(batch.at(-1)?.key ?? range.from), removed, removedBeforePass };
       }
@@ -70,7 +87,7 @@ function yieldToEventLoop({ clock }: KeyValueStore): Promise<void> {
   return turn.finally(clock.keepProcess());
 }
 
-async function* inBatches(kvs: AsyncIterable<KeyValue>): AsyncGenerator<readonly KeyValue[]> {
+async function* inBatches(kvs: AsyncIterable<KeyValue> | Iterable<KeyValue>): AsyncGenerator<readonly KeyValue[]> {
   const batch: KeyValue[] = [];
   let bytes = 0;
   for await (const kv of kvs) {

@@ -55,9 +55,14 @@ export async function findJob(
   { signal }: CallOptions,
   scanned: readonly JobState[] = UNCLAIMED_STATES,
 ): Promise<FoundJob> {
+  return await retryIfCompacted(() => findJobAt(store, keys, id, { revision: 0, signal }, scanned));
+}
+
+/** Repeats reads that share a revision, if that revision is compacted before the last of them. */
+export async function retryIfCompacted<Result>(read: () => Promise<Result>): Promise<Result> {
   for (;;) {
     try {
-      return await findJobAt(store, keys, id, { revision: 0, signal }, scanned);
+      return await read();
     } catch (error) {
       if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
     }

@@ -215,10 +215,10 @@ test('an update of a collection takes a TTL', () =>
     assert.equal(await counts.get('a'), null);
   }));
 
-test('pause and resume refuse a group, and leave the queue as it is', async () => {
+test('pause and resume refuse a group that is unset or not an option, and leave the queue as it is', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
-  const groups = ['ada', { group: 'ada' }, { group: undefined }, { groups: ['ada'] }, true];
+  const groups = ['ada', { group: '' }, { group: undefined }, { groups: ['ada'] }, true];
   for (const group of groups) await assert.rejects(queue.pause(group), { code: 'invalidArgument' });
   assert.equal(await queue.isPaused(), false);
   await queue.pause();

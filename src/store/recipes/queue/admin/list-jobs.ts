@@ -5,9 +5,12 @@ import type { CallOptions } from '../../../client/kv/options/call-options.ts';
 import { scan } from '../../../client/kv/scan.ts';
 import { isBlank } from '../records/job-body.ts';
 import type { JobKeys, JobState } from '../records/job-keys.ts';
+import { groupStateKeys } from './group-jobs.ts';
+import type { GroupOption } from './group-option.ts';
 import { type JobStatus, toStatus } from './job-status.ts';
+import { merge } from './merge.ts';
 
-export interface ListJobsOptions extends CallOptions {
+export interface ListJobsOptions extends GroupOption, CallOptions {
   /** Maximum number of jobs, at least 1. Default: no limit. */
   readonly limit?: number | undefined;
 }
@@ -17,11 +20,15 @@ export async function* listJobs<T>(
   keys: JobKeys,
   state: JobState,
   { limit, signal }: ListJobsOptions,
+  group: string | undefined,
 ): AsyncGenerator<JobStatus<T>> {
   const options = { signal };
   // The scans have no limit, because a job that is skipped below does not count.
   let remaining = upperLimit(limit, 'limit') || Number.POSITIVE_INFINITY;
-  const scans = keys.stateRanges(state).map((range) => scan(store, range, options));
+  const scans =
+    group === undefined
+      ? keys.stateRanges(state).map((range) => scan(store, range, options))
+      : [groupStateKeys(store, keys, group, state, options)];
   // A blocked job's position starts with its group, so it cannot be compared with the others.
   const positionOf = ({ keyText }: KeyValue): string => {
     const { isBlocked, ownerOrTime } = keys.parse(keyText);
@@ -35,24 +42,5 @@ export async function* listJobs<T>(
     yield toStatus(stateKey, body);
     remaining -= 1;
     if (remaining === 0) return;
-  }
-}
-
-/** Merges sorted sequences. */
-async function* merge<Item>(
-  sources: readonly AsyncIterator<Item>[],
-  keyOf: (item: Item) => string,
-): AsyncGenerator<Item> {
-  const heads = new Map<AsyncIterator<Item>, Item>();
-  const advance = async (source: AsyncIterator<Item>): Promise<void> => {
-    const { done, value } = await source.next();
-    if (done) heads.delete(source);
-    else heads.set(source, value);
-  };
-  await Promise.all(sources.map(advance));
-  while (heads.size > 0) {
-    const [source, item] = [...heads].reduce((least, head) => (keyOf(head[1]) < keyOf(least[1]) ? head : least));
-    yield item;
-    await advance(source);
   }
 }

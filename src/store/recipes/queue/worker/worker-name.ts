@@ -5,9 +5,11 @@
 import type { JobProgress } from '../../../api/calls/job-record.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
 
+export const NAME_PREFIX = 'v11-';
+
 export function workerName(clock: Clock, lease: bigint): string {
   const { host, pid } = clock.process;
-  return `v11-${lease.toString(16)}.${pid}@${host.replaceAll(/[^\w.-]/g, '_')}`;
+  return `${NAME_PREFIX}${lease.toString(16)}.${pid}@${host.replaceAll(/[^\w.-]/g, '_')}`;
 }
 
 /** Returns null for a worker of 0.2 or 0.3, whose name is only its lease. */
