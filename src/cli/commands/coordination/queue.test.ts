@@ -47,6 +47,24 @@ test('a delay may be negative or have a fraction', async (t) => {
   assert.partialDeepStrictEqual(await store.queue('mail').counts(), { waiting: 3, delayed: 1 });
 });
 
+test('a group is listed, counted, paused, drained and resumed, and an empty name is refused', async (t) => {
+  const { store, printed, refused } = await setUp(t);
+  const queue = store.queue('mail');
+  await queue.addMany([{ value: 1, id: 'own', group: 'a/b' }, { value: 2, group: 'a' }, { value: 3 }]);
+  for (const verb of ['list', 'counts', 'pause', 'resume', 'drain'])
+    await refused(`queue ${verb} mail --group `, 2, /--group must not be empty/);
+  await refused('queue list --group a', 2, /needs a QUEUE/);
+  assert.equal(await printed('queue list mail --group a/b'), 'own\twaiting\t0\t1\n');
+  assert.equal(JSON.parse(await printed('queue counts mail --group a/b --json')).waiting, 1);
+  await printed('queue pause mail --group a/b');
+  assert.equal(await printed('queue paused-groups mail'), 'a/b\n');
+  assert.match(await printed('queue list'), /\nmail +3 .* groups +\d+s\n$/);
+  assert.equal(await printed('queue drain mail --group a/b'), '1\n');
+  await printed('queue resume mail --group a/b');
+  assert.equal(await printed('queue paused-groups mail --json'), '');
+  assert.deepEqual([(await queue.counts()).waiting, await queue.isPaused()], [2, false]);
+});
+
 test('a bad job is reported with its line of stdin, and no job is added', async (t) => {
   const { printed, refused, run } = await setUp(t);
   for (const bad of [

@@ -3,7 +3,7 @@ import { printable, printableLines } from '../../../kernel/text/printable.ts';
 import type { QueueStatus } from '../../../store/api/calls/queue-stats.ts';
 import { JobError } from '../../../store/client/kv/errors.ts';
 import type { JobDetails, JobStatus } from '../../../store/recipes/queue/admin/job-status.ts';
-import type { Queue } from '../../../store/recipes/queue/queue.ts';
+import type { GroupOption, Queue } from '../../../store/recipes/queue/queue.ts';
 import { JobState } from '../../../store/recipes/queue/records/job-keys.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
@@ -16,6 +16,9 @@ import type { Terminal } from '../../terminal.ts';
 import { add, parseDelay, result } from './queue-add.ts';
 import { work } from './queue-work.ts';
 
+const GROUP_FLAG = { group: { value: 'NAME', help: 'Only the jobs of this group' } };
+const GROUP_FLAGS = { ...GROUP_FLAG, ...DATA_FLAGS };
+
 const list: Command = {
   name: 'queue list',
   summary: 'List the queues, or the jobs in one queue',
@@ -23,6 +26,7 @@ const list: Command = {
   optional: 'QUEUE',
   flags: {
     state: { value: 'STATE', help: `List only jobs in this state: ${JobState.join(', ')}` },
+    ...GROUP_FLAG,
     long: { help: "Also print each job's group, times, host and pid" },
     prefix: { value: 'TEXT', help: 'Without QUEUE, list only queues whose name starts with TEXT' },
     ...DATA_FLAGS,
@@ -31,7 +35,8 @@ const list: Command = {
   notes: `
 Without QUEUE, prints one line per queue, with its number of jobs in each state. OLDEST WAITING is how long
 the oldest waiting job has waited. OLDEST DUE is the same for all jobs that a free worker could start, and so
-includes those that stay delayed or active only because no worker runs.
+includes those that stay delayed or active only because no worker runs. PAUSED is yes, no, or groups if only
+some groups are paused.
 
 With QUEUE, prints one line per job: ID, state, number of attempts, value, and the last error, if any. With
 --long, six fields precede the value: the group, when the job was added, and the start, end, host and pid of
@@ -48,7 +53,7 @@ Example:
     if (given.has('prefix')) throw new UsageError('--prefix selects queues, so it cannot be combined with QUEUE');
     await withQueue(given, terminal, async (queue) => {
       for (const each of state === undefined ? JobState : [state]) {
-        for await (const job of queue.list(each)) {
+        for await (const job of queue.list(each, groupOption(given))) {
           await terminal.write(given.has('json') ? toJsonLine(job) : toLine(job, given.has('long')));
         }
       }
@@ -61,14 +66,14 @@ const counts: Command = {
   name: 'queue counts',
   summary: 'Count the jobs in a queue by state',
   arguments: ['QUEUE'],
-  flags: DATA_FLAGS,
+  flags: GROUP_FLAGS,
   notes: `
 Example:
 
   $0 queue counts mail
 `,
   async run(given, terminal) {
-    const found = await withQueue(given, terminal, (queue) => queue.counts());
+    const found = await withQueue(given, terminal, (queue) => queue.counts(groupOption(given)));
     const lines = JobState.map((state) => `${state}\t${found[state]}\n`);
     return printResult(given, terminal, found, lines.join(''));
   },
@@ -147,7 +152,7 @@ const drain: Command = {
   name: 'queue drain',
   summary: 'Empty a queue: remove all its waiting and delayed jobs',
   arguments: ['QUEUE'],
-  flags: DATA_FLAGS,
+  flags: GROUP_FLAGS,
   notes: `
 Prints the number of jobs removed. Active and failed jobs stay, and so do jobs that are added meanwhile.
 Workers keep starting jobs unless you pause the queue first. It also works on a full store.
@@ -156,23 +161,24 @@ Example:
 
   $0 queue drain mail
 `,
-  run: (given, terminal) => changeJobs(given, terminal, 'removed', (queue) => queue.drain()),
+  run: (given, terminal) => changeJobs(given, terminal, 'removed', (queue) => queue.drain(groupOption(given))),
 };
 
 const pause: Command = {
   name: 'queue pause',
   summary: 'Stop all workers of a queue from starting jobs',
   arguments: ['QUEUE'],
-  flags: DATA_FLAGS,
+  flags: GROUP_FLAGS,
   notes: `
-Running jobs finish, and jobs can still be added.
+Running jobs finish, and jobs can still be added. --group is refused while the queue has a worker of release
+0.10 or earlier.
 
 Example:
 
   $0 queue pause mail
 `,
   async run(given, terminal) {
-    await withQueue(given, terminal, (queue) => queue.pause());
+    await withQueue(given, terminal, (queue) => queue.pause(groupOption(given)));
     return printResult(given, terminal, { isPaused: true }, 'paused\n');
   },
 };
@@ -181,15 +187,39 @@ const resume: Command = {
   name: 'queue resume',
   summary: 'Let the workers of a paused queue start jobs again',
   arguments: ['QUEUE'],
-  flags: DATA_FLAGS,
+  flags: GROUP_FLAGS,
   notes: `
+The pause of a queue and the pause of a group are independent, so each needs its own resume.
+
 Example:
 
   $0 queue resume mail
 `,
   async run(given, terminal) {
-    await withQueue(given, terminal, (queue) => queue.resume());
+    await withQueue(given, terminal, (queue) => queue.resume(groupOption(given)));
     return printResult(given, terminal, { isPaused: false }, 'resumed\n');
+  },
+};
+
+const pausedGroups: Command = {
+  name: 'queue paused-groups',
+  summary: 'List the paused groups of a queue',
+  arguments: ['QUEUE'],
+  flags: DATA_FLAGS,
+  output: 'stream',
+  notes: `
+Prints one name per line.
+
+Example:
+
+  $0 queue paused-groups mail
+`,
+  async run(given, terminal) {
+    await withQueue(given, terminal, async (queue) => {
+      for await (const group of queue.pausedGroups())
+        await terminal.write(given.has('json') ? toJsonLine({ group }) : `${printable(group)}\n`);
+    });
+    return EXIT.ok;
   },
 };
 
@@ -244,10 +274,16 @@ export const queue: readonly Command[] = [
   drain,
   pause,
   resume,
+  pausedGroups,
   retry,
   discard,
   work,
 ];
+
+function groupOption(given: Arguments): GroupOption {
+  const group = given.text('group');
+  return group === undefined ? {} : { group };
+}
 
 async function changeJobs(
   given: Arguments,
@@ -261,6 +297,7 @@ async function changeJobs(
 
 async function listQueues(given: Arguments, terminal: Terminal): Promise<number> {
   if (given.has('state')) throw new UsageError('--state selects jobs, so it needs a QUEUE');
+  if (given.has('group')) throw new UsageError('--group selects jobs, so it needs a QUEUE');
   if (given.has('long')) throw new UsageError('--long describes jobs, so it needs a QUEUE');
   const queues = await withNamespace(given, terminal, (store) => store.queues({ prefix: given.text('prefix') ?? '' }));
   const header = [
@@ -282,6 +319,7 @@ function toRow({
   oldestWaitingMs,
   oldestDueMs = null,
   isPaused,
+  pausedGroups = 0,
 }: QueueStatus): (string | number)[] {
   const age = (ms: number | null): string => (ms === null ? '-' : `${Math.floor(ms / 1_000)}s`);
   return [
@@ -289,7 +327,7 @@ function toRow({
     ...JobState.map((state) => counts[state]),
     workers,
     age(oldestWaitingMs),
-    isPaused ? 'yes' : 'no',
+    isPaused ? 'yes' : pausedGroups > 0 ? 'groups' : 'no',
     age(oldestDueMs),
   ];
 }
