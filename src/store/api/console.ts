@@ -18,6 +18,7 @@ export const CONSOLE_PAGES = [
   'collection',
   'queues',
   'queue',
+  'group',
   'job',
   'crons',
   'locks',

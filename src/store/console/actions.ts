@@ -12,11 +12,12 @@ import { type Parameters, toQuery, url } from './html.ts';
 import { prefixSpan } from './key-scan.ts';
 import { shortText, unescapeBytes } from './text.ts';
 
-export type ActionObject = 'key' | 'lease' | 'cron' | 'job' | 'queue';
+export type ActionObject = 'key' | 'lease' | 'cron' | 'job' | 'queue' | 'group';
 export type JobAction = 'retry' | 'discard' | 'cancel' | 'run-now' | 'change-delay';
-export type BulkAction = 'drain' | 'retry-failed' | 'discard-failed';
-export type ActionName =
-  'save' | 'delete' | 'revoke' | 'trigger' | 'remove' | 'pause' | 'resume' | JobAction | BulkAction;
+/** A group's actions have their own names, so that neither a lost parameter nor an older member widens them to the queue. */
+export type PauseAction = 'pause' | 'resume' | 'pause-group' | 'resume-group';
+export type BulkAction = 'drain' | 'drain-group' | 'retry-failed' | 'discard-failed';
+export type ActionName = 'save' | 'delete' | 'revoke' | 'trigger' | 'remove' | PauseAction | JobAction | BulkAction;
 
 interface Action {
   readonly object: ActionObject;
@@ -28,6 +29,13 @@ interface Action {
   /** Whether it takes many writes, so that a failure can leave it partly done. Default: false. */
   readonly isBulk?: boolean;
 }
+
+const DRAIN = {
+  label: 'Drain',
+  done: 'removed',
+  question: 'Remove @ without running them? This cannot be undone.',
+  isBulk: true,
+};
 
 export const ACTIONS: Readonly<Record<ActionName, Action>> = {
   save: { object: 'key', label: 'Save', done: 'saved' },
@@ -42,13 +50,10 @@ export const ACTIONS: Readonly<Record<ActionName, Action>> = {
   'change-delay': { object: 'job', label: 'Change delay', done: 'rescheduled' },
   pause: { object: 'queue', label: 'Pause', done: 'paused' },
   resume: { object: 'queue', label: 'Resume', done: 'resumed' },
-  drain: {
-    object: 'queue',
-    label: 'Drain',
-    done: 'removed',
-    question: 'Remove @ without running them? This cannot be undone.',
-    isBulk: true,
-  },
+  drain: { object: 'queue', ...DRAIN },
+  'pause-group': { object: 'group', label: 'Pause group', done: 'paused' },
+  'resume-group': { object: 'group', label: 'Resume group', done: 'resumed' },
+  'drain-group': { object: 'group', ...DRAIN, label: 'Drain group' },
   'retry-failed': { object: 'queue', label: 'Retry', done: 'queued again', question: 'Retry @?', isBulk: true },
   'discard-failed': {
     object: 'queue',
@@ -73,6 +78,7 @@ function isActionName(name: string): name is ActionName {
 export function subjectOf(query: URLSearchParams): string {
   const { object } = ACTIONS[parseAction(query)];
   if (object === 'cron' || object === 'queue') return shortText(query.get('name') ?? '');
+  if (object === 'group') return shortText(query.get('group') ?? '');
   const name = object === 'key' ? unescapeBytes(query.get('key') ?? '') : (query.get('id') ?? '');
   return shortText(name) + (query.has('digest') ? '…' : '');
 }
@@ -80,7 +86,7 @@ export function subjectOf(query: URLSearchParams): string {
 /** Names the object of an action in a sentence, such as `the job "7" in the queue "mail"`. */
 export function describeObject(query: URLSearchParams): string {
   const { object } = ACTIONS[parseAction(query)];
-  const queue = object === 'job' ? ` in the queue "${shortText(query.get('name') ?? '')}"` : '';
+  const queue = object === 'job' || object === 'group' ? ` in the queue "${shortText(query.get('name') ?? '')}"` : '';
   return `the ${object} "${subjectOf(query)}"${queue}`;
 }
 
@@ -94,7 +100,7 @@ interface ButtonOptions {
   readonly input?: Content;
 }
 
-/** Returns the button for an action on a cron, a queue or a job, if the viewer may change it. */
+/** Returns the button for an action on a cron, a queue, a group or a job, if the viewer may change it. */
 export function actionButton(
   viewer: Viewer,
   action: ActionName,

@@ -1,5 +1,12 @@
 /** How the console reports an error of the store over HTTP. */
-import { CronError, IndexError, InvalidArgumentError, InvalidValueError, RefusedError } from '../client/kv/errors.ts';
+import {
+  ConditionFailedError,
+  CronError,
+  IndexError,
+  InvalidArgumentError,
+  InvalidValueError,
+  RefusedError,
+} from '../client/kv/errors.ts';
 
 export const MESSAGE_LENGTH_MAX = 2_000;
 
@@ -8,6 +15,6 @@ export function statusOf(error: unknown): number {
   if (error instanceof RefusedError)
     return error.code === 'permissionDenied' ? 403 : error.code === 'compacted' ? 410 : 400;
   if (error instanceof CronError) return error.code === 'cronNotFound' ? 404 : 409;
-  if (error instanceof IndexError) return 409;
+  if (error instanceof IndexError || error instanceof ConditionFailedError) return 409;
   return error instanceof InvalidArgumentError || error instanceof InvalidValueError ? 400 : 503;
 }

@@ -33,6 +33,9 @@ const NOTICES = {
   pause: 'The queue @ was paused.',
   resume: 'The queue @ was resumed.',
   drain: 'Removed # from the queue @.',
+  'pause-group': 'The group @ was paused.',
+  'resume-group': 'The group @ was resumed.',
+  'drain-group': 'Removed # from the group @.',
   'retry-failed': 'Queued # again in the queue @.',
   'discard-failed': 'Deleted # from the queue @.',
   'none-retried':

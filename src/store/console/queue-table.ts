@@ -36,6 +36,10 @@ export function queueCells(health: QueueHealth, baseUrl = '', suffix: Content = 
   ];
 }
 
-export function stateLabel({ state, unserved }: QueueHealth): Content {
-  return state === 'paused' || unserved > 0 ? html`<b class="wrong">${state}</b>` : state;
+export function stateLabel({ state, unserved, pausedGroups = 0 }: QueueHealth): Content {
+  const groups = `${pausedGroups.toLocaleString('en')} paused ${pausedGroups === 1 ? 'group' : 'groups'}`;
+  return [
+    state === 'paused' || unserved > 0 ? html`<b class="wrong">${state}</b>` : state,
+    pausedGroups > 0 && html`, <b class="wrong">${groups}</b>`,
+  ];
 }

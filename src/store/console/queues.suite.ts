@@ -31,6 +31,28 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     return getStore().commit({ success });
   };
 
+  it('the console shows, pauses, drains and resumes one group', async () => {
+    const queue = getStore().queue('tenants');
+    const group = 'a/ü&b';
+    await queue.addMany(Array.from({ length: 30 }, (_, value) => ({ value, group, id: `own-${value}` })));
+    await queue.addMany([{ value: 0, group: 'a', id: 'foreign' }, { value: 0 }]);
+    const address = `group?${new URLSearchParams({ name: 'tenants', group })}`;
+    const page = await visit(address);
+    assert.match(page.text, /waiting 30.*own-0.*own-24/s);
+    assert.doesNotMatch(page.text, /foreign|own-25/);
+    assert.match((await visit(linkTo(page, 'Next page →'))).text, /own-25.*own-29/s);
+
+    const pause = formOf(page, 'Pause group');
+    assert.match(String((await visit(pause, 'POST')).headers.location), /^group\?.*notice=pause-group/);
+    assert.match((await visit('queue?name=tenants')).text, /1 paused group.*Paused groups: +a\/ü&/s);
+    const drain = formOf(page, 'Drain group');
+    for (const widened of [drain?.replace(/&group=[^&]*/, '&group='), drain?.replace('drain-group', 'drain')])
+      assert.equal((await visit(widened, 'POST')).status, 400);
+    assert.match(String((await visit(drain, 'POST')).headers.location), /jobs=30&notice=drain-group/);
+    await visit(formOf(await visit(address), 'Resume group'), 'POST');
+    assert.deepEqual([(await queue.counts()).waiting, await queue.isPaused({ group })], [2, false]);
+  });
+
   it('the console moves a delayed job, and runs it now', async () => {
     const store = getStore();
     const queue = store.queue('moved');

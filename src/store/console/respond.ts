@@ -19,6 +19,7 @@ import { collectionsHeader, collectionsPage } from './pages/collections.ts';
 import { cronsHeader, cronsPage } from './pages/crons.ts';
 import { deletePage } from './pages/delete.ts';
 import { editPage } from './pages/edit.ts';
+import { groupHeader, groupPage } from './pages/group.ts';
 import { jobHeader, jobPage } from './pages/job.ts';
 import { downloadValue, keyHeader, keyPage } from './pages/key.ts';
 import { keysHeader, keysPage } from './pages/keys.ts';
@@ -64,6 +65,7 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
     denied: 'reading these entries, or this index',
   },
   queues: { section: 'Queues', render: queuesPage, header: queuesHeader, denied: 'listing these queues' },
+  group: { section: 'Queues', render: groupPage, header: groupHeader, denied: 'reading this queue' },
   queue: { section: 'Queues', render: queuePage, header: queueHeader, denied: 'reading this queue' },
   job: { section: 'Queues', render: jobPage, header: jobHeader, denied: 'reading this queue' },
   crons: { section: 'Crons', render: cronsPage, header: cronsHeader, denied: 'listing these crons' },

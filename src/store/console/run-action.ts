@@ -41,7 +41,10 @@ const HANDLERS: Readonly<Record<ActionName, Handler>> = {
   },
   pause: { run: (context) => changePause(context, 'pause') },
   resume: { run: (context) => changePause(context, 'resume') },
-  drain: { run: drain },
+  drain: { run: (context) => drain(context, 'drain') },
+  'pause-group': { run: (context) => changePause(context, 'pause-group') },
+  'resume-group': { run: (context) => changePause(context, 'resume-group') },
+  'drain-group': { run: (context) => drain(context, 'drain-group') },
   'retry-failed': { run: (context) => changeFailed(context, 'retry-failed') },
   'discard-failed': { run: (context) => changeFailed(context, 'discard-failed') },
 };
@@ -53,6 +56,7 @@ const PAGES: Readonly<Record<ActionObject, readonly [ConsoleSection, string, ...
   cron: ['Crons', 'crons'],
   job: ['Queues', 'job', 'name', 'id', 'digest'],
   queue: ['Queues', 'queue', 'name'],
+  group: ['Queues', 'group', 'name', 'group'],
 };
 
 export function sectionOf(action: ActionName): ConsoleSection {

@@ -12,6 +12,7 @@ import { parseWorkerName } from '../../recipes/queue/worker/worker-name.ts';
 import { actionButton } from '../actions.ts';
 import type { PageContext } from '../context.ts';
 import { errorOf } from '../error-groups.ts';
+import { groupLink } from '../group-links.ts';
 import { link, type Parameters } from '../html.ts';
 import { jobParameters, jobUrl, queueKeys } from '../job-links.ts';
 import { keyLink } from '../key-links.ts';
@@ -77,7 +78,7 @@ function jobRow(
     blockedUntil !== null && ` · due ${formatTime(blockedUntil)}`,
     attempts > 0 && html` · ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
     priority !== undefined && html` · priority ${priority}`,
-    group !== undefined && html` · group ${inline(group)}`,
+    group !== undefined && html` · group ${groupLink(name, group)}`,
     job.isBlocked && ` · waits for ${blockerOf(job)}`,
     deadLetterOf !== undefined && html` · dead letter of ${inline(deadLetterOf.id)} in ${inline(deadLetterOf.queue)}`,
   ];

@@ -19,6 +19,7 @@ import { actionButton } from '../actions.ts';
 import { orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import { errorGroupOf, errorOf } from '../error-groups.ts';
 import type { View } from '../frame.ts';
+import { groupLink } from '../group-links.ts';
 import { link, type Parameters, table, url } from '../html.ts';
 import { jobParameters, jobSearch, jobUrl, queueKeys, resolveJobId } from '../job-links.ts';
 import { keyParameters } from '../key-links.ts';
@@ -133,6 +134,7 @@ async function queuedJob(context: PageContext, name: string, job: StateKey, body
   const { state, ownerOrTime, progress } = job;
   const { attempts, priority = null, deadLetterOf, stack, reported, dueMicros } = progress;
   const group = chosenGroup(progress);
+  const isGroupPaused = group !== undefined && (await context.store.queue(name).isPaused({ group }));
   const isHeld = state === 'active' && (await context.store.get(queueKeys(name).worker(ownerOrTime))) !== null;
   const error = errorOf(job);
   const history = { ...progress, ...(state === 'active' && { worker: ownerOrTime }) };
@@ -156,7 +158,7 @@ async function queuedJob(context: PageContext, name: string, job: StateKey, body
     queue: link(url('queue', { name, state }), inline(name)),
     attempts,
     priority,
-    group: group !== undefined && inline(group),
+    group: group !== undefined && [groupLink(name, group), isGroupPaused && html`, <b class="wrong">paused</b>`],
     'dead letter of':
       deadLetterOf !== undefined && link(jobUrl(deadLetterOf.queue, deadLetterOf.id), inline(deadLetterOf.id)),
   })}

@@ -14,6 +14,7 @@ import { MINUTES_KEPT, readThroughput, STRIPES } from '../../recipes/queue/recor
 import { actionButton } from '../actions.ts';
 import { type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
+import { groupLink, groupSearch } from '../group-links.ts';
 import { pager, table, url } from '../html.ts';
 import { jobSearch, queueKeys } from '../job-links.ts';
 import { keyParameters, resolveStart } from '../key-links.ts';
@@ -34,6 +35,7 @@ const TABS: readonly Tab[] = [...JobState, 'completed'];
 const SMALL_CHART = { minutes: 15, keysMax: 400 + 15 * STRIPES };
 const CHART_KEYS_MAX = 5_000 + MINUTES_KEPT * STRIPES;
 const WORKERS_SHOWN = 8;
+const PAUSED_GROUPS_SHOWN = 20;
 
 export function queuesHeader(context: PageContext): Html {
   return html`<h1>Queues</h1><div class="searches">${nameSearch('queues', context)}${jobSearch('')}</div>`;
@@ -66,7 +68,7 @@ export async function queuesPage(context: PageContext): Promise<View> {
 
 export function queueHeader({ query }: PageContext): Html {
   const name = query.get('name') ?? '';
-  return html`<h1>Queue ${inline(name)}</h1>${jobSearch(name)}`;
+  return html`<h1>Queue ${inline(name)}</h1><div class="searches">${jobSearch(name)}${groupSearch(name)}</div>`;
 }
 
 export async function queuePage(context: PageContext): Promise<View> {
@@ -96,10 +98,22 @@ ${figures({
 })}
 ${health.state === 'unknown' && note('Its worker keys have no lease, so they do not show whether a worker is alive.')}
 ${named.length > 0 && note(html`Workers: ${named}${workers > named.length && html` and ${workers - named.length} more`}`)}
+${await pausedGroupsNote(context, health)}
 ${throughputChart(await readThroughput(store, queueKeys(name), MINUTES_KEPT, CHART_KEYS_MAX))}
 <div class="chips">${tabs}<span class="actions">${actionButton(context, isPaused ? 'resume' : 'pause', { name, state })}${drain}</span></div>
 ${await jobsIn(context, health, state)}`;
   return { ...frame, main };
+}
+
+async function pausedGroupsNote({ store }: PageContext, { name, pausedGroups = 0 }: QueueHealth): Promise<Content> {
+  if (pausedGroups === 0) return null;
+  const links: Content[] = [];
+  for await (const group of store.queue(name).pausedGroups())
+    if (links.push([links.length > 0 && ', ', groupLink(name, group)]) === PAUSED_GROUPS_SHOWN) break;
+  const more = pausedGroups - links.length;
+  return note(
+    html`Paused groups: ${links}${more > 0 && html` and ${more} more, which <code>coterie queue paused-groups</code> lists`}`,
+  );
 }
 
 function jobsIn(context: PageContext, health: QueueHealth, tab: Tab): Promise<Content> {
