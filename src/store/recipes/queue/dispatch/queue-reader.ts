@@ -162,7 +162,7 @@ export class QueueReader {
       requestedGroups: new Set(requested),
       permitsFor: (worker, { progress }) => this.#permits.of(worker, progress),
       isLeftToOtherHost: (worker, job) => !peers.isAlone && this.#isLeftToOtherHost(worker, job),
-      isRefused: (key) => this.#refused.has(key),
+      isRefused: (key) => this.#refused.size > 0 && this.#refused.has(key),
       isLeftToOthers: (key) => !peers.isAlone && this.#watch.isLeftToOthers(key),
     };
   }
