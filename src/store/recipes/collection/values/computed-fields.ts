@@ -19,7 +19,8 @@ import {
   withPart,
 } from '../json-parts.ts';
 import { sourcesOf } from './element-matching.ts';
-import { anotherValue, MEANINGLESS, namesRead, type Parse, TRIALS_MAX, type Trial, tryRead } from './schema-trial.ts';
+import type { SchemaSteps } from './schema-steps.ts';
+import { anotherValue, MEANINGLESS, reading, readingNames, TRIALS_MAX, type Trial } from './schema-trial.ts';
 
 /** Bounds what is remembered of a schema, because the names of fields can come from data. */
 const SHAPES_MAX = 1_024;
@@ -47,20 +48,15 @@ const UNEXAMINED: Shape = { isRecord: false, computed: [] };
 
 /** What trial runs have shown about one schema. It holds names of fields, and no values. */
 export class ComputedFields {
-  readonly #parse: Parse;
   readonly #shapes = new Map<string, Shape>();
   /** The shape that was last examined in each place. */
   readonly #latest = new Map<string, Shape>();
 
-  constructor(parse: Parse) {
-    this.#parse = parse;
-  }
-
   /**
    * Returns the paths of the computed fields of `output`, by `keyOf`.
-   * @param trialValue  returns a valid value that reads as `output`, and has its shape as far as possible
+   * @param trialValue  returns a valid value that reads as `output`, and has its shape as far as possible. Default: `json`
    */
-  async find(json: unknown, output: unknown, trialValue: () => Promise<unknown>): Promise<Set<string>> {
+  *find(json: unknown, output: unknown, trialValue?: () => SchemaSteps<unknown>): SchemaSteps<Set<string>> {
     const computed = new Set<string>();
     const objects: OutputObject[] = [];
     let base: unknown;
@@ -71,8 +67,8 @@ export class ComputedFields {
       let shape = this.#known(object);
       if (shape === undefined && examined < TRIALS_MAX) {
         examined += 1;
-        base ??= await trialValue();
-        shape = this.#remember(object, await new ObjectTrials(this.#parse, base, object).examine());
+        base ??= trialValue === undefined ? json : yield* trialValue();
+        shape = this.#remember(object, yield* new ObjectTrials(base, object).examine());
       }
       shape ??= this.#latest.get(place) ?? UNEXAMINED;
       for (const name of shape.computed) computed.add(keyOf([...path, name]));
@@ -125,98 +121,101 @@ function nameOf({ place, input, output }: OutputObject): string {
 
 /** Runs the schema on a valid value in which one object is replaced. */
 class ObjectTrials {
-  readonly #parse: Parse;
   readonly #base: unknown;
   readonly #object: OutputObject;
   /** The object as `#base` has it. */
   readonly #fields: Fields;
 
-  constructor(parse: Parse, base: unknown, object: OutputObject) {
-    this.#parse = parse;
+  constructor(base: unknown, object: OutputObject) {
     this.#base = base;
     this.#object = object;
     const fields = partAt(base, object.path);
     this.#fields = isFields(fields) ? fields : {};
   }
 
-  async examine(): Promise<Shape> {
+  *examine(): SchemaSteps<Shape> {
     const { input, output } = this.#object;
     const names = Object.keys(output);
-    if ((await this.#namesRead({})).size === 0) {
-      const emptied = await this.#run({});
+    if ((yield* this.#namesRead({})).size === 0) {
+      const emptied = yield* this.#run({});
       if (names.length > TRIALS_MAX || (emptied.type === 'accepted' && isSame(emptied.output, {}))) return RECORD;
     }
     const isAdded = (name: string): number => Number(ownField(input, name) === undefined);
     const computed: string[] = [];
     for (const name of names.toSorted((a, b) => isAdded(a) - isAdded(b)).slice(-TRIALS_MAX))
-      if (await this.#isComputed(name)) computed.push(name);
+      if (yield* this.#isComputed(name)) computed.push(name);
     return { isRecord: names.length > TRIALS_MAX, computed };
   }
 
-  async #isComputed(name: string): Promise<boolean> {
+  *#isComputed(name: string): SchemaSteps<boolean> {
     const { input, output } = this.#object;
     const { [name]: _, ...others } = this.#fields;
-    const read = async (fields: Fields): Promise<unknown> => ownField((await this.#run(fields)).output, name);
-    if (await this.#isOverwrittenTime(name, others)) return true;
-    if ((await read(others)) === undefined) return false;
+    const read = (fields: Fields): SchemaSteps<unknown> => this.#readField(fields, name);
+    if (yield* this.#isOverwrittenTime(name, others)) return true;
+    if ((yield* read(others)) === undefined) return false;
 
-    const isLookedFor = (await this.#namesRead(others)).has(name);
+    const isLookedFor = (yield* this.#namesRead(others)).has(name);
     const complete = { ...others, [name]: output[name] };
     // A strict schema refuses its computed fields.
-    if ((await read(complete)) === undefined) return !isLookedFor;
+    if ((yield* read(complete)) === undefined) return !isLookedFor;
     const [leaf = []] = leavesOf(output[name], [name]);
     const changed = Object(withPart(complete, leaf, anotherValue(partAt(complete, leaf))));
     for (const fields of [complete, changed]) {
-      const before = await read(fields);
-      if (before === undefined) return await this.#followsOthers(name, others, false);
+      const before = yield* read(fields);
+      if (before === undefined) return yield* this.#followsOthers(name, others, false);
       // The second read with the field rules out a value that changes by itself, such as the current time.
-      if (!isSame(before, await read(others)) && isSame(before, await read(fields))) return false;
+      if (!isSame(before, yield* read(others)) && isSame(before, yield* read(fields))) return false;
     }
 
     // The schema ignores the value, which it also does for a fallback.
     if (!isLookedFor && ownField(input, name) === undefined) return true;
-    if (!(await this.#namesRead(changed)).has(name)) return true;
-    const canBeFallback = isLookedFor && (await read({ ...others, [name]: MEANINGLESS })) !== undefined;
-    return await this.#followsOthers(name, others, !canBeFallback);
+    if (!(yield* this.#namesRead(changed)).has(name)) return true;
+    const canBeFallback = isLookedFor && (yield* read({ ...others, [name]: MEANINGLESS })) !== undefined;
+    return yield* this.#followsOthers(name, others, !canBeFallback);
   }
 
   /** Finds `updatedAt: Date.now()`. The other trials would take it for a constant until the clock happens to tick. */
-  async #isOverwrittenTime(name: string, others: Fields): Promise<boolean> {
+  *#isOverwrittenTime(name: string, others: Fields): SchemaSteps<boolean> {
     const times = timesAround(snapshot(this.#object.output[name]));
     if (times === null) return false;
-    const readMs = async (given: unknown): Promise<number> => {
-      const time = snapshot(ownField((await this.#run({ ...others, [name]: given })).output, name));
-      return typeof time === 'number' ? time : Date.parse(String(time));
-    };
     const [later, earlier] = times;
-    return (await readMs(later)) <= (await readMs(earlier));
+    return (yield* this.#readTimeMs(name, others, later)) <= (yield* this.#readTimeMs(name, others, earlier));
+  }
+
+  *#readTimeMs(name: string, others: Fields, given: unknown): SchemaSteps<number> {
+    const time = snapshot(yield* this.#readField({ ...others, [name]: given }, name));
+    return typeof time === 'number' ? time : Date.parse(String(time));
   }
 
   /**
    * Whether a change of another field overrides the given value of this one.
    * @param countsThrow  whether it is enough that the schema then throws, as a decryption does
    */
-  async #followsOthers(name: string, others: Fields, countsThrow: boolean): Promise<boolean> {
+  *#followsOthers(name: string, others: Fields, countsThrow: boolean): SchemaSteps<boolean> {
     const shown = this.#object.output[name];
     const complete = { ...others, [name]: shown };
     for (const leaf of leavesOf(others, []).slice(0, TRIALS_MAX)) {
-      const trial = await this.#run(withPart(complete, leaf, anotherValue(partAt(others, leaf))));
+      const trial = yield* this.#run(withPart(complete, leaf, anotherValue(partAt(others, leaf))));
       if (trial.type === 'threw' && countsThrow) return true;
       if (trial.type === 'accepted' && !isSame(ownField(trial.output, name), shown)) return true;
     }
     return false;
   }
 
+  *#readField(fields: Fields, name: string): SchemaSteps<unknown> {
+    return ownField((yield* this.#run(fields)).output, name);
+  }
+
   /** The output of an accepted trial is that for the object alone. */
-  async #run(fields: unknown): Promise<Trial> {
+  *#run(fields: unknown): SchemaSteps<Trial> {
     const { path } = this.#object;
-    const trial = await tryRead(this.#parse, withPart(this.#base, path, fields));
+    const trial = yield* reading(withPart(this.#base, path, fields));
     return trial.type === 'accepted' ? { ...trial, output: partAt(trial.output, path) } : trial;
   }
 
-  #namesRead(fields: Fields): Promise<ReadonlySet<string>> {
+  #namesRead(fields: Fields): SchemaSteps<ReadonlySet<string>> {
     const { path } = this.#object;
-    return namesRead(this.#parse, withPart(this.#base, path, fields), path);
+    return readingNames(withPart(this.#base, path, fields), path);
   }
 }
 
