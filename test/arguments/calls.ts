@@ -218,6 +218,8 @@ export const CALLS = {
   'Queue.pausedGroups': [ofQueue('pausedGroups'), [options()], {}],
   'Queue.retry': [ofQueue('retry'), ['job', options()], { 0: [0] }],
   'Queue.discard': [ofQueue('discard'), ['job', options()], { 0: [0] }],
+  'Queue.retry, all jobs': [(store, signal) => queue(store).retry({ signal }), [undefined], { 0: [undefined] }],
+  'Queue.discard, all jobs': [(store, signal) => queue(store).discard({ signal }), [undefined], { 0: [undefined] }],
   'QueueInTransaction.add': [ofQueueIn('add'), [1, options()], { 0: ANY_JSON, ...JOB }],
   'QueueInTransaction.addMany': [ofQueueIn('addMany'), [[{ value: 1 }], options()], {}],
   'QueueInTransaction.cancel': [ofQueueIn('cancel'), ['job', options()], { 0: [0] }],

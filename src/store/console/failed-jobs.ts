@@ -20,7 +20,6 @@ export const FAILED_LIMITS: Record<'readJobs' | 'readBytes' | 'actionJobs' | 'ac
   actionMs: 5_000,
 };
 const JOBS_PER_READ = 50;
-const CONCURRENT_CHANGES = 32;
 
 function failedPrefixes(keys: JobKeys): string[] {
   return keys.stateRanges('failed').map(({ prefix }) => toByteString(toBytes(prefix, 'a prefix')));
@@ -82,40 +81,34 @@ export interface FailedSelection {
   readonly start: string;
 }
 
-/** Applies `change` to the selected jobs, oldest first. `next` is the `start` of the remaining work, if there is any. */
+/**
+ * Passes the state keys of the selected jobs to `change`, oldest first. `next` is the `start` of the remaining work, if
+ * there is any.
+ */
 export async function changeFailedJobs(
   store: Namespace,
   keys: JobKeys,
   { group, revision, start }: FailedSelection,
-  change: (job: StateKey) => Promise<boolean>,
+  change: (stateKeys: AsyncIterable<KeyValue>) => Promise<number>,
 ): Promise<{ readonly changed: number; readonly next: string | null }> {
   const endMs = store.clock.now() + FAILED_LIMITS.actionMs;
-  let [examined, changed] = [0, 0];
-  let batch: StateKey[] = [];
-  const flush = async (): Promise<void> => {
-    changed += (await Promise.all(batch.map(change))).filter(Boolean).length;
-    batch = [];
-  };
-  for (const prefix of failedPrefixes(keys)) {
-    const [from, { to }] = [start > prefix ? start : prefix, prefixSpan(prefix)];
-    if (from >= to) continue;
-    for await (const kv of scan(store, { from: fromByteString(from), to: fromByteString(to) })) {
-      await yieldIfDue(store);
-      if (examined >= FAILED_LIMITS.actionJobs || (examined > 0 && store.clock.now() > endMs)) {
-        await flush();
-        return { changed, next: prefix + positionOf(keys, kv.key) };
+  let next: string | null = null;
+  async function* selected(): AsyncGenerator<KeyValue> {
+    let examined = 0;
+    for (const prefix of failedPrefixes(keys)) {
+      const [from, { to }] = [start > prefix ? start : prefix, prefixSpan(prefix)];
+      if (from >= to) continue;
+      for await (const kv of scan(store, { from: fromByteString(from), to: fromByteString(to) })) {
+        await yieldIfDue(store);
+        if (examined >= FAILED_LIMITS.actionJobs || (examined > 0 && store.clock.now() > endMs)) {
+          next = prefix + positionOf(keys, kv.key);
+          return;
+        }
+        examined += 1;
+        if (kv.modRevision <= revision && (group === '' || errorGroupOf(keys.readLeniently(kv)) === group)) yield kv;
       }
-      examined += 1;
-      if (kv.modRevision > revision || !isJob(keys, kv)) continue;
-      const job = keys.readLeniently(kv);
-      if (group !== '' && errorGroupOf(job) !== group) continue;
-      // Jobs that share a job group run in the order of their commits, so they are not changed concurrently.
-      const { group: jobGroup } = job.progress;
-      const mustFollow = jobGroup !== undefined && batch.some(({ progress }) => progress.group === jobGroup);
-      if (mustFollow || batch.length === CONCURRENT_CHANGES) await flush();
-      batch.push(job);
     }
   }
-  await flush();
-  return { changed, next: null };
+  const changed = await change(selected());
+  return { changed, next };
 }

@@ -4,12 +4,10 @@ import { html } from '../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../api/console.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type DrainCursor, drainQueue } from '../recipes/queue/admin/drain-queue.ts';
+import { FailedJobChanges } from '../recipes/queue/admin/failed-jobs.ts';
 import { type GroupOption, selectedGroup } from '../recipes/queue/admin/group-option.ts';
-import { discardJob } from '../recipes/queue/admin/remove-job.ts';
-import { retryJob } from '../recipes/queue/admin/retry-job.ts';
 import { LIMITS } from '../recipes/queue/limits.ts';
 import { DELAY_MS_MAX } from '../recipes/queue/producer/new-jobs.ts';
-import type { StateKey } from '../recipes/queue/records/job-keys.ts';
 import { DEFAULT_KEEP_MS, JobOutcomes } from '../recipes/queue/records/job-outcomes.ts';
 import { ACTIONS, type ActionName, type BulkAction, type JobAction, type PauseAction, subjectOf } from './actions.ts';
 import { numberParameter, type PageContext, requiredParameter } from './context.ts';
@@ -72,10 +70,10 @@ export async function changeFailed(
   requiredParameter(query, 'revision');
   const [group, revision] = [query.get('error') ?? '', numberParameter(query, 'revision')];
   const [start, before] = [fromCursor(query.get('start') ?? ''), numberParameter(query, 'changed')];
-  const outcomes = new JobOutcomes(keys, DEFAULT_KEEP_MS);
-  const change = (job: StateKey): Promise<boolean> =>
-    action === 'retry-failed' ? retryJob(store, keys, outcomes, job) : discardJob(store, keys, outcomes, job);
-  const step = await changeFailedJobs(store, keys, { group, revision, start }, change);
+  const failed = new FailedJobChanges(store, keys, new JobOutcomes(keys, DEFAULT_KEEP_MS));
+  const step = await changeFailedJobs(store, keys, { group, revision, start }, (stateKeys) =>
+    failed.changeScanned(action === 'retry-failed' ? 'retry' : 'discard', stateKeys, {}),
+  );
   const changed = before + step.changed;
   const list = { name, state: 'failed' };
   if (step.next === null) {

@@ -1,6 +1,8 @@
 /** Bounds requests in number of operations and in bytes, and splits those that the store refuses. */
 
 import type { Operation, RangeRequest } from '../../api/kv_pb.ts';
+import { afterUnfaked } from '../../client/kv/after-unfaked.ts';
+import type { KeyValue } from '../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { op, type ReadShape } from '../../client/kv/operations.ts';
 import type { CallOptions } from '../../client/kv/options/call-options.ts';
@@ -45,6 +47,32 @@ export function countFitting<Item>(
     count += 1;
   }
   return count;
+}
+
+/**
+ * Cuts a scan into batches.
+ * @param bytesFor  the bytes that a key adds to its batch's request or response
+ */
+export async function* inBatches(
+  kvs: AsyncIterable<KeyValue> | Iterable<KeyValue>,
+  countMax: number = LIMITS.pageKeys,
+  bytesFor: (kv: KeyValue) => number = ({ key, value }) => key.length + value.length,
+): AsyncGenerator<readonly KeyValue[]> {
+  const batch: KeyValue[] = [];
+  let bytes = 0;
+  for await (const kv of kvs) {
+    bytes += bytesFor(kv);
+    if (batch.push(kv) < countMax && bytes < LIMITS.batchBytes) continue;
+    yield batch.splice(0);
+    bytes = 0;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** An embedded store can answer without a turn of the event loop. */
+export function yieldToEventLoop({ clock }: KeyValueStore): Promise<void> {
+  const turn = new Promise<void>((resolve) => afterUnfaked(clock, 1, resolve));
+  return turn.finally(clock.keepProcess());
 }
 
 /** Nests a long list of operations in several lists, because the store limits the length of each. */

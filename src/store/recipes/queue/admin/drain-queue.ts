@@ -7,7 +7,6 @@
  * whose attempt has failed meanwhile. There are at least two, because a job of a paused group can move back once.
  */
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
-import { afterUnfaked } from '../../../client/kv/after-unfaked.ts';
 import { prefixEnd, toKey } from '../../../client/kv/bytes.ts';
 import { RefusedError } from '../../../client/kv/errors.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
@@ -16,8 +15,7 @@ import { compare, op } from '../../../client/kv/operations.ts';
 import type { CallOptions } from '../../../client/kv/options/call-options.ts';
 import { keysRead } from '../../../client/kv/results.ts';
 import { scan } from '../../../client/kv/scan.ts';
-import { commitEach } from '../batches.ts';
-import { LIMITS } from '../limits.ts';
+import { commitEach, inBatches, yieldToEventLoop } from '../batches.ts';
 import type { JobKeys, StateKey } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
 import { findJobAt } from './find-job.ts';
@@ -79,24 +77,6 @@ export async function* drainQueue(
     if (removed === removedBeforePass) return;
     [start, removedBeforePass] = ['', removed];
   }
-}
-
-/** An embedded store can answer without a turn of the event loop. */
-function yieldToEventLoop({ clock }: KeyValueStore): Promise<void> {
-  const turn = new Promise<void>((resolve) => afterUnfaked(clock, 1, resolve));
-  return turn.finally(clock.keepProcess());
-}
-
-async function* inBatches(kvs: AsyncIterable<KeyValue> | Iterable<KeyValue>): AsyncGenerator<readonly KeyValue[]> {
-  const batch: KeyValue[] = [];
-  let bytes = 0;
-  for await (const kv of kvs) {
-    bytes += kv.key.length + kv.value.length;
-    if (batch.push(kv) < LIMITS.pageKeys && bytes < LIMITS.batchBytes) continue;
-    yield batch.splice(0);
-    bytes = 0;
-  }
-  if (batch.length > 0) yield batch;
 }
 
 /** Each move creates a state key, so only the body distinguishes a job that has moved from a new one. */

@@ -1,9 +1,12 @@
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
-import { upperLimit } from '../../../client/kv/operations.ts';
+import { op, upperLimit } from '../../../client/kv/operations.ts';
 import type { CallOptions } from '../../../client/kv/options/call-options.ts';
+import { keysRead } from '../../../client/kv/results.ts';
 import { scan } from '../../../client/kv/scan.ts';
-import { isBlank } from '../records/job-body.ts';
+import { commitEach, inBatches } from '../batches.ts';
+import { LIMITS } from '../limits.ts';
+import { isBlank, SMALL_BODY_BYTES_MAX } from '../records/job-body.ts';
 import type { JobKeys, JobState } from '../records/job-keys.ts';
 import { groupStateKeys } from './group-jobs.ts';
 import type { GroupOption } from './group-option.ts';
@@ -34,13 +37,19 @@ export async function* listJobs<T>(
     const { isBlocked, ownerOrTime } = keys.parse(keyText);
     return isBlocked ? '\uffff' : ownerOrTime;
   };
-  for await (const kv of merge(scans, positionOf)) {
-    const stateKey = keys.readLeniently(kv);
-    const body = await store.get(keys.body(stateKey.id), options);
-    // The job may have ended since its state key was listed, and a new job may have its id.
-    if (body === null || isBlank(body) || body.createRevision > kv.modRevision) continue;
-    yield toStatus(stateKey, body);
-    remaining -= 1;
-    if (remaining === 0) return;
+  const bodyBytes = (kv: KeyValue): number => keys.readLeniently(kv).progress.bodyBytes ?? SMALL_BODY_BYTES_MAX;
+  for await (const batch of inBatches(merge(scans, positionOf), Math.min(remaining, LIMITS.pageKeys), bodyBytes)) {
+    const jobs = batch.map((kv) => keys.readLeniently(kv));
+    const reads = jobs.map(({ id }) => op.get(keys.body(id)));
+    const bodies = (await commitEach(store, reads, options)).map(keysRead);
+    for (const [index, job] of jobs.entries()) {
+      signal?.throwIfAborted();
+      const [body] = bodies[index] ?? [];
+      // The job may have ended since its state key was listed, and a new job may have its id.
+      if (body === undefined || isBlank(body) || body.createRevision > job.revision) continue;
+      yield toStatus(job, body);
+      remaining -= 1;
+      if (remaining === 0) return;
+    }
   }
 }

@@ -61,17 +61,18 @@ function cancellation(keys: JobKeys, outcomes: JobOutcomes, job: StateKey, worke
   return [...writes, op.put(notice, '', { lease: worker.lease })];
 }
 
-/** Deletes a failed job. Resolves with false if it has changed. */
-export function discardJob(
+/** Deletes failed jobs, except those that have changed. Resolves with the number deleted. */
+export function discardJobs(
   store: KeyValueStore,
   keys: JobKeys,
   outcomes: JobOutcomes,
-  job: StateKey,
-): Promise<boolean> {
-  return remove(store, keys, job, [discardedOutcome(outcomes, job)], {});
+  jobs: readonly StateKey[],
+  options: CallOptions,
+): Promise<number> {
+  return removeMany(store, keys, jobs, { of: (job) => [discardedOutcome(outcomes, job)], shared: [] }, options);
 }
 
-/** Like `discardJob`, as part of another transaction. */
+/** Like `discardJobs` for one job, as part of another transaction. */
 export function discarding(keys: JobKeys, outcomes: JobOutcomes, job: StateKey): Operation {
   return op.txn(removal(keys, job, [discardedOutcome(outcomes, job)]));
 }
@@ -81,7 +82,7 @@ function discardedOutcome(outcomes: JobOutcomes, job: StateKey): Operation {
 }
 
 /** Cancels waiting and delayed jobs, except those that have changed. Resolves with the number cancelled. */
-export async function cancelUnclaimed(
+export function cancelUnclaimed(
   store: KeyValueStore,
   keys: JobKeys,
   outcomes: JobOutcomes,
@@ -89,37 +90,46 @@ export async function cancelUnclaimed(
   sharesOutcome: boolean,
   options: CallOptions,
 ): Promise<number> {
+  const records: Records = sharesOutcome
+    ? { of: () => null, shared: [outcomes.cancelBatch()] }
+    : { of: (job) => cancellation(keys, outcomes, job, null), shared: [] };
+  return removeMany(store, keys, jobs, records, options);
+}
+
+/** What the removal of a batch of jobs writes, besides deleting their keys. */
+interface Records {
+  /** Returns the `writes` of `removal`. */
+  of(job: StateKey): readonly Operation[] | null;
+  readonly shared: readonly Operation[];
+}
+
+const NO_RECORDS: Records = { of: () => null, shared: [] };
+
+/** Removes the jobs that have not changed, in as few transactions as the store accepts. Resolves with their number. */
+async function removeMany(
+  store: KeyValueStore,
+  keys: JobKeys,
+  jobs: readonly StateKey[],
+  records: Records,
+  options: CallOptions,
+): Promise<number> {
+  const commit = (batch: readonly StateKey[], { of, shared }: Records) =>
+    store.commit({ success: [...batch.map((job) => op.txn(removal(keys, job, of(job)))), ...shared] }, options);
   const size = new BatchSize(jobs.length);
-  let cancelled = 0;
+  let removed = 0;
   for (let first = 0; first < jobs.length;) {
     const batch = jobs.slice(first, first + size.items);
     try {
-      cancelled += await cancelTogether(store, keys, outcomes, batch, sharesOutcome, options);
+      const { results } = await commit(batch, records).catch((error) =>
+        isStoreFull(error) ? commit(batch, NO_RECORDS) : Promise.reject(error),
+      );
+      removed += results.filter((result) => result.type === 'txn' && result.succeeded).length;
       first += batch.length;
     } catch (error) {
       if (!size.halveIfTooLarge(error, batch.length)) throw error;
     }
   }
-  return cancelled;
-}
-
-/** Like `cancelUnclaimed`, in one transaction. */
-async function cancelTogether(
-  store: KeyValueStore,
-  keys: JobKeys,
-  outcomes: JobOutcomes,
-  jobs: readonly StateKey[],
-  sharesOutcome: boolean,
-  options: CallOptions,
-): Promise<number> {
-  const commit = (writesOf: (job: StateKey) => Operation[] | null, ...shared: Operation[]) =>
-    store.commit({ success: [...jobs.map((job) => op.txn(removal(keys, job, writesOf(job)))), ...shared] }, options);
-  const withOutcome = (job: StateKey) => cancellation(keys, outcomes, job, null);
-  const recorded = sharesOutcome ? commit(() => null, outcomes.cancelBatch()) : commit(withOutcome);
-  const { results } = await recorded.catch((error) =>
-    isStoreFull(error) ? commit(() => null) : Promise.reject(error),
-  );
-  return results.filter((result) => result.type === 'txn' && result.succeeded).length;
+  return removed;
 }
 
 async function remove(

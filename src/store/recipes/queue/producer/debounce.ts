@@ -11,7 +11,7 @@
  * | Only an active job | Adds a blocked successor, which a worker admits when the active job has ended |
  *
  * An older value must not come back from `failed/`. So an add discards the key's failed jobs, and marks the other older
- * jobs as superseded, which `retryJob` checks. The mark is the job's outcome, written in advance.
+ * jobs as superseded, which a retry checks. The mark is the job's outcome, written in advance.
  *
  * A key has no record of its own. A client that removes a job also deletes or overwrites all that is written here, even if its
  * release knows only groups.

@@ -9,7 +9,7 @@ import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { microsInId } from './job-ids.ts';
 import { PRIORITY_MAX } from './job-keys.ts';
 
-const SMALL_BODY_BYTES_MAX = 4 * 1024;
+export const SMALL_BODY_BYTES_MAX: number = 4 * 1024;
 
 /** Where a job was first queued. It is only a hint, because retries move the job. */
 export interface FirstPosition {

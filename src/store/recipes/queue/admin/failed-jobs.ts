@@ -1,0 +1,107 @@
+/** Retries and discards failed jobs, in batches. */
+import { isRecord } from '../../../../kernel/is-object.ts';
+import { withAllAttempts } from '../../../api/calls/job-record.ts';
+import type { Operation } from '../../../api/kv_pb.ts';
+import { InvalidArgumentError } from '../../../client/kv/errors.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
+import type { KeyValueStore } from '../../../client/kv/key-value-store.ts';
+import { compare, op } from '../../../client/kv/operations.ts';
+import { CALL_OPTIONS, type CallOptions } from '../../../client/kv/options/call-options.ts';
+import { checkOptions, itemOptions } from '../../../client/kv/options/check-options.ts';
+import { scan } from '../../../client/kv/scan.ts';
+import { distinctMicros, wallMicros } from '../../names.ts';
+import { commitEach, inBatches, yieldToEventLoop } from '../batches.ts';
+import { isDebounceGroup } from '../records/debounce-keys.ts';
+import { appendToGroup } from '../records/groups.ts';
+import { toId } from '../records/job-ids.ts';
+import { type JobKeys, move, type StateKey, waitingPosition } from '../records/job-keys.ts';
+import type { JobOutcomes } from '../records/job-outcomes.ts';
+import { findJob } from './find-job.ts';
+import { discardJobs } from './remove-job.ts';
+
+type Action = 'retry' | 'discard';
+
+interface FailedJobSelection extends CallOptions {
+  /** Null for all failed jobs. */
+  readonly id: string | null;
+}
+
+/** Only a call without arguments, or with only `{ signal }`, selects all jobs, so that an unset or empty variable cannot. */
+export function toSelection(call: string, given: readonly unknown[]): FailedJobSelection {
+  if (given.length === 0) return { id: null };
+  const [first, options = {}, surplus] = given;
+  if (given.length === 1 && isRecord(first) && Object.hasOwn(first, 'signal')) {
+    checkOptions(call, first, CALL_OPTIONS);
+    return { id: null, signal: (first as CallOptions).signal };
+  }
+  const { signal } = itemOptions(call, options as CallOptions, surplus, CALL_OPTIONS);
+  if (first !== undefined) return { id: toId(first), signal };
+  throw new InvalidArgumentError(
+    `${call} got undefined as the job's id: for every failed job, call it without an argument, or with only { signal }`,
+  );
+}
+
+/** Each method resolves with the number of jobs that it has requeued or discarded, and skips those that have changed. */
+export class FailedJobChanges {
+  readonly #store: KeyValueStore;
+  readonly #keys: JobKeys;
+  readonly #outcomes: JobOutcomes;
+
+  constructor(store: KeyValueStore, keys: JobKeys, outcomes: JobOutcomes) {
+    this.#store = store;
+    this.#keys = keys;
+    this.#outcomes = outcomes;
+  }
+
+  async change(action: Action, { id, signal }: FailedJobSelection): Promise<number> {
+    const [store, keys, options] = [this.#store, this.#keys, { signal }];
+    if (id !== null) {
+      const job = await findJob(store, keys, id, options, ['failed']);
+      const isFailed = job.type === 'queued' && job.stateKey.state === 'failed';
+      return isFailed ? await this.#changeBatch(action, [job.stateKey], options) : 0;
+    }
+    // Leave out the jobs that fail again meanwhile.
+    const { revision: maxCreateRevision } = await store.commit({ success: [op.count(keys.paused)] }, options);
+    let changed = 0;
+    for (const range of keys.stateRanges('failed'))
+      changed += await this.changeScanned(action, scan(store, range, { maxCreateRevision, signal }), options);
+    return changed;
+  }
+
+  /** @param stateKeys  in the order in which the jobs are to run */
+  async changeScanned(action: Action, stateKeys: AsyncIterable<KeyValue>, options: CallOptions): Promise<number> {
+    let changed = 0;
+    for await (const batch of inBatches(stateKeys)) {
+      const jobs = batch.map((kv) => this.#keys.readLeniently(kv)).filter(({ id }) => id !== '');
+      // An id can fail twice if its body was deleted by hand, but a transaction may write each key only once.
+      const areDistinct = new Set(jobs.map(({ id }) => id)).size === jobs.length;
+      for (const part of areDistinct ? [jobs] : jobs.map((job) => [job]))
+        changed += await this.#changeBatch(action, part, options);
+      await yieldToEventLoop(this.#store);
+    }
+    return changed;
+  }
+
+  async #changeBatch(action: Action, jobs: readonly StateKey[], options: CallOptions): Promise<number> {
+    const discard = (some: readonly StateKey[]) => discardJobs(this.#store, this.#keys, this.#outcomes, some, options);
+    if (action === 'discard') return await discard(jobs);
+    const moves = jobs.map((job) => this.#requeuing(job));
+    const results = await commitEach(this.#store, moves, options);
+    const isRequeued = results.map((result) => result.type === 'txn' && result.succeeded);
+    // A job whose debounce key has a newer value must never run again.
+    await discard(jobs.filter(({ progress }, index) => !isRequeued[index] && isDebounceGroup(progress.group)));
+    return isRequeued.filter(Boolean).length;
+  }
+
+  /** Puts a job at the end of its queue or group, unless its debounce key has a newer value. */
+  #requeuing(job: StateKey): Operation {
+    const [keys, { clock }] = [this.#keys, this.#store];
+    const progress = withAllAttempts(job.progress);
+    const writes =
+      progress.group === undefined
+        ? keys.putIndexed('waiting', waitingPosition(wallMicros(clock), progress.priority), job.id, progress)
+        : appendToGroup(keys, progress.group, job.id, progress, distinctMicros(clock));
+    if (!isDebounceGroup(progress.group)) return move(job, writes);
+    return move(job, writes, compare.version(keys.outcome(job.id)).equals(0));
+  }
+}
