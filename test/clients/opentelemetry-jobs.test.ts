@@ -170,6 +170,20 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
     ]);
   });
 
+  test('the span of a handler that completes its job or run does not fail if the handler then throws', async () => {
+    const handler = async (job) => {
+      const completion = job.transact((tx) => tx.put('late', ''));
+      if (job.value !== 'not awaited') await completion;
+      throw new Error('late');
+    };
+    await store.queue('late').addMany([{ value: 'awaited' }, { value: 'not awaited' }]);
+    await using _worker = store.queue('late').work(handler, QUIET);
+    await using _cron = await store.cron('late', '0 0 1 1 *', handler, QUIET);
+    await store.triggerCron('late');
+    const spans = [...(await finished('process late', 2)), ...(await finished('cron late', 1))];
+    assert.deepEqual(spans.map(outcomeOf), Array(3).fill(['UNSET', undefined]));
+  });
+
   test('a call that refuses its job has a failed span', async () => {
     const queue = store.queue('refused');
     await assert.rejects(queue.add(1, { id: '' }), { code: 'invalidArgument' });

@@ -19,7 +19,8 @@ interface Attempt {
   readonly id: string;
   readonly attempt: number;
   readonly traceparent: string | undefined;
-  readonly state: { readonly fence: Error | null };
+  readonly state: { readonly fence: Error | null; readonly outcome: { readonly type: string } | null };
+  settled(): Promise<unknown> | null;
 }
 
 const UNTRACED: ProducerSpan = { traceparent: undefined, describe() {} };
@@ -66,7 +67,7 @@ export class JobSpans {
       'coterie.job.attempt': job.attempt,
     };
     const options = { kind: 'consumer', attributes, traceparent: job.traceparent } as const;
-    return inSpan(tracer, `process ${this.#queue}`, options, (span) => untilHandled(span, job, callHandler));
+    return startSpan(tracer, `process ${this.#queue}`, options, (span) => untilHandled(span, job, callHandler));
   }
 
   #attributes(operation: string, type: 'create' | 'send' | 'process'): Record<string, string> {
@@ -84,14 +85,25 @@ export function traceCronRun(cron: string, job: Attempt, callHandler: () => Prom
   const tracer = activeTracer();
   if (tracer === null) return callHandler();
   const options = { kind: 'internal', attributes: { 'coterie.job.attempt': job.attempt } } as const;
-  return inSpan(tracer, `cron ${cron}`, options, (span) => untilHandled(span, job, callHandler));
+  return startSpan(tracer, `cron ${cron}`, options, (span) => untilHandled(span, job, callHandler));
 }
 
-/** A handler that returns has failed all the same if its job has timed out or was cancelled meanwhile. */
+/**
+ * Calls the handler, and ends its span. A handler that returns has failed all the same if its job has timed out or was
+ * cancelled meanwhile. One that throws has not, if it has completed its job.
+ */
 async function untilHandled(span: Span, job: Attempt, callHandler: () => Promise<unknown>): Promise<unknown> {
-  const result = await callHandler();
-  if (job.state.fence !== null) markFailed(span, job.state.fence);
-  return result;
+  try {
+    const result = await callHandler();
+    if (job.state.fence !== null) markFailed(span, job.state.fence);
+    return result;
+  } catch (error) {
+    await job.settled();
+    if (job.state.outcome?.type !== 'completed') markFailed(span, error);
+    throw error;
+  } finally {
+    span.end();
+  }
 }
 
 function toProducerSpan(span: Span): ProducerSpan {

@@ -184,6 +184,12 @@ export class JobRunner<T> {
       callListener(`onError of ${label}`, () => onError(error, job));
       return;
     }
+    const ending = job.state.outcome?.type;
+    if (ending === 'completed' || ending === 'released' || ending === 'postponed') {
+      const after = ending === 'completed' ? 'had completed' : 'had returned to the queue';
+      warnOfFailure('handlerThrew', `the handler of job "${job.id}" of ${label} threw after the job ${after}`, error);
+      return;
+    }
     const interrupted = 'was interrupted, because its worker lost contact with the store';
     const attempts = this.#attemptsOf(job);
     const what = {
