@@ -154,6 +154,7 @@ export type {
   ListJobsOptions,
   Queue,
   QueueOptions,
+  SchemaOption,
   WorkOptions,
 } from '../store/recipes/queue/queue.ts';
 export type { JobState } from '../store/recipes/queue/records/job-keys.ts';

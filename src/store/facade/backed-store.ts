@@ -34,7 +34,7 @@ import {
   type Semaphore,
   type Term,
 } from '../recipes/lock/lock.ts';
-import { type Queue, type QueueOptions, StoredQueue } from '../recipes/queue/queue.ts';
+import { type Queue, type QueueOptions, type SchemaOption, StoredQueue } from '../recipes/queue/queue.ts';
 import type { Worker } from '../recipes/queue/worker/worker.ts';
 import { KeyMemory } from '../recipes/rate-limiter/key-memory.ts';
 import type { RateLimit } from '../recipes/rate-limiter/permits.ts';
@@ -201,9 +201,9 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return { [Symbol.asyncIterator]: () => interruptible(options.signal, observe) };
   }
 
-  queue<T, Result = unknown>(name: string, options: QueueOptions = {}): Queue<T, Result> {
+  queue<T, Result = unknown, Input = T>(name: string, options: QueueOptions & SchemaOption<Input, T> = {}): Queue<T, Result, Input> {
     this.#useReserved('queue/');
-    return new StoredQueue<T, Result>(this, name, options);
+    return new StoredQueue<T, Result, Input>(this, name, options, this.#shared.collections);
   }
 
   cron(name: string, pattern: string, work: (run: Run) => unknown, options: CronOptions = {}): Promise<Worker> {

@@ -10,7 +10,7 @@ import type { CronOptions, Run } from '../recipes/cron/cron.ts';
 import type { CronStatus, TriggerOptions } from '../recipes/cron/cron-admin.ts';
 import type { ListOptions } from '../recipes/listing.ts';
 import type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from '../recipes/lock/lock.ts';
-import type { Queue, QueueOptions } from '../recipes/queue/queue.ts';
+import type { Queue, QueueOptions, SchemaOption } from '../recipes/queue/queue.ts';
 import type { Worker } from '../recipes/queue/worker/worker.ts';
 import type { RateLimit } from '../recipes/rate-limiter/permits.ts';
 import type { RateLimiter } from '../recipes/rate-limiter/rate-limiter.ts';
@@ -108,7 +108,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
 
   /**
    * Returns a durable job queue with at-least-once delivery. Each job is held by one worker at a time, on any machine.
-   * A job that fails is retried with exponential backoff.
+   * A job that fails is retried with exponential backoff. The option `schema` validates the values, and types them.
    *
    * @example
    * ```ts
@@ -119,7 +119,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * });
    * ```
    */
-  queue<T, Result = unknown>(name: string, options?: QueueOptions): Queue<T, Result>;
+  queue<T, Result = unknown, Input = T>(name: string, options?: QueueOptions & SchemaOption<Input, T>): Queue<T, Result, Input>;
 
   /**
    * Runs `work` on a cron schedule such as `0 3 * * *`. Of all processes that call this with the same name, one

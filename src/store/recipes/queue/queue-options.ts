@@ -6,6 +6,7 @@ import { positive, wholeNumber } from '../../client/kv/operations.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { validTtl } from '../../client/kv/ttl.ts';
 import { type RateLimit, validRateLimit } from '../rate-limiter/permits.ts';
+import type { StandardSchema } from '../standard-schema.ts';
 import { validDelay } from './producer/new-jobs.ts';
 import { DEFAULT_KEEP_MS } from './records/job-outcomes.ts';
 import type { Job } from './worker/job.ts';
@@ -53,6 +54,14 @@ export interface QueueOptions {
   readonly deadLetter?: string;
 }
 
+export interface SchemaOption<Input, Output> {
+  /**
+   * Validates each job's value when it is added, and again before its handler, which gets the schema's output. It is a
+   * Standard Schema, such as one from Zod, Valibot or ArkType. Default: values are not checked.
+   */
+  readonly schema?: StandardSchema<Input, Output> | undefined;
+}
+
 export interface WorkOptions<T = unknown> {
   /** Maximum number of jobs that this worker runs at once. Default: 1. */
   readonly concurrency?: number;
@@ -81,7 +90,7 @@ export interface QueueSettings {
   readonly deadLetter: string | undefined;
 }
 
-const QUEUE_OPTIONS: OptionTypes<QueueOptions> = {
+const QUEUE_OPTIONS: OptionTypes<QueueOptions & SchemaOption<unknown, unknown>> = {
   attempts: 'number',
   backoffMs: 'number',
   backoffMaxMs: 'number',
@@ -91,6 +100,7 @@ const QUEUE_OPTIONS: OptionTypes<QueueOptions> = {
   keepResultsMs: 'number',
   groupConcurrency: 'number',
   deadLetter: 'string',
+  schema: 'custom',
 };
 
 export function toSettings(name: string, options: QueueOptions): QueueSettings {

@@ -5,7 +5,7 @@ import { describe } from '../../../../kernel/text/describe-value.ts';
 import type { FailedJob, JobProgress } from '../../../api/calls/job-record.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
-import { InvalidArgumentError } from '../../../client/kv/errors.ts';
+import { InvalidArgumentError, InvalidValueError } from '../../../client/kv/errors.ts';
 import { toJson } from '../../../client/kv/json-value.ts';
 import { compare, op, positive, type Txn, wholeNumber } from '../../../client/kv/operations.ts';
 import { checkOptions } from '../../../client/kv/options/check-options.ts';
@@ -129,9 +129,7 @@ export class NewJobs {
       checkOptions('a job', job, NEW_JOB_FIELDS);
       return this.#build(toJson(job.value, "a job's value"), job, origin);
     } catch (cause) {
-      if (!(cause instanceof InvalidArgumentError)) throw cause;
-      const error = new InvalidArgumentError(`jobs[${index}]: ${cause.message}`, { cause });
-      throw Object.assign(error, { jobIndex: index });
+      throw errorOfJob(cause, index);
     }
   }
 
@@ -181,6 +179,13 @@ export class NewJobs {
       debounceKey === undefined ? null : toDebounced(debounceKey, { json, id, micros: positionMicros, progress });
     return { id, isIdGenerated: chosenId === undefined, txn, debounced };
   }
+}
+
+/** Returns the error of `addMany` for one that concerns the job at `index`. */
+export function errorOfJob(cause: unknown, index: number): unknown {
+  if (cause instanceof InvalidValueError) return Object.assign(cause, { jobIndex: index });
+  if (!(cause instanceof InvalidArgumentError)) return cause;
+  return Object.assign(new InvalidArgumentError(`jobs[${index}]: ${cause.message}`, { cause }), { jobIndex: index });
 }
 
 function validDebounceKey({ debounceKey, id, group }: JobOptions): string | undefined {
