@@ -25,7 +25,7 @@ const over = Promise.withResolvers<void>();
 const send = async (job: Job<Mail>): Promise<void> => {
   if (job.value.to === 'nobody') throw new Error('no such address');
   console.log(`sending to ${job.value.to}`); // pass job.signal to slow calls: it aborts if the job is lost
-  await job.done(op.put(`sent/${job.id}`, job.value.to));
+  await job.done(op.put(`sent/${job.value.to}`, job.id));
 };
 await using _worker = mail.work(send, {
   // Without onError, each failed attempt is a process warning.

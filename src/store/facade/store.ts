@@ -115,7 +115,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * const mail = store.queue<{ to: string }>('mail');
    * await mail.add({ to: 'ada' });
    * await using worker = mail.work(async (job) => {
-   *   await job.done(op.put(`sent/${job.id}`, job.value.to)); // commits atomically with the completion
+   *   await job.done(op.put(`sent/${job.value.to}`, job.id)); // commits atomically with the completion
    * });
    * ```
    */

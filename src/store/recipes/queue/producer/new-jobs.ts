@@ -20,7 +20,7 @@ import type { DebouncedJob } from './debounce.ts';
 
 export interface AddOptions {
   /**
-   * Idempotency key. Nothing is added if a job with this id exists or completed within the last hour. A number is
+   * Deduplicates jobs. Nothing is added if a job with this id exists or completed within the last hour. A number is
    * converted to a string. Default: a new unique id.
    */
   readonly id?: string | undefined;
