@@ -7,8 +7,8 @@ import { read } from './pages.ts';
 const AsyncFunction = (async () => {}).constructor;
 
 /** Returns the JavaScript of the example that declares the constant `name`. */
-export function exampleWith(name: string): string {
-  const block = blocksOf(read('docs/guide/scheduling-jobs.md')).find(({ text }) => text.includes(`const ${name} =`));
+export function exampleWith(name: string, page: string = 'docs/guide/scheduling-jobs.md'): string {
+  const block = blocksOf(read(page)).find(({ text }) => text.includes(`const ${name} =`));
   assert(block !== undefined, `no example declares ${name}`);
   return stripTypeScriptTypes(block.text);
 }
