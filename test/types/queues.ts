@@ -2,7 +2,11 @@
 import type { Queue, QueueOptions, Store, Transaction } from 'coterie';
 import { z } from 'zod';
 
-const Invoice = z.object({ cents: z.number(), currency: z.string().default('EUR'), lines: z.string().transform(Number) });
+const Invoice = z.object({
+  cents: z.number(),
+  currency: z.string().default('EUR'),
+  lines: z.string().transform(Number),
+});
 
 export async function aSchemaTypesProducersAndHandlers(store: Store, tx: Transaction): Promise<void> {
   const invoices = store.queue('invoices', { schema: Invoice, attempts: 3 });

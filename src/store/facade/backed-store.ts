@@ -201,7 +201,10 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return { [Symbol.asyncIterator]: () => interruptible(options.signal, observe) };
   }
 
-  queue<T, Result = unknown, Input = T>(name: string, options: QueueOptions & SchemaOption<Input, T> = {}): Queue<T, Result, Input> {
+  queue<T, Result = unknown, Input = T>(
+    name: string,
+    options: QueueOptions & SchemaOption<Input, T> = {},
+  ): Queue<T, Result, Input> {
     this.#useReserved('queue/');
     return new StoredQueue<T, Result, Input>(this, name, options, this.#shared.collections);
   }

@@ -119,7 +119,10 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * });
    * ```
    */
-  queue<T, Result = unknown, Input = T>(name: string, options?: QueueOptions & SchemaOption<Input, T>): Queue<T, Result, Input>;
+  queue<T, Result = unknown, Input = T>(
+    name: string,
+    options?: QueueOptions & SchemaOption<Input, T>,
+  ): Queue<T, Result, Input>;
 
   /**
    * Runs `work` on a cron schedule such as `0 3 * * *`. Of all processes that call this with the same name, one

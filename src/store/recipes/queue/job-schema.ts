@@ -80,7 +80,7 @@ export class JobSchema implements JobValues {
   many<R>(call: AddCall, jobs: Jobs, add: (jobs: Jobs) => R): R | Promise<Awaited<R>> {
     if (!Array.isArray(jobs)) return add(jobs);
     const each = Array.from(jobs, (job, index) => this.#encodeAt(job, index));
-    const stored = each.every((job): job is GivenJob => !(job instanceof Promise)) ? each : Array.fromAsync(each);
+    const stored = each.every((job): job is GivenJob => !(job instanceof Promise)) ? each : Promise.all(each);
     if ('transaction' in call && jobs.every((job) => job?.debounceKey === undefined))
       return add(this.#withoutWaiting('in(tx).addMany()', stored));
     return this.#inOrder(call, stored, add);

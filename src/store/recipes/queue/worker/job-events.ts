@@ -52,7 +52,11 @@ export function callListener(name: string, listener: () => unknown): void {
   call().catch((thrown: unknown) => warnOfFailure('workerFailed', `${name} threw`, thrown));
 }
 
-export function warnOfFailure(code: 'jobFailed' | 'handlerThrew' | 'workerFailed', what: string, thrown: unknown): void {
+export function warnOfFailure(
+  code: 'jobFailed' | 'handlerThrew' | 'workerFailed',
+  what: string,
+  thrown: unknown,
+): void {
   const { error, stack } = describeFailure(thrown);
   warn(code, `${what}: ${error}`, stack);
 }
