@@ -55,14 +55,14 @@ export function countFitting<Item>(
  */
 export async function* inBatches(
   kvs: AsyncIterable<KeyValue> | Iterable<KeyValue>,
-  countMax: number = LIMITS.pageKeys,
+  countMax: () => number = () => LIMITS.pageKeys,
   bytesFor: (kv: KeyValue) => number = ({ key, value }) => key.length + value.length,
 ): AsyncGenerator<readonly KeyValue[]> {
   const batch: KeyValue[] = [];
   let bytes = 0;
   for await (const kv of kvs) {
     bytes += bytesFor(kv);
-    if (batch.push(kv) < countMax && bytes < LIMITS.batchBytes) continue;
+    if (batch.push(kv) < countMax() && bytes < LIMITS.batchBytes) continue;
     yield batch.splice(0);
     bytes = 0;
   }

@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { numbersBelow } from '../../../../../test/support/values.ts';
 import { op, open, RefusedError } from '../../../../exports/coterie.ts';
 import { DEFAULT_REQUEST_LIMITS, isReadOnly, validate } from '../../../machine/validate.ts';
+import { NewJobs } from '../producer/new-jobs.ts';
+import { JobKeys } from '../records/job-keys.ts';
 
 const JOBS = 250;
 const valuesIn = (queue, state) => Array.fromAsync(queue.list(state), ({ value }) => value);
@@ -47,6 +49,17 @@ for (const [kind, optionsOf] of Object.entries(KINDS)) {
     assert.deepEqual(byGroup(ran), byGroup(failed));
   });
 }
+
+test('retry() puts jobs behind those that a producer whose clock is ahead has added to their group', async () => {
+  await using store = await open(':memory:');
+  const { queue } = await failAll(store, () => ({ group: 'g' }));
+  const inAnHour = new Date(Date.now() + 3_600_000);
+  const clock = { date: () => inAnHour, random: () => 0.5 };
+  const { txn } = new NewJobs(clock, new JobKeys('queue/q/'), {}).one('ahead', { group: 'g' }, { describe() {} });
+  await store.commit(txn());
+  assert.equal(await queue.retry(), JOBS);
+  assert.deepEqual(await valuesIn(queue, 'waiting'), ['ahead', ...numbersBelow(JOBS)]);
+});
 
 test('discard() deletes jobs in a few commits, and result() still has their errors', async (t) => {
   await using store = await open(':memory:');
@@ -119,5 +132,5 @@ test('list reads values in batches that are bounded by its limit and in bytes', 
   assert.equal((await Array.fromAsync(small.list('waiting', { limit: 3 }))).length, 3);
   assert.equal((await valuesIn(large, 'waiting')).length, 5);
   const sizes = commit.mock.calls.map(({ arguments: [{ success }] }) => success.length);
-  assert.deepEqual([get.mock.callCount(), sizes], [0, [100, 100, 50, 3, 2, 2, 1]]);
+  assert.deepEqual([get.mock.callCount(), sizes], [0, [1, 10, 100, 100, 39, 1, 2, 1, 2, 2]]);
 });

@@ -12,7 +12,7 @@ import { scan } from '../../../client/kv/scan.ts';
 import { distinctMicros, wallMicros } from '../../names.ts';
 import { commitEach, inBatches, yieldToEventLoop } from '../batches.ts';
 import { isDebounceGroup } from '../records/debounce-keys.ts';
-import { appendToGroup } from '../records/groups.ts';
+import { appendToGroup, hasNoLaterTime, LAST_LANE, lanePrefix } from '../records/groups.ts';
 import { toId } from '../records/job-ids.ts';
 import { type JobKeys, move, type StateKey, waitingPosition } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
@@ -85,23 +85,34 @@ export class FailedJobChanges {
   async #changeBatch(action: Action, jobs: readonly StateKey[], options: CallOptions): Promise<number> {
     const discard = (some: readonly StateKey[]) => discardJobs(this.#store, this.#keys, this.#outcomes, some, options);
     if (action === 'discard') return await discard(jobs);
-    const moves = jobs.map((job) => this.#requeuing(job));
-    const results = await commitEach(this.#store, moves, options);
-    const isRequeued = results.map((result) => result.type === 'txn' && result.succeeded);
+    // Each lane of a group repeats the job's record, error included, and most often the first lane is enough.
+    const others = await this.#requeue(jobs, distinctMicros(this.#store.clock), options);
+    const inGroups = others.filter(({ progress }) => progress.group !== undefined);
+    const left = await this.#requeue(inGroups, null, options);
     // A job whose debounce key has a newer value must never run again.
-    await discard(jobs.filter(({ progress }, index) => !isRequeued[index] && isDebounceGroup(progress.group)));
-    return isRequeued.filter(Boolean).length;
+    await discard(left.filter(({ progress }) => isDebounceGroup(progress.group)));
+    return jobs.length - others.length + inGroups.length - left.length;
   }
 
-  /** Puts a job at the end of its queue or group, unless its debounce key has a newer value. */
-  #requeuing(job: StateKey): Operation {
+  /**
+   * Puts jobs at the end of their queue or group, unless their debounce key has a newer value. Resolves with the others.
+   * @param firstLaneMicros  null to use any lane. Otherwise a job of a group needs a first lane without a job from this
+   *   time on. The time is the same for all, so that no job overtakes an earlier one that is left.
+   */
+  async #requeue(jobs: readonly StateKey[], firstLaneMicros: number | null, options: CallOptions): Promise<StateKey[]> {
     const [keys, { clock }] = [this.#keys, this.#store];
-    const progress = withAllAttempts(job.progress);
-    const writes =
-      progress.group === undefined
-        ? keys.putIndexed('waiting', waitingPosition(wallMicros(clock), progress.priority), job.id, progress)
-        : appendToGroup(keys, progress.group, job.id, progress, distinctMicros(clock));
-    if (!isDebounceGroup(progress.group)) return move(job, writes);
-    return move(job, writes, compare.version(keys.outcome(job.id)).equals(0));
+    const moves = jobs.map((job): Operation => {
+      const progress = withAllAttempts(job.progress);
+      const { group, priority } = progress;
+      if (group === undefined)
+        return move(job, keys.putIndexed('waiting', waitingPosition(wallMicros(clock), priority), job.id, progress));
+      const conditions = isDebounceGroup(group) ? [compare.version(keys.outcome(job.id)).equals(0)] : [];
+      if (firstLaneMicros !== null) conditions.push(hasNoLaterTime(lanePrefix(keys, group, 0), firstLaneMicros));
+      const lastLane = firstLaneMicros === null ? LAST_LANE : 0;
+      return move(job, appendToGroup(keys, group, job.id, progress, distinctMicros(clock), lastLane), ...conditions);
+    });
+    const results = await commitEach(this.#store, moves, options);
+    const isMoved = results.map((result) => result.type === 'txn' && result.succeeded);
+    return jobs.filter((_, index) => !isMoved[index]);
   }
 }

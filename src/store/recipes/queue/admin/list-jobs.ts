@@ -4,6 +4,7 @@ import { op, upperLimit } from '../../../client/kv/operations.ts';
 import type { CallOptions } from '../../../client/kv/options/call-options.ts';
 import { keysRead } from '../../../client/kv/results.ts';
 import { scan } from '../../../client/kv/scan.ts';
+import { BatchSize } from '../../batch-size.ts';
 import { commitEach, inBatches } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import { isBlank, SMALL_BODY_BYTES_MAX } from '../records/job-body.ts';
@@ -12,6 +13,8 @@ import { groupStateKeys } from './group-jobs.ts';
 import type { GroupOption } from './group-option.ts';
 import { type JobStatus, toStatus } from './job-status.ts';
 import { merge } from './merge.ts';
+
+const BATCH_GROWTH = 10;
 
 export interface ListJobsOptions extends GroupOption, CallOptions {
   /** Maximum number of jobs, at least 1. Default: no limit. */
@@ -38,7 +41,10 @@ export async function* listJobs<T>(
     return isBlocked ? '\uffff' : ownerOrTime;
   };
   const bodyBytes = (kv: KeyValue): number => keys.readLeniently(kv).progress.bodyBytes ?? SMALL_BODY_BYTES_MAX;
-  for await (const batch of inBatches(merge(scans, positionOf), Math.min(remaining, LIMITS.pageKeys), bodyBytes)) {
+  // The batches start small, because a caller may stop after the first jobs, or change the next ones.
+  const size = new BatchSize(LIMITS.pageKeys, 1);
+  for await (const batch of inBatches(merge(scans, positionOf), () => Math.min(remaining, size.items), bodyBytes)) {
+    size.resize(BATCH_GROWTH * size.items);
     const jobs = batch.map((kv) => keys.readLeniently(kv));
     const reads = jobs.map(({ id }) => op.get(keys.body(id)));
     const bodies = (await commitEach(store, reads, options)).map(keysRead);

@@ -9,7 +9,7 @@
  */
 
 import { type JobProgress, progressFormat } from '../../../api/calls/job-record.ts';
-import type { Operation } from '../../../api/kv_pb.ts';
+import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { rankOf } from '../../../api/queue-keys.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { compare, op } from '../../../client/kv/operations.ts';
@@ -21,26 +21,34 @@ export const LAST_LANE = 4;
 export const CHECKED = 'checked';
 const REVISION_DIGITS = String(Number.MAX_SAFE_INTEGER).length;
 
-/** Returns the writes that put a job at the end of its group. They need no read, so any transaction can have them. */
+/**
+ * Returns the writes that put a job at the end of its group. They need no read, so any transaction can have them.
+ * @param lastLane  0 if the transaction itself requires `hasNoLaterTime` of the first lane
+ */
 export function appendToGroup(
   keys: JobKeys,
   group: string,
   id: string,
   progress: JobProgress,
   micros: number,
+  lastLane: number = LAST_LANE,
 ): Operation[] {
   const value = progressFormat.write(progress);
   const time = sortableTimestamp(micros);
   const intoLane = (lane: number): Operation[] => {
     const prefix = lanePrefix(keys, group, lane);
     const success = keys.withIndex(id, op.put(`${prefix}${time}/${id}`, value));
-    if (lane === LAST_LANE) return success;
-    const hasNoLaterTime = compare.version({ from: prefix + time, to: `${prefix}~` }).equals(0);
-    return [op.txn({ compares: [hasNoLaterTime], success, failure: intoLane(lane + 1) })];
+    if (lane === lastLane) return success;
+    return [op.txn({ compares: [hasNoLaterTime(prefix, micros)], success, failure: intoLane(lane + 1) })];
   };
   const requests = keys.groupRequests(group);
   const hasNoRequest = compare.version({ prefix: requests }).equals(0);
   return [...intoLane(0), op.txn({ compares: [hasNoRequest], success: [op.put(requests + id, '')] })];
+}
+
+/** Holds if the lane with this prefix has no job at or after a time. */
+export function hasNoLaterTime(prefix: string, micros: number): Compare {
+  return compare.version({ from: prefix + sortableTimestamp(micros), to: `${prefix}~` }).equals(0);
 }
 
 /** Returns the state key for a job of a group that is known to have no blocked job. */
