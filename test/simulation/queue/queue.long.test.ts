@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaseLostError } from '../../../src/exports/coterie.ts';
+import { BackedKeyValueStore } from '../../../src/store/client/kv/backed-key-value-store.ts';
 import { Attempt } from '../../../src/store/client/kv/transact/transact-attempt.ts';
+import { LIMITS } from '../../../src/store/recipes/queue/limits.ts';
 import { HeldJob } from '../../../src/store/recipes/queue/worker/attempt/held-job.ts';
 import { Endings } from '../../../src/store/recipes/queue/worker/attempt/job-endings.ts';
 import { QueuePolicy } from '../../../src/store/recipes/queue/worker/attempt/queue-policy.ts';
+import { DispatcherClient } from '../../../src/store/recipes/queue/worker/dispatcher-client.ts';
 import { seedCount } from '../../support/seeds.ts';
 import type { Plan } from './plan.ts';
 import { planOf, simulateQueue } from './run.ts';
@@ -21,6 +24,33 @@ async function simulateSeeds(count: number, isWanted: (plan: Plan) => boolean = 
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
 const MORE_SEEDS = seedCount(1, 8);
+
+/** A backlog of plain jobs, and no faults but those of requests. It shows the bugs that few drawn plans would show. */
+const BACKLOG: Partial<Plan> = {
+  members: 1,
+  placement: 'member',
+  hasMachineFaults: false,
+  requestFaultShare: 0.1,
+  fillsQuota: false,
+  closesWorkers: false,
+  options: { attempts: 3 },
+  limits: { ...LIMITS },
+  ttlSeconds: 15,
+  workers: [2, 2, 2],
+  producers: 1,
+  backlog: 200,
+  groups: [],
+  calls: ['add'],
+  replacesJobs: false,
+  actions: ['return'],
+  handlerMs: 50,
+  crashShare: 0,
+  largeShare: 0,
+};
+
+async function simulateBacklog(features: Partial<Plan>): Promise<void> {
+  for (let seed = 1; seed <= SEARCH_SEEDS; seed += 1) await simulateQueue(seed, { ...BACKLOG, ...features });
+}
 
 // `npm run hunt` runs hundreds of seeds of `queue.test.ts`.
 test(`a queue keeps every property under faults, in ${MORE_SEEDS} more seeds`, () => simulateSeeds(MORE_SEEDS));
@@ -49,10 +79,36 @@ test('simulation catches a done() that reports leaseLost for a write with an unk
     });
   });
   // A worker that closes at its deadline ends its lease while a reply is missing.
-  const losesReplies = ({ requestFaults, requestFaultShare, closesWorkers, backlog }: Plan): boolean =>
-    requestFaults.join() === 'lostReply' && requestFaultShare > 0.1 && closesWorkers && backlog > 0;
-  // That is rare, so the search starts at a seed that finds it.
-  await assert.rejects(simulateSeeds(2 * SEARCH_SEEDS, losesReplies, 723_947), /rejected with leaseLost, but wrote/);
+  const search = simulateBacklog({
+    requestFaults: ['lostReply'],
+    actions: ['done'],
+    closesWorkers: true,
+    workers: [16, 16, 16],
+    handlerMs: 600,
+  });
+  await assert.rejects(search, /rejected with leaseLost, but wrote/);
+});
+
+test('simulation catches a worker that does not rewrite its key after a broken stream', async (t) => {
+  const { commit } = BackedKeyValueStore.prototype;
+  t.mock.method(BackedKeyValueStore.prototype, 'commit', async function (txn, options) {
+    const rewrite = txn.success?.find(({ type, key }) => type === 'put' && Buffer.from(key).includes('/workers/'));
+    const registered = rewrite && (await this.get(rewrite.key));
+    if (!registered) return commit.call(this, txn, options);
+    const result = await commit.call(this, { ...txn, success: txn.success.filter((each) => each !== rewrite) });
+    return { ...result, revision: registered.modRevision };
+  });
+  // A late step then claims a job of which the worker never hears, or completes one behind its back.
+  const search = simulateBacklog({ requestFaults: ['lateRequest', 'slowRequest'], requestFaultShare: 0.3 });
+  await assert.rejects(search, /stuck: job|reported jobCancelled/);
+});
+
+test('simulation catches a worker that ignores its receipt after a broken stream', async (t) => {
+  const { settle } = DispatcherClient.prototype;
+  t.mock.method(DispatcherClient.prototype, 'settle', function () {
+    settle.call(this, undefined);
+  });
+  await assert.rejects(simulateBacklog({ requestFaults: ['lostReply'] }), /reported jobCancelled/);
 });
 
 test('simulation catches a transaction that misses the claim of the job that it cancels', async (t) => {

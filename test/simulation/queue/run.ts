@@ -35,10 +35,13 @@ export function planOf(seed: number): Plan {
   return drawPlan(new Random(`queue/${seed}`), seed);
 }
 
-/** Rejects with an error that names the seed and the command that replays it. */
-export async function simulateQueue(seed: number): Promise<void> {
+/**
+ * Rejects with an error that names the seed and the command that replays it.
+ * @param features  replace those that the seed draws, so that a planted bug shows sooner
+ */
+export async function simulateQueue(seed: number, features: Partial<Plan> = {}): Promise<void> {
   const random = new Random(`queue/${seed}`);
-  const plan = drawPlan(random, seed);
+  const plan = { ...drawPlan(random, seed), ...features };
   using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare, plan.placement);
   const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_800_000, shrink: false };
   const limits = { ...LIMITS };
