@@ -53,7 +53,7 @@ export interface WorkerSessionOptions<T> {
   readonly isAfterOutage: boolean;
   /** Adds the job to `running`, and passes it to `JobRunner.run`. */
   start(job: HeldJob<T>, limiter: QueueLimiter | null): void;
-  /** Called with each error that the session survives. */
+  /** Called with each error of the store. A fatal one stops the worker, before its jobs learn of it. */
   onError(error: unknown): void;
 }
 
@@ -70,8 +70,6 @@ export class WorkerSession<T> {
   readonly #startedAtMs: number;
   /** `broken` from the end of a stream until the next registration. Meanwhile the worker may hold jobs that it does not know. */
   #state: 'new' | 'registered' | 'broken' = 'new';
-  /** The error with which the dispatcher has ended the stream, if that stops the worker. */
-  #fatalError: unknown = null;
   /** For the jobs whose claims have arrived late. */
   #limiter: QueueLimiter | null = null;
   #checkAtMs = Number.NEGATIVE_INFINITY;
@@ -108,7 +106,6 @@ export class WorkerSession<T> {
     });
     try {
       while (!this.#isOver()) {
-        if (this.#fatalError !== null) throw this.#fatalError;
         const checkAtMs = running.size > 0 || this.#state !== 'registered' ? this.#checkAtMs : NEVER;
         if (checkAtMs <= store.clock.now()) await this.#check();
         else await this.#wakeUp.sleep(checkAtMs);
@@ -207,8 +204,7 @@ export class WorkerSession<T> {
 
   #onStreamEnded(error: unknown): void {
     this.#state = 'broken';
-    if (isFatal(error)) this.#fatalError = error;
-    else if (error !== null) this.#options.onError(error);
+    if (error !== null) this.#options.onError(error);
     this.#checkIn(error === null || this.#options.closing.aborted ? 0 : retryDelayMs(error));
   }
 
@@ -223,8 +219,8 @@ export class WorkerSession<T> {
       if (this.#state === 'registered') await this.#readClaims(false);
       else await this.#register();
     } catch (error) {
-      if (isFatal(error) || isLeaseGone(error)) throw error;
       this.#options.onError(error);
+      if (isFatal(error) || isLeaseGone(error)) throw error;
       // A full store refuses the registration, but running jobs can still be cancelled.
       if (isStoreFull(error) && this.#options.running.size > 0) await this.#readClaims(false).catch(() => {});
       this.#checkIn(retryDelayMs(error));
