@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { numbersBelow } from '../../../../../test/support/values.ts';
+import { op, RefusedError, UnknownOutcomeError } from '../../../../exports/coterie.ts';
 import { calm } from '../../../client/calm.fixture.ts';
+import { needsSpace } from '../../../machine/validate.ts';
 import { withOwnDispatcher } from '../dispatch/placement.fixture.ts';
 
 for (const [where, place] of [
@@ -24,3 +26,34 @@ for (const [where, place] of [
       assert.deepEqual(errors, []);
     }));
 }
+
+test('a worker whose last job ends while it closes still hands back the job of a lost step', (t) =>
+  calm(async ({ store, connect }) => {
+    for (const delayMs of [0, 25, 50, 75]) {
+      const name = `q${delayMs}`;
+      const [queue, own] = [store.queue(name), withOwnDispatcher(connect(name))];
+      const mayReturn = Promise.withResolvers();
+      const worker = own.queue(name).work(() => mayReturn.promise, { concurrency: 2, onError: () => {} });
+      await queue.add('running');
+      await store.clock.wait(500);
+
+      // The reply to the next step is lost, and the store is full afterwards.
+      const commit = own.commit.bind(own);
+      let isFull = false;
+      const faults = t.mock.method(own, 'commit', async (txn, options) => {
+        if (!needsSpace(op.txn(txn))) return commit(txn, options);
+        if (isFull) throw new RefusedError('noSpace', 'full');
+        await commit(txn, options);
+        isFull = true;
+        throw new UnknownOutcomeError();
+      });
+      const id = await queue.add('claimed');
+      await store.clock.wait(500);
+      const closed = worker.close();
+      await store.clock.wait(500 + delayMs);
+      faults.mock.restore();
+      mayReturn.resolve();
+      await closed;
+      assert.partialDeepStrictEqual(await queue.get(id), { state: 'waiting', attempts: 0 });
+    }
+  }));

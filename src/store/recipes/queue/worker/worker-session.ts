@@ -115,7 +115,7 @@ export class WorkerSession<T> {
     }
   }
 
-  /** Called when the worker begins to close. */
+  /** Called when the worker begins to close, and after each job that ends later, because that job may be its last. */
   stopClaims(): void {
     this.#dispatcher.stopClaims();
     if (this.#state === 'broken') this.#checkIn(0);
@@ -125,7 +125,7 @@ export class WorkerSession<T> {
   /** Called when a job has left its slot without a completion by the dispatcher. */
   onSlotFreed(id: string): void {
     this.#dispatcher.free(id);
-    if (this.#options.closing.aborted) this.#wakeUp.wake();
+    if (this.#options.closing.aborted) this.stopClaims();
   }
 
   /** Revokes the lease, so that all jobs taken under it become available again. After an outage, its report comes first. */
