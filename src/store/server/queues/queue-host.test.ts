@@ -13,6 +13,7 @@ import { requestLimitsOf } from '../../machine/validate.ts';
 import { replicaName, shardsForSpan } from '../../sharding/map.ts';
 import { enableSharding, serveMember, serveMembers } from '../served.fixture.ts';
 import { connectTo, recordSteps, runJob } from './queue-host.fixture.ts';
+import { QueueHost } from './queue-host.ts';
 
 const echo = ({ value }) => value;
 
@@ -139,6 +140,30 @@ test('jobs and results of the maximum size pass, also if they do not fit into a 
   queue.work((job) => ran.push(job.value.length) && result, { concurrency: 3 });
   for (const id of ids) assert((await queue.result(id)) === result);
   assert.deepEqual(ran.sort(), lengths.sort());
+});
+
+test('a worker that closes on a full store ends in time, and leaves no stream behind', async (t) => {
+  const served = await serveMember({ quotaBytes: 100_000 });
+  t.after(served[Symbol.asyncDispose]);
+  const store = connectTo(t, served);
+  const attached = t.mock.method(QueueHost.prototype, 'attach').mock;
+  const [isRunning, isFull] = [Promise.withResolvers(), Promise.withResolvers()];
+  const errors = [];
+  const handle = () => {
+    isRunning.resolve();
+    return isFull.promise;
+  };
+  const worker = store.queue('mail').work(handle, { onError: ({ code }) => errors.push(code) });
+  await store.queue('mail').add('value');
+  await isRunning.promise;
+  const detached = t.mock.method(attached.calls.at(-1).result, 'close').mock;
+  await eventually(
+    async () => (await store.put('filler', 'x'.repeat(50_000)).catch((error) => error)).code === 'noSpace',
+  );
+  isFull.resolve();
+  await eventually(() => errors.includes('noSpace'));
+  await worker.close({ timeoutMs: 0 });
+  await eventually(() => detached.callCount() === 1);
 });
 
 test("an instance's workers use a dispatcher in its member's thread", async (t) => {
