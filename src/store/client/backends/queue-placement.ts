@@ -33,7 +33,7 @@ export class QueuePlacement {
     this.#failedAtMs.set(member, this.#clock.now());
   }
 
-  /** Whether the members that work are all too old to serve queues. */
+  /** Whether all members that work serve no queues, because they are too old or audit writes. */
   get needsOwnDispatcher(): boolean {
     const working = [...this.#views.values()].filter(({ leader }) => leader !== null);
     return working.length > 0 && !working.some(({ servesQueues }) => servesQueues);

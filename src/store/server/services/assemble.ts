@@ -94,7 +94,8 @@ export function createServices(
   const stopLocks = serveLock(registry, member);
   const stopElections = serveElection(registry, member);
   const health = new HealthService(registry, member);
-  const native = new NativeService(member, authenticator, calls, queues ?? null);
+  // A dispatcher on this member would write for many users at once, and past the audit log.
+  const native = new NativeService(member, authenticator, calls, calls.auditsWrites ? null : (queues ?? null));
   const stopLeaderChecks = endCallsWithoutLeader(member, registry);
   return {
     methods,

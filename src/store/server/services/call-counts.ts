@@ -135,6 +135,10 @@ export class CallCounts {
     this.#options = options;
   }
 
+  get auditsWrites(): boolean {
+    return this.#options.audit === 'writes';
+  }
+
   /**
    * Returns a method's metrics, creating them on first use. Pass only registered paths, or clients could grow the map
    * without limit. `NumericTxn` counts as `Txn`, as it does on the native protocol.

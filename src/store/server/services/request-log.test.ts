@@ -111,6 +111,18 @@ test('a write is audited once on every transport, and a read is not', async (t) 
   assert.match(markup, /^etcd_server_request_duration_seconds_bucket{success="true",type="ReadonlyTxn",le="8.192"}/m);
 });
 
+test("a worker's claim and completion of a job are audited", async (t) => {
+  const { address, lines } = await serve(t, 'writes');
+  await using store = connect(address, { timeoutMs: 60_000 });
+  const queue = store.queue('mail');
+  await using worker = queue.work(() => {});
+  await queue.result(await queue.add('SECRET', { id: 'welcome' }));
+  await worker.close();
+  const log = lines.map(({ text }) => text).join('\n');
+  assert.match(log, /"type":"put","key":"queue\/mail\/active\/[^"]*\/welcome"/);
+  assert.match(log, /"type":"put","key":"queue\/mail\/completed\/welcome"/);
+});
+
 test('a transaction that adds is audited and measured as a Txn on every transport', async (t) => {
   const { address, url, lines } = await serve(t, 'writes');
   for (const backend of [connectNatively, connectBackend]) {
