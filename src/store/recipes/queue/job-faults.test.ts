@@ -50,8 +50,8 @@ test('on a full store jobs can be removed, running jobs go on, and the worker sa
 for (const isFull of [false, true]) {
   test(`a slow drain${isFull ? ' of a full store' : ''} removes the jobs that move meanwhile, and no later ones`, (t) =>
     calmCluster(async ({ store, connect }) => {
-      const queue = store.queue('q', { rateLimit: { limit: 1, windowMs: 600_000 } });
-      const worker = queue.work(() => {});
+      const queue = store.queue('q');
+      const worker = store.queue('q', { rateLimit: { limit: 1, windowMs: 600_000 } }).work(() => {});
       await queue.result(await queue.add('takes the permit'));
       const job = (value) => ({ value, delayMs: 300 * value, ...(value % 2 === 0 && { group: `g${value % 20}` }) });
       const ids = await queue.addMany(numbersBelow(30).map(job));
