@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LEASES_MAX } from '../../api/lease-limit.ts';
+import { withOwnDispatcher } from '../../recipes/queue/dispatch/placement.fixture.ts';
 import { calm, withoutDeadlines } from '../calm.fixture.ts';
 import { op } from './operations.ts';
 import { SharedLeases, trustingClocks } from './ttl.ts';
@@ -88,7 +89,7 @@ test('a put that trusts the clocks asks the store if the write was slow, also by
 
 test("a job's outcome needs no query of its lease, but a remembered id and a user's key do", (t) =>
   calm(async ({ store }) => {
-    withoutDeadlines(store);
+    withoutDeadlines(withOwnDispatcher(store));
     const { mock } = t.mock.method(store, 'secondsLeft');
     const queue = store.queue('q');
     await using _worker = queue.work((job) => job.value && job.done(...puts(1, HOUR_MS)));
@@ -103,7 +104,7 @@ test("a job's outcome needs no query of its lease, but a remembered id and a use
 
 test('the outcomes of many jobs have several leases', () =>
   calm(async ({ store }) => {
-    withoutDeadlines(store);
+    withoutDeadlines(withOwnDispatcher(store));
     const queue = store.queue('q');
     const ids = await queue.addMany(Array.from({ length: 1_300 }, (_, value) => ({ value })));
     await using _worker = queue.work(() => {}, { concurrency: 100 });
