@@ -136,11 +136,12 @@ export class Dispatcher {
 
   /** Resolves with the monotonic time of the next round, unless something wakes the loop before. */
   async #runRound(startMs: number, heardSinceMs: number): Promise<number> {
-    this.#attendToWorkers(startMs);
+    this.#attendToWorkers();
+    const isPongOverdue = this.#expirePings(startMs);
     const unverified = [...this.#workers].filter(({ registration }) => registration === null);
     if (unverified.length > 0) await this.#verify(unverified);
     if (this.#recovery.readyAtMs <= this.#context.store.clock.now()) await this.#recovery.run(heardSinceMs);
-    if (this.#context.tasks.isReady('commit')) await this.#step(heardSinceMs);
+    if (this.#context.tasks.isReady('commit')) await this.#step(heardSinceMs, isPongOverdue);
 
     let atMs = this.#reader.lookAtMs(false);
     // A task of the recovery that was ready but has not run waits for a pong.
@@ -155,20 +156,24 @@ export class Dispatcher {
   // 1. Check the workers
 
   /** No step is in flight here, so these messages follow all the jobs that a worker has been given. */
-  #attendToWorkers(nowMs: number): void {
-    let isPongOverdue = false;
+  #attendToWorkers(): void {
     for (const worker of this.#workers) {
       const refusal = worker.link.refusal?.() ?? null;
       if (refusal !== null) this.#end(worker, refusal);
       else worker.sendNotices();
+    }
+  }
+
+  /** Returns whether a worker has just failed to answer in time. */
+  #expirePings(nowMs: number): boolean {
+    let isPongOverdue = false;
+    for (const worker of this.#workers) {
       if (worker.pongDueAtMs > nowMs) continue;
       worker.onPongOverdue();
+      this.#reader.requireLook();
       isPongOverdue = true;
     }
-    if (!isPongOverdue) return;
-    // Its neighbours may be silent too, and one timeout after another would add up.
-    for (const worker of this.#workers) if (!worker.wasHeardSince(nowMs - HEARD_MS)) worker.ping();
-    this.#reader.requireLook();
+    return isPongOverdue;
   }
 
   /** Reads what a step compares of each worker. A worker that fails the check finds out why by itself. */
@@ -192,7 +197,7 @@ export class Dispatcher {
 
   // 3. Read and plan
 
-  async #step(heardSinceMs: number): Promise<void> {
+  async #step(heardSinceMs: number, isPongOverdue: boolean): Promise<void> {
     const { store, keys, tasks } = this.#context;
     const completions = this.#nextCompletions();
     const completed = [...completions.values()].flatMap(({ list }) => list);
@@ -204,7 +209,10 @@ export class Dispatcher {
 
     const takers = read === null ? [] : this.#takers(read, completions, heardSinceMs);
     const step = planStep(store.clock, keys, this.#totals, { completions, read, takers });
-    for (const worker of step.assignment?.unheard ?? []) worker.ping();
+    const awaited = step.assignment?.unheard ?? new Set();
+    // After one timeout the other workers may be silent too, and one timeout after another would add up.
+    const pingsAll = isPongOverdue && awaited.size > 0;
+    for (const { worker, isHeard } of takers) if (pingsAll ? !isHeard : awaited.has(worker)) worker.ping();
     await this.#commit(step, completions, read);
   }
 
