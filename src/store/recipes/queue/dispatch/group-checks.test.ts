@@ -1,0 +1,47 @@
+/** The admission of jobs from their groups. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { calm } from '../../../client/calm.fixture.ts';
+import { admit, afterCheck, enqueue, readGroups } from '../records/group-admissions.ts';
+import { JobKeys } from '../records/job-keys.ts';
+import { withOwnDispatcher } from './placement.fixture.ts';
+
+const keys = new JobKeys('queue/q/');
+const group = 'g';
+
+const readGroup = async (store) => (await readGroups(store, keys, [group], 1)).groups[0];
+
+test('a late check that has seen no free slot does not delete the request that a new job relies on', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    const cancelled = await queue.add(1, { group });
+    const late = afterCheck(keys, await readGroup(store), 'noSlot', true, []);
+    await queue.cancel(cancelled);
+    // The check that follows a completion, by a dispatcher whose head was read before the request.
+    await store.commit({ success: afterCheck(keys, await readGroup(store), 'noJob', false, []) });
+    await queue.add(2, { group });
+    await store.commit({ success: late });
+    assert.equal(await store.count({ prefix: keys.groupRequests(group) }), 1);
+  }));
+
+test('no job is claimed past one that another dispatcher has admitted since the head was read', (t) =>
+  calm(async ({ store, connect }) => {
+    const own = withOwnDispatcher(connect('worker'));
+    await store.queue('q').addMany([1, 2].map((value) => ({ value, group })));
+    const commit = own.commit.bind(own);
+    const readsSlots = ({ type, key, success = [] }) =>
+      type === 'range' ? Buffer.from(key).includes('/_slots/') : success.some(readsSlots);
+    let hasAdmitted = false;
+    t.mock.method(own, 'commit', async (txn, options) => {
+      if (!hasAdmitted && readsSlots(txn)) {
+        hasAdmitted = true;
+        const [first] = admit(store.clock, keys, { waiting: [] }, await readGroup(store), 1);
+        await store.commit({ success: [first.slot, ...enqueue(keys, first)] });
+      }
+      return commit(txn, options);
+    });
+    const started = [];
+    await using _worker = own.queue('q', { groupConcurrency: 2 }).work(({ value }) => void started.push(value));
+    await store.clock.wait(1_000);
+    assert.deepEqual([hasAdmitted, started], [true, [1, 2]]);
+  }));
