@@ -1,6 +1,7 @@
 /** The admission of jobs from their groups. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { numbersBelow } from '../../../../../test/support/values.ts';
 import { calm } from '../../../client/calm.fixture.ts';
 import { admit, afterCheck, enqueue, readGroups } from '../records/group-admissions.ts';
 import { JobKeys } from '../records/job-keys.ts';
@@ -10,6 +11,21 @@ const keys = new JobKeys('queue/q/');
 const group = 'g';
 
 const readGroup = async (store) => (await readGroups(store, keys, [group], 1)).groups[0];
+
+test('groups with a high concurrency and a backlog do not starve the groups whose names sort later', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { groupConcurrency: 8 });
+    const groups = numbersBelow(60).map((index) => `g${100 + index}`);
+    // Jobs that are added together each write a request, and a page of those would show only a few groups.
+    await queue.addMany(groups.map((group) => ({ value: 'first', group })));
+    await queue.addMany(groups.flatMap((group) => numbersBelow(40).map((value) => ({ value, group }))));
+    const started = [];
+    const enough = Promise.withResolvers<void>();
+    const handler = (job) => void (started.push(job.group) === 600 && enough.resolve());
+    await using _worker = queue.work(handler, { concurrency: 200 });
+    await enough.promise;
+    assert.equal(new Set(started).size, groups.length);
+  }));
 
 test('a late check that has seen no free slot does not delete the request that a new job relies on', () =>
   calm(async ({ store }) => {

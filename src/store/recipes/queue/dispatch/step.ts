@@ -131,10 +131,12 @@ function planMoves(
   const claimable: Admission[] = [];
   const writes: Operation[] = [];
   const items: string[] = [];
-  for (const group of groups) {
+  for (const [index, group] of groups.entries()) {
     const isPaused = read.pausedGroups?.has(group.name) ?? false;
     const freeSlots = isPaused ? 0 : group.freeSlots + (freed.get(group.name)?.count ?? 0);
-    const admitted = admit(clock, keys, head, group, Math.min(freeSlots, read.admissionsMax - admissions.length));
+    // Each later group keeps room for one job, or the first groups could fill every step.
+    const room = read.admissionsMax - items.length - (groups.length - 1 - index);
+    const admitted = admit(clock, keys, head, group, Math.min(freeSlots, room));
     const mayHaveJob = group.hasMore || admitted.length < group.blocked.length;
     const left = !mayHaveJob ? 'noJob' : admitted.length >= freeSlots ? 'noSlot' : 'both';
     const hasRequest = read.requestedGroups.has(group.name);
