@@ -1,7 +1,7 @@
 /** The admission of jobs from their groups. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { numbersBelow } from '../../../../../test/support/values.ts';
+import { forever, numbersBelow } from '../../../../../test/support/values.ts';
 import { calm } from '../../../client/calm.fixture.ts';
 import { admit, afterCheck, enqueue, readGroups } from '../records/group-admissions.ts';
 import { JobKeys } from '../records/job-keys.ts';
@@ -60,4 +60,14 @@ test('no job is claimed past one that another dispatcher has admitted since the 
     await using _worker = own.queue('q', { groupConcurrency: 2 }).work(({ value }) => void started.push(value));
     await store.clock.wait(1_000);
     assert.deepEqual([hasAdmitted, started], [true, [1, 2]]);
+  }));
+
+test('a group fills all its slots at once, although a step admits only a few of its jobs', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { groupConcurrency: 100 });
+    for (const value of numbersBelow(100)) await queue.add(value, { group });
+    const worker = queue.work(forever, { concurrency: 100 });
+    await store.clock.wait(500);
+    assert.equal((await queue.counts()).active, 100);
+    await worker.close({ timeoutMs: 0 });
   }));

@@ -179,6 +179,7 @@ export class QueueReader {
     const mayContinue = revision === null ? isAtEnd && head.hasMore && passedJobs > extraJobs : !this.#isDrained;
     if (unheard.size === 0 && (revision !== null || !mayContinue)) this.#awaitPermits(assignment);
     this.#mustLook ||= mayContinue && unheard.size === 0;
+    this.#mustLook ||= moves?.mayAdmitMore ?? false;
     if (head.source !== 'watch' && revision !== null) this.#readRevision = revision;
     for (const { job } of moves?.claims ?? []) this.#watch.onClaimed(job);
     if (head.source !== 'watch' && skippedCount === 0 && groups.length === 0)

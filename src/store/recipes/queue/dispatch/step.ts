@@ -71,6 +71,8 @@ interface Moves {
   readonly reservation: Reservation | null;
   /** What the step can be split into: the key of each waiting job, and a group's prefix of requests for each admission or check. */
   readonly items: readonly string[];
+  /** Whether a group may have both a free slot and a blocked job afterwards. */
+  readonly mayAdmitMore: boolean;
 }
 
 export function planStep(clock: Clock, keys: JobKeys, totals: ThroughputCounter, input: StepInput): Step {
@@ -131,6 +133,7 @@ function planMoves(
   const claimable: Admission[] = [];
   const writes: Operation[] = [];
   const items: string[] = [];
+  let mayAdmitMore = false;
   for (const [index, group] of groups.entries()) {
     const isPaused = read.pausedGroups?.has(group.name) ?? false;
     const freeSlots = isPaused ? 0 : group.freeSlots + (freed.get(group.name)?.count ?? 0);
@@ -139,6 +142,7 @@ function planMoves(
     const admitted = admit(clock, keys, head, group, Math.min(freeSlots, room));
     const mayHaveJob = group.hasMore || admitted.length < group.blocked.length;
     const left = !mayHaveJob ? 'noJob' : admitted.length >= freeSlots ? 'noSlot' : 'both';
+    mayAdmitMore ||= left === 'both';
     const hasRequest = read.requestedGroups.has(group.name);
     writes.push(...afterCheck(keys, group, left, hasRequest, requestFor(keys, freed, group.name)));
     admissions.push(...admitted);
@@ -185,10 +189,8 @@ function planMoves(
     success: [...inChunks(writes), ...inChunks(claims.map((claim) => claim.read))],
     failure: inChunks(groups.flatMap(({ name }) => requestFor(keys, freed, name))),
   });
-  return {
-    assignment,
-    moves: { txn, claims, reservation, items: [...items, ...waiting.map(({ keyText }) => keyText)] },
-  };
+  items.push(...waiting.map(({ keyText }) => keyText));
+  return { assignment, moves: { txn, claims, reservation, items, mayAdmitMore } };
 }
 
 /** Yields the waiting jobs, and among them the admitted jobs that no unread job can precede. */
