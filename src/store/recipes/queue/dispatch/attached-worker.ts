@@ -83,7 +83,10 @@ export class AttachedWorker {
   receive({ completions, freed, isPong, isClosing, sentAtMs }: ToDispatcher): void {
     this.#heardAtMs = this.#clock.now();
     this.#clockOffsetMs = sentAtMs - this.#heardAtMs;
-    for (const completion of completions) this.completions.push(completion);
+    for (const completion of completions) {
+      this.completions.push(completion);
+      this.#suspects.delete(completion.id);
+    }
     for (const id of freed) this.#removeJob(id);
     if (isClosing && this.#state === 'open') this.#state = 'closing';
     if (!isPong) return;
