@@ -182,7 +182,9 @@ export class QueueReader {
     this.#mustLook ||= moves?.mayAdmitMore ?? false;
     if (head.source !== 'watch' && revision !== null) this.#readRevision = revision;
     for (const { job } of moves?.claims ?? []) this.#watch.onClaimed(job);
-    if (head.source !== 'watch' && skippedCount === 0 && groups.length === 0)
+    // Only a claim finds out that a head is outdated.
+    const hasClaims = revision !== null || unheard.size > 0;
+    if (head.source !== 'watch' && hasClaims && skippedCount === 0 && groups.length === 0)
       this.#rest = { ...head, source: 'earlierRead', waiting: head.waiting.slice(moves?.claims.length ?? 0) };
     this.#busySteps = this.#isDrained || revision === null ? 0 : this.#busySteps + 1;
     if (this.#busySteps >= BUSY_STEPS && this.#watch.hasBacklog) this.#watch.stop();

@@ -1,6 +1,7 @@
 /** A job that cannot start yet does not delay the jobs that can. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { forever } from '../../../../../test/support/values.ts';
 import { calm } from '../../../client/calm.fixture.ts';
 import { JobKeys } from '../records/job-keys.ts';
 
@@ -29,4 +30,20 @@ test('a worker starts its next job in the step that completes a suspect', () =>
     await using _worker = queue.work(handler, { concurrency: 2 });
     await store.clock.wait(10_000);
     assert.ok(times[1] - times[0] < 100, `${times[1] - times[0]} ms`);
+  }));
+
+test('a worker stops making room for a suspect that is cancelled', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    await queue.pause();
+    const suspect = await addSuspect(store, 'suspect');
+    await queue.addMany([{ value: 'long', priority: 1 }, { value: 'next' }]);
+    await queue.resume();
+    const started = [];
+    const worker = queue.work(({ value }) => started.push(value) && forever(), { concurrency: 2 });
+    await store.clock.wait(2_000);
+    await queue.cancel(suspect);
+    await store.clock.wait(1_500);
+    assert.deepEqual(started, ['long', 'next']);
+    await worker.close({ timeoutMs: 0 });
   }));
