@@ -53,6 +53,8 @@ export class QueueReader {
   /** Whether to look for jobs as soon as a slot is free, without waiting for the watch. */
   #mustLook = true;
   #mustRead = true;
+  /** When a job that the last look has passed over may get a permit. */
+  #permitAtMs: number = NEVER;
   /** Whether the last look has left no job that a free worker could take. */
   #isDrained = false;
   /** What the last step has left of its head, or null. */
@@ -103,7 +105,8 @@ export class QueueReader {
     for (const worker of this.#context.workers) if (hasFreeSlot(worker)) atMs = Math.min(atMs, worker.blockedUntilMs);
     if (atMs === NEVER) return atMs;
     atMs = Math.max(atMs, this.#context.tasks.readyAtMs.look);
-    return this.#mustLook || hasFreedGroups ? atMs : Math.max(atMs, this.#watch.nextTurnAtMs());
+    if (this.#mustLook || hasFreedGroups) return atMs;
+    return Math.max(atMs, Math.min(this.#permitAtMs, this.#watch.nextTurnAtMs()));
   }
 
   /** Called before the dispatcher sleeps. It needs the watch if nothing else will make it look for a free worker's job. */
@@ -128,6 +131,7 @@ export class QueueReader {
     this.#watch.takeTurns();
     this.#mustLook = false;
     this.#mustRead = false;
+    this.#permitAtMs = NEVER;
     for (const [item, atMs] of this.#refused) if (atMs <= nowMs) this.#refused.delete(item);
 
     let head = (mayUseCache ? this.#cachedHead(wanted) : null) ?? (await this.#readHead(wanted));
@@ -177,7 +181,7 @@ export class QueueReader {
     this.#extraJobs = Math.max(Math.floor(extraJobs * EXTRA_JOBS_DECAY), passedJobs);
     this.#isDrained = isAtEnd && !head.hasMore && skippedCount === 0 && unheard.size === 0;
     const mayContinue = revision === null ? isAtEnd && head.hasMore && passedJobs > extraJobs : !this.#isDrained;
-    if (unheard.size === 0 && (revision !== null || !mayContinue)) this.#awaitPermits(assignment);
+    if (unheard.size === 0 && (revision !== null || !mayContinue)) this.#awaitPermits(assignment, head);
     this.#mustLook ||= mayContinue && unheard.size === 0;
     this.#mustLook ||= moves?.mayAdmitMore ?? false;
     if (head.source !== 'watch' && revision !== null) this.#readRevision = revision;
@@ -234,8 +238,8 @@ export class QueueReader {
     return waitedMs >= 0 && waitedMs < peers.fartherPlaces(failedOn, worker.hello.name) * turnsMs;
   }
 
-  /** A worker's own limit stops that worker. A job's limit only slows the looks, because other jobs may have none. */
-  #awaitPermits({ exhausted, jobs }: Assignment): void {
+  /** A worker's own limit stops that worker. A job's limit does not, because other jobs may have none. */
+  #awaitPermits({ exhausted, jobs }: Assignment, head: QueueHead): void {
     const { store, tasks, workers } = this.#context;
     let lookInMs = NEVER;
     for (const permits of exhausted) {
@@ -243,9 +247,14 @@ export class QueueReader {
       const limited = [...workers].filter((worker) => this.#permits.of(worker) === permits);
       for (const worker of limited) worker.blockedUntilMs = store.clock.now() + waitMs;
       if (limited.length === 0) lookInMs = Math.min(lookInMs, waitMs, LIMITED_LOOK_MS_MAX);
-      this.#mustLook = true;
+      else this.#mustLook = true;
     }
-    if (lookInMs !== NEVER && jobs.length === 0) tasks.schedule('look', lookInMs);
+    if (lookInMs === NEVER) return;
+    this.#permitAtMs = store.clock.now() + lookInMs;
+    if (!head.hasMore || jobs.length > 0) return;
+    // A new job goes behind this backlog, so a look for each would find nothing.
+    tasks.schedule('look', lookInMs);
+    this.#mustLook = true;
   }
 
   #isOwnDueJob(delayed: KeyValue): boolean {

@@ -1,11 +1,13 @@
 /** A job that cannot start yet does not delay the jobs that can. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { forever } from '../../../../../test/support/values.ts';
+import { forever, numbersBelow } from '../../../../../test/support/values.ts';
 import { calm } from '../../../client/calm.fixture.ts';
 import { JobKeys } from '../records/job-keys.ts';
+import { withOwnDispatcher } from './placement.fixture.ts';
 
 const keys = new JobKeys('queue/q/');
+const HOURLY = { rateLimit: { limit: 1, windowMs: 3_600_000 } };
 
 /** Adds a job to a queue without other waiting jobs, and rewrites it as if it had been through two crashes. */
 async function addSuspect(store, value): Promise<string> {
@@ -46,4 +48,29 @@ test('a worker stops making room for a suspect that is cancelled', () =>
     await store.clock.wait(1_500);
     assert.deepEqual(started, ['long', 'next']);
     await worker.close({ timeoutMs: 0 });
+  }));
+
+test('a job that waits for a permit slows neither a group nor a new job without a limit', () =>
+  calm(async ({ store }) => {
+    await store.queue('q', HOURLY).addMany([{ value: 'hourly' }, { value: 'hourly' }]);
+    const queue = store.queue('q');
+    await using _worker = queue.work(() => store.clock.wait(50), { concurrency: 10 });
+    await store.clock.wait(2_000);
+    const startMs = store.clock.now();
+    const ids = await queue.addMany(numbersBelow(5).map((value) => ({ value, group: 'g' })));
+    await queue.result(ids.at(-1));
+    for (const value of numbersBelow(5)) await queue.result(await queue.add(value));
+    assert.ok(store.clock.now() - startMs < 1_500, `${store.clock.now() - startMs} ms`);
+  }));
+
+test('additions to a backlog that waits for a permit cause no reads', (t) =>
+  calm(async ({ store, connect }) => {
+    const queue = store.queue('q', HOURLY);
+    await queue.addMany(numbersBelow(300).map((value) => ({ value })));
+    const own = withOwnDispatcher(connect('worker'));
+    await using _worker = own.queue('q').work(() => {});
+    await store.clock.wait(2_000);
+    const { mock } = t.mock.method(own, 'commit');
+    for (const value of numbersBelow(100)) await Promise.all([queue.add(value), store.clock.wait(50)]);
+    assert.ok(mock.callCount() <= 10, `${mock.callCount()} requests`);
   }));
