@@ -50,8 +50,9 @@ export interface Assignment {
   readonly isAtEnd: boolean;
   /** The rate limit from which the jobs take their permits. A step has at most one. */
   readonly permits: Permits | null;
-  /** The limits that have lacked a permit, and the number of jobs that were skipped for that. */
+  /** The limits that have lacked a permit. */
   readonly exhausted: ReadonlySet<Permits>;
+  /** The number of jobs that were skipped for lack of a permit, or because the step has another limit. */
   readonly limitedCount: number;
 }
 
@@ -102,7 +103,8 @@ class Assigner implements Assignment {
     if (this.#takers.length === 0) return false;
     if (group !== undefined && attempts === 0) this.#heldGroups.add(group);
     this.skippedCount += 1;
-    if (job.progress.producer?.rateLimit !== undefined && this.exhausted.size > 0) this.limitedCount += 1;
+    const mayLackPermit = this.exhausted.size > 0 || this.permits !== null;
+    if (mayLackPermit && job.progress.producer?.rateLimit !== undefined) this.limitedCount += 1;
     return true;
   }
 

@@ -74,3 +74,21 @@ test('additions to a backlog that waits for a permit cause no reads', (t) =>
     for (const value of numbersBelow(100)) await Promise.all([queue.add(value), store.clock.wait(50)]);
     assert.ok(mock.callCount() <= 10, `${mock.callCount()} requests`);
   }));
+
+test("the reads stay small while each step passes over a backlog with another producer's limit", (t) =>
+  calm(async ({ store, connect }) => {
+    const limited = (windowMs) => store.queue('q', { rateLimit: { limit: 10_000, windowMs } });
+    await limited(1_000).addMany(numbersBelow(500).map((value) => ({ value })));
+    const own = withOwnDispatcher(connect('worker'));
+    const commit = own.commit.bind(own);
+    const limits = [];
+    t.mock.method(own, 'commit', async (txn, options) => {
+      const head = txn.success.find(({ key, limit }) => limit > 0 && Buffer.from(key).includes('q/waiting/'));
+      if (head && limits.push(head.limit) <= 8) await limited(2_000).add('urgent', { priority: 1 });
+      return commit(txn, options);
+    });
+    const worker = own.queue('q').work(forever, { concurrency: 20 });
+    await store.clock.wait(1_000);
+    assert.ok(limits.length > 8 && Math.max(...limits) <= 200, String(limits));
+    await worker.close({ timeoutMs: 0 });
+  }));
