@@ -120,8 +120,7 @@ class Assigner implements Assignment {
   #assign(job: Candidate): boolean {
     const takers = this.#takers;
     const failedOn = failedWorker(job.progress);
-    const farness = ({ worker }: Taker): number => (failedOn === null ? 0 : distance(failedOn, worker.hello.name));
-    for (const taker of failedOn === null ? [...takers] : takers.toSorted((a, b) => farness(b) - farness(a))) {
+    for (const taker of failedOn === null ? [...takers] : farthestFirst(takers, failedOn)) {
       const ruling = this.#judge(taker, job);
       if (ruling === 'skip') continue;
       takers.splice(takers.indexOf(taker), 1);
@@ -171,6 +170,11 @@ class Assigner implements Assignment {
     if (!isHeard) this.unheard.add(worker);
     if (this.unheard.size === 0) this.jobs.push({ job, worker, isLimited: permits !== null });
   }
+}
+
+function farthestFirst(takers: readonly Taker[], failedOn: string): Taker[] {
+  const placed = takers.map((taker) => ({ taker, distance: distance(failedOn, taker.worker.hello.name) }));
+  return placed.sort((a, b) => b.distance - a.distance).map(({ taker }) => taker);
 }
 
 function loadOf({ stayingCount, takenCount }: Taker): number {

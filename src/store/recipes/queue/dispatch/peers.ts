@@ -9,6 +9,8 @@ interface Ranking {
   /** For each index of `byName`, the number of other workers from there to the next of this dispatcher's. */
   readonly ranks: readonly number[];
   readonly isAlone: boolean;
+  /** By the worker on which a job has failed, the distinct `distance`s of other dispatchers' workers. Filled on demand. */
+  readonly distances: Map<string, readonly number[]>;
 }
 
 /** The live workers that take the same jobs as a dispatcher's own, those included. Every release must rank them the same way. */
@@ -51,9 +53,15 @@ export class Peers {
 
   /** Returns at how many `distance`s from a failure other dispatchers have workers that are farther than `worker`. */
   fartherPlaces(failedOn: string, worker: string): number {
-    const { byName, ranks } = this.#ranked();
-    const distances = byName.filter((_, index) => ranks[index] !== 0).map((name) => distance(failedOn, name));
-    return new Set(distances.filter((each) => each > distance(failedOn, worker))).size;
+    const { byName, ranks, distances } = this.#ranked();
+    let others = distances.get(failedOn);
+    if (others === undefined) {
+      const names = byName.filter((_, index) => ranks[index] !== 0);
+      others = [...new Set(names.map((name) => distance(failedOn, name)))];
+      distances.set(failedOn, others);
+    }
+    const own = distance(failedOn, worker);
+    return others.filter((each) => each > own).length;
   }
 
   /** Whether a worker is in the older half, rounded up. */
@@ -89,7 +97,8 @@ export class Peers {
       ranks.push(nextOwn - index);
     }
     const seniors = new Set(oldestFirst.slice(0, Math.ceil(oldestFirst.length / 2)));
-    this.#ranking = { byName, seniors, ranks: ranks.reverse(), isAlone: byName.length === own.size };
+    const isAlone = byName.length === own.size;
+    this.#ranking = { byName, seniors, ranks: ranks.reverse(), isAlone, distances: new Map() };
     return this.#ranking;
   }
 }
