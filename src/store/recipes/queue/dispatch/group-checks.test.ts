@@ -11,6 +11,8 @@ const keys = new JobKeys('queue/q/');
 const group = 'g';
 
 const readGroup = async (store) => (await readGroups(store, keys, [group], 1)).groups[0];
+const readsSlots = ({ type, key, success = [] }) =>
+  type === 'range' ? Buffer.from(key).includes('/_slots/') : success.some(readsSlots);
 
 test('groups with a high concurrency and a backlog do not starve the groups whose names sort later', () =>
   calm(async ({ store }) => {
@@ -45,8 +47,6 @@ test('no job is claimed past one that another dispatcher has admitted since the 
     const own = withOwnDispatcher(connect('worker'));
     await store.queue('q').addMany([1, 2].map((value) => ({ value, group })));
     const commit = own.commit.bind(own);
-    const readsSlots = ({ type, key, success = [] }) =>
-      type === 'range' ? Buffer.from(key).includes('/_slots/') : success.some(readsSlots);
     let hasAdmitted = false;
     t.mock.method(own, 'commit', async (txn, options) => {
       if (!hasAdmitted && readsSlots(txn)) {
@@ -70,4 +70,19 @@ test('a group fills all its slots at once, although a step admits only a few of 
     await store.clock.wait(500);
     assert.equal((await queue.counts()).active, 100);
     await worker.close({ timeoutMs: 0 });
+  }));
+
+test('a dispatcher that cannot read its groups backs off, however many pages of requests wait', (t) =>
+  calm(async ({ store, connect }) => {
+    const own = withOwnDispatcher(connect('worker'));
+    await store.queue('q').addMany(numbersBelow(150).map((value) => ({ value, group: `g${value}` })));
+    const commit = own.commit.bind(own);
+    const refuse = (txn, options) => (readsSlots(txn) ? Promise.reject(new Error('refused')) : commit(txn, options));
+    const { mock } = t.mock.method(own, 'commit', refuse);
+    await using _worker = own.queue('q').work(() => {}, { onError() {} });
+    await store.clock.wait(2_000);
+    assert.ok(mock.callCount() < 50, `${mock.callCount()} requests`);
+    mock.restore();
+    await store.clock.wait(3_000);
+    assert.equal((await store.queue('q').counts()).waiting, 0);
   }));

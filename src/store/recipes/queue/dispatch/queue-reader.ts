@@ -7,9 +7,7 @@
  */
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { LIMITS } from '../limits.ts';
-import { type GroupsRead, readGroups } from '../records/group-admissions.ts';
-import { groupsIn } from '../records/groups.ts';
-import { dueMs, type StateKey, timeMs } from '../records/job-keys.ts';
+import { dueMs, timeMs } from '../records/job-keys.ts';
 import { type Candidate, type QueueHead, readHead } from '../records/queue-head.ts';
 import { untilNextPermitMs } from '../records/rate-limits.ts';
 import { NEVER } from '../wake-up.ts';
@@ -18,15 +16,10 @@ import type { Assignment } from './assign-jobs.ts';
 import type { AttachedWorker } from './attached-worker.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { requeueDueJobs } from './due-jobs.ts';
+import { GroupReader } from './group-reader.ts';
 import { KnownPermits } from './known-permits.ts';
-import {
-  isInPausedGroup,
-  jobsWithGroup,
-  type PausedGroups,
-  readPausedGroups,
-  returnPausedJobs,
-} from './paused-groups.ts';
 import { QueueWatch } from './queue-watch.ts';
+import { RefusedItems } from './refused-items.ts';
 import type { QueueRead, Step } from './step.ts';
 
 /** Due jobs must be in the queue for their priority to count, but claims wait for at most this many pages of them. */
@@ -37,19 +30,16 @@ const READ_AHEAD_JOBS = 48;
 /** The number of schedules and triggers that a cron's dispatcher reads to find those that its worker may take. */
 const CRON_KEYS = 256;
 const EXTRA_JOBS_DECAY = 0.9;
-/** How long a dispatcher passes over a job or a group that the store has refused to move. */
-const REFUSED_SKIP_MS = 60_000;
 const CONFLICT_BACKOFF_MS_MAX = 100;
 const LIMITED_LOOK_MS_MAX = 1_000;
 const RETRY_EXTRA_TURNS = 4;
-const NO_GROUPS: GroupsRead = { groups: [], hasCheckedKey: true };
 
 export class QueueReader {
   readonly #context: DispatchContext;
   readonly #watch: QueueWatch;
   readonly #permits: KnownPermits;
-  /** When to try each refused item of a step again. */
-  readonly #refused: Map<string, number> = new Map();
+  readonly #refused: RefusedItems;
+  readonly #groups: GroupReader;
   /** Whether to look for jobs as soon as a slot is free, without waiting for the watch. */
   #mustLook = true;
   #mustRead = true;
@@ -61,13 +51,9 @@ export class QueueReader {
   #rest: QueueHead | null = null;
   /** The revision of the last read, or of the step that followed it. An older copy of the watch is outdated. */
   #readRevision = 0;
-  /** The group after which the next page of requests starts, or null. So groups take turns in key order. */
-  #afterGroup: string | null = null;
   /** The number of jobs that the next read must expect to pass over. */
   #extraJobs = 0;
   #busySteps = 0;
-  /** Set by a conflict over groups, and cleared by a read that finds no paused group. */
-  #mayHavePausedGroups = false;
 
   constructor(context: DispatchContext) {
     const { store, keys, peers, roundTrips, wake } = context;
@@ -80,6 +66,8 @@ export class QueueReader {
         this.requireLook();
       },
     });
+    this.#refused = new RefusedItems(store.clock);
+    this.#groups = new GroupReader(context, this.#watch, this.#refused);
   }
 
   /** Forgets all that is known of the queue. */
@@ -132,7 +120,7 @@ export class QueueReader {
     this.#mustLook = false;
     this.#mustRead = false;
     this.#permitAtMs = NEVER;
-    for (const [item, atMs] of this.#refused) if (atMs <= nowMs) this.#refused.delete(item);
+    this.#refused.expire(nowMs);
 
     let head = (mayUseCache ? this.#cachedHead(wanted) : null) ?? (await this.#readHead(wanted));
     this.#rest = null;
@@ -143,30 +131,20 @@ export class QueueReader {
     if (head.source === 'read') this.#readRevision = head.revision;
     if (head.isPaused) return null;
 
-    const grouped = this.#mayHavePausedGroups ? jobsWithGroup(keys, head) : [];
-    const readsPauses = this.#mayHavePausedGroups && grouped.length + head.requests.length + freedGroups.length > 0;
-    // Each job may then need a second compare, for its group.
-    const jobsMax = readsPauses ? Math.min(roomInStep, Math.ceil(LIMITS.batchJobs / 2)) : roomInStep;
-    // The jobs that wait already get up to half of the step.
-    const admissionsMax = jobsMax - Math.min(wanted, head.waiting.length, Math.floor(jobsMax / 2));
-    const requested = this.#requestedGroups(head, admissionsMax);
-    const names = [...new Set([...requested, ...freedGroups.filter((group) => !this.#isRefused(group))])];
-    const checked = names.slice(0, admissionsMax);
-    const pausedGroups = readsPauses ? await this.#readPausedGroups(checked, grouped) : null;
-    if (await this.#returnPausedJobs(grouped.filter((job) => isInPausedGroup(pausedGroups, job)))) return null;
-    const groups = await this.#readGroups(checked, free);
-    this.#mustRead ||= names.length > 0;
-    this.#mustLook ||= names.length > admissionsMax;
+    const groups = await this.#groups.read(head, { workers: free, wanted, roomInStep, freedGroups });
+    if (groups.type === 'returned') {
+      this.#extraJobs = Math.max(this.#extraJobs, Math.min(4 * groups.count, LIMITS.pageKeys));
+      this.onFailure();
+      return null;
+    }
+    this.#mustRead ||= groups.checks.groups.length > 0;
+    this.#mustLook ||= groups.hasMore;
     return {
-      ...groups,
+      ...groups.checks,
       head,
-      pausedGroups,
-      admissionsMax,
-      jobsMax,
-      requestedGroups: new Set(requested),
       permitsFor: (worker, { progress }) => this.#permits.of(worker, progress),
       isLeftToOtherHost: (worker, job) => !peers.isAlone && this.#isLeftToOtherHost(worker, job),
-      isRefused: (key) => this.#refused.size > 0 && this.#refused.has(key),
+      isRefused: (key) => this.#refused.has(key),
       isLeftToOthers: (key) => !peers.isAlone && this.#watch.isLeftToOthers(key),
     };
   }
@@ -195,11 +173,11 @@ export class QueueReader {
   }
 
   /** Called when a step's moves have lost to another write. Only an outdated cache is no reason to back off. */
-  onConflict({ head, groups }: QueueRead): void {
-    const { store, keys, tasks, peers } = this.#context;
-    const mustBackOff = (head.source === 'read' || !peers.isAlone) && !store.clock.isFaked?.();
+  onConflict(read: QueueRead): void {
+    const { store, tasks, peers } = this.#context;
+    const mustBackOff = (read.head.source === 'read' || !peers.isAlone) && !store.clock.isFaked?.();
     if (mustBackOff) tasks.schedule('look', store.clock.random() * CONFLICT_BACKOFF_MS_MAX);
-    this.#mayHavePausedGroups ||= groups.length > 0 || jobsWithGroup(keys, head).length > 0;
+    this.#groups.onConflict(read);
     this.onFailure();
   }
 
@@ -210,7 +188,7 @@ export class QueueReader {
 
   /** Keeps an item whose step the store refuses from holding up the queue. */
   passOver(item: string): void {
-    this.#refused.set(item, this.#context.store.clock.now() + REFUSED_SKIP_MS);
+    this.#refused.add(item);
   }
 
   #cachedHead(wanted: number): QueueHead | null {
@@ -220,12 +198,13 @@ export class QueueReader {
 
   #readHead(wanted: number): Promise<QueueHead> {
     const { store, keys, peers } = this.#context;
-    const readsAhead = peers.isAlone && !this.#permits.isInUse && this.#busySteps > 0 && this.#afterGroup === null;
+    const { afterGroup } = this.#groups;
+    const readsAhead = peers.isAlone && !this.#permits.isInUse && this.#busySteps > 0 && afterGroup === null;
     const steps = readsAhead ? Math.max(1, Math.floor(READ_AHEAD_JOBS / wanted)) : 1;
     // One more job than needed shows whether the queue has run out.
     const limit = (keys.isQueue ? steps * wanted + 1 : CRON_KEYS) + this.#extraJobs;
     const onPermits = this.#permits.isInUse ? (buckets: readonly KeyValue[]) => this.#permits.observe(buckets) : null;
-    return readHead(store, keys, { limit, afterGroup: this.#afterGroup, onPermits });
+    return readHead(store, keys, { limit, afterGroup, onPermits });
   }
 
   /** A retry that has just become due is left to other dispatchers' workers for longer than their turns take. */
@@ -268,47 +247,6 @@ export class QueueReader {
       const mayHaveMore = await tasks.runIfReady('requeueDue', () => requeueDueJobs(store, keys));
       if (!mayHaveMore) return;
     }
-  }
-
-  async #readPausedGroups(names: readonly string[], jobs: readonly StateKey[]): Promise<PausedGroups> {
-    const groups = new Set([...names, ...jobs.flatMap(({ progress }) => progress.group ?? [])]);
-    const paused = await readPausedGroups(this.#context.store, this.#context.keys, [...groups]);
-    this.#mayHavePausedGroups = paused !== null;
-    return paused;
-  }
-
-  /** Resolves with whether the head is outdated. If the store refuses the moves, the step passes over the jobs. */
-  async #returnPausedJobs(jobs: readonly StateKey[]): Promise<boolean> {
-    if (jobs.length === 0) return false;
-    const { store, keys, tasks } = this.#context;
-    if ((await tasks.runIfReady('returnPaused', () => returnPausedJobs(store, keys, jobs))) === null) return false;
-    this.#extraJobs = Math.max(this.#extraJobs, Math.min(4 * jobs.length, LIMITS.pageKeys));
-    this.onFailure();
-    return true;
-  }
-
-  /** Returns the groups to check for their requests, and moves on to the next page. */
-  #requestedGroups({ requests }: QueueHead, countMax: number): string[] {
-    const prefix = this.#context.keys.groupRequests();
-    const own = requests.filter(({ keyText }) => !this.#watch.isLeftToOthers(keyText));
-    const all = groupsIn(own, prefix).filter((group) => !this.#isRefused(group));
-    const groups = all.slice(0, countMax);
-    const hasMore = groups.length < all.length || requests.length >= LIMITS.pageKeys;
-    this.#mustLook ||= hasMore ? groups.length > 0 : this.#afterGroup !== null;
-    this.#afterGroup = hasMore ? (groups.at(-1) ?? groupsIn(requests, prefix).at(-1) ?? null) : null;
-    return groups;
-  }
-
-  #isRefused(group: string): boolean {
-    return this.#refused.size > 0 && this.#refused.has(this.#context.keys.groupRequests(group));
-  }
-
-  async #readGroups(names: readonly string[], workers: readonly AttachedWorker[]): Promise<GroupsRead> {
-    if (names.length === 0 || workers.length === 0) return NO_GROUPS;
-    const { store, keys, tasks } = this.#context;
-    const given = workers.flatMap(({ hello }) => hello.groupConcurrency ?? []);
-    const concurrency = given.length === 0 ? undefined : given.reduce((a, b) => Math.min(a, b));
-    return (await tasks.runIfReady('readGroups', () => readGroups(store, keys, names, concurrency))) ?? NO_GROUPS;
   }
 }
 

@@ -39,15 +39,20 @@ export interface StepInput {
   readonly takers: readonly Taker[];
 }
 
-/** What a dispatcher has found when it looked for jobs. */
-export interface QueueRead extends GroupsRead, Pick<AssignmentRules, 'permitsFor' | 'isLeftToOtherHost'> {
-  readonly head: QueueHead;
+/** The groups that a step checks, and the size that they allow it. */
+export interface GroupChecks extends GroupsRead {
   /** Those of the groups that have a request. */
   readonly requestedGroups: ReadonlySet<string>;
   readonly pausedGroups: PausedGroups;
+  /** At least the number of groups. */
   readonly admissionsMax: number;
   /** Maximum number of jobs to admit or to claim. */
   readonly jobsMax: number;
+}
+
+/** What a dispatcher has found when it looked for jobs. */
+export interface QueueRead extends GroupChecks, Pick<AssignmentRules, 'permitsFor' | 'isLeftToOtherHost'> {
+  readonly head: QueueHead;
   /** Whether the store has refused to move this job. */
   isRefused(key: string): boolean;
   /** Whether another dispatcher goes first for this job. */

@@ -1,0 +1,120 @@
+/** Chooses the groups that a step checks, and reads them and their pauses. */
+import { LIMITS } from '../limits.ts';
+import { type GroupsRead, readGroups } from '../records/group-admissions.ts';
+import { groupsIn } from '../records/groups.ts';
+import type { StateKey } from '../records/job-keys.ts';
+import type { QueueHead } from '../records/queue-head.ts';
+import type { AttachedWorker } from './attached-worker.ts';
+import type { DispatchContext } from './dispatch-context.ts';
+import {
+  isInPausedGroup,
+  jobsWithGroup,
+  type PausedGroups,
+  readPausedGroups,
+  returnPausedJobs,
+} from './paused-groups.ts';
+import type { QueueWatch } from './queue-watch.ts';
+import type { RefusedItems } from './refused-items.ts';
+import type { GroupChecks, QueueRead } from './step.ts';
+
+const NO_GROUPS: GroupsRead = { groups: [], hasCheckedKey: true };
+
+/** What a dispatcher needs from one look for jobs. */
+interface Look {
+  /** The workers with a free slot. */
+  readonly workers: readonly AttachedWorker[];
+  /** The number of jobs that they can take in the step. */
+  readonly wanted: number;
+  readonly roomInStep: number;
+  /** The groups of the jobs that the step completes. */
+  readonly freedGroups: readonly string[];
+}
+
+type Outcome =
+  | { readonly type: 'read'; readonly checks: GroupChecks; readonly hasMore: boolean }
+  /** Waiting jobs have returned to their paused groups, so the head is outdated. */
+  | { readonly type: 'returned'; readonly count: number };
+
+export class GroupReader {
+  readonly #context: DispatchContext;
+  readonly #watch: QueueWatch;
+  readonly #refused: RefusedItems;
+  #afterGroup: string | null = null;
+  /** Set by a conflict over groups, and cleared by a read that finds no paused group. */
+  #mayHavePausedGroups = false;
+
+  constructor(context: DispatchContext, watch: QueueWatch, refused: RefusedItems) {
+    this.#context = context;
+    this.#watch = watch;
+    this.#refused = refused;
+  }
+
+  /** The group after which the next page of requests starts, or null. So groups take turns in key order. */
+  get afterGroup(): string | null {
+    return this.#afterGroup;
+  }
+
+  async read(head: QueueHead, { workers, wanted, roomInStep, freedGroups }: Look): Promise<Outcome> {
+    const grouped = this.#mayHavePausedGroups ? jobsWithGroup(this.#context.keys, head) : [];
+    const readsPauses = this.#mayHavePausedGroups && grouped.length + head.requests.length + freedGroups.length > 0;
+    // Each job may then need a second compare, for its group.
+    const jobsMax = readsPauses ? Math.min(roomInStep, Math.ceil(LIMITS.batchJobs / 2)) : roomInStep;
+    // The jobs that wait already get up to half of the step.
+    const admissionsMax = jobsMax - Math.min(wanted, head.waiting.length, Math.floor(jobsMax / 2));
+    const { requested, hasNextPage } = this.#takeRequests(head, admissionsMax);
+    const names = [...new Set([...requested, ...freedGroups.filter((group) => !this.#isRefused(group))])];
+    const checked = names.slice(0, admissionsMax);
+
+    const pausedGroups = readsPauses ? await this.#readPausedGroups(checked, grouped) : null;
+    const paused = grouped.filter((job) => isInPausedGroup(pausedGroups, job));
+    if (paused.length > 0 && (await this.#returnPausedJobs(paused))) return { type: 'returned', count: paused.length };
+
+    const groups = checked.length === 0 ? NO_GROUPS : await this.#readGroups(checked, workers);
+    return {
+      type: 'read',
+      checks: { ...(groups ?? NO_GROUPS), requestedGroups: new Set(requested), pausedGroups, admissionsMax, jobsMax },
+      hasMore: groups !== null && (hasNextPage || names.length > checked.length),
+    };
+  }
+
+  onConflict({ head, groups }: QueueRead): void {
+    this.#mayHavePausedGroups ||= groups.length > 0 || jobsWithGroup(this.#context.keys, head).length > 0;
+  }
+
+  /** Returns the groups to check for their requests, and moves on to the next page. The first page follows the last. */
+  #takeRequests({ requests }: QueueHead, countMax: number): { requested: string[]; hasNextPage: boolean } {
+    const prefix = this.#context.keys.groupRequests();
+    const own = requests.filter(({ keyText }) => !this.#watch.isLeftToOthers(keyText));
+    const all = groupsIn(own, prefix).filter((group) => !this.#isRefused(group));
+    const requested = all.slice(0, countMax);
+    const isLastPage = requested.length === all.length && requests.length < LIMITS.pageKeys;
+    const hasNextPage = isLastPage ? this.#afterGroup !== null : requested.length > 0;
+    this.#afterGroup = isLastPage ? null : (requested.at(-1) ?? groupsIn(requests, prefix).at(-1) ?? null);
+    return { requested, hasNextPage };
+  }
+
+  #isRefused(group: string): boolean {
+    return this.#refused.has(this.#context.keys.groupRequests(group));
+  }
+
+  async #readPausedGroups(names: readonly string[], jobs: readonly StateKey[]): Promise<PausedGroups> {
+    const groups = new Set([...names, ...jobs.flatMap(({ progress }) => progress.group ?? [])]);
+    const paused = await readPausedGroups(this.#context.store, this.#context.keys, [...groups]);
+    this.#mayHavePausedGroups = paused !== null;
+    return paused;
+  }
+
+  /** Resolves with false if the store refuses the moves. The step then passes over the jobs. */
+  async #returnPausedJobs(jobs: readonly StateKey[]): Promise<boolean> {
+    const { store, keys, tasks } = this.#context;
+    return (await tasks.runIfReady('returnPaused', () => returnPausedJobs(store, keys, jobs))) !== null;
+  }
+
+  /** Resolves with null if the read fails, or is backing off. */
+  #readGroups(names: readonly string[], workers: readonly AttachedWorker[]): Promise<GroupsRead | null> {
+    const { store, keys, tasks } = this.#context;
+    const given = workers.flatMap(({ hello }) => hello.groupConcurrency ?? []);
+    const concurrency = given.length === 0 ? undefined : given.reduce((a, b) => Math.min(a, b));
+    return tasks.runIfReady('readGroups', () => readGroups(store, keys, names, concurrency));
+  }
+}
