@@ -34,6 +34,8 @@ const STORED_AS_IN_COLLECTIONS = [
   [z.object({ at: z.coerce.date(), cents: z.string().transform(BigInt) }), { at: new Date(0), cents: '12' }],
   [z.array(z.string()).transform((tags) => new Set(tags)), ['a']],
   [z.string().transform((text) => text || null), ''],
+  // It throws for the trial values that lack the field.
+  [z.preprocess((mail) => ({ ...mail, to: mail.to.toLowerCase() }), Mail), { to: 'ADA' }],
   [v.object({ size: v.optional(v.number(), 3) }), {}],
   [type({ size: 'string.numeric.parse' }), { size: '3' }],
 ];
@@ -59,6 +61,7 @@ for (const [how, add] of Object.entries({ ...WAITING_ADDS, ...SYNCHRONOUS_ADDS }
     await assert.rejects(adding(z.date(), new Date()), { code: 'invalidValue', message: /stored as JSON/ });
     const hashed = z.string().transform((text) => `hash of ${text}`);
     await assert.rejects(adding(hashed, 'secret'), { code: 'invalidValue', message: /change it again/ });
+    await assert.rejects(adding(z.string().transform(BigInt), 'ten'), { name: 'SyntaxError' });
     await assert.rejects(adding(z.any(), new Map()), { code: 'invalidArgument', message: /a Map/ });
     assert.equal(await store.count({ prefix: 'queue/' }), 0);
   });

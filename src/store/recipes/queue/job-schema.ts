@@ -10,6 +10,7 @@ import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { OpenTransaction } from '../../client/kv/transact/transact.ts';
 import { explainOverflow } from '../collection/deep-values.ts';
 import { runSteps } from '../collection/values/schema-steps.ts';
+import { parseAtOnce } from '../collection/values/schema-trial.ts';
 import type { StoredForms } from '../collection/values/stored-form.ts';
 import { invalidValue, ValueEncoder } from '../collection/values/value-encoder.ts';
 import { type DebounceOption, errorOfJob, type NewJob } from './producer/new-jobs.ts';
@@ -109,7 +110,7 @@ export class JobSchema implements JobValues {
     const steps = new ValueEncoder(this.#describe(job), this.#forms, []).encodingNew(given);
     const encoded = runSteps(steps, ({ value }) => {
       // `parse` is safer for trials, but always returns a promise.
-      const result = isAsynchronous ? parse(value) : schema['~standard'].validate(value);
+      const result = isAsynchronous ? parse(value) : parseAtOnce(schema, value);
       isAsynchronous = 'then' in result;
       return result;
     });
