@@ -24,8 +24,8 @@ export interface CronOptions {
    */
   readonly startingDeadlineSeconds?: number | undefined;
   /**
-   * Maximum number of attempts per run. It only lowers the limits that apply without it: a run has five attempts, and a
-   * scheduled run gets more while the retry falls before the next scheduled time. Default: no further limit.
+   * Maximum number of attempts per run. After the fifth, a scheduled run is retried only while the retry falls before the
+   * next scheduled time. Default: no maximum, and 5 for a trigger or a run without a next time.
    */
   readonly attempts?: number | undefined;
   /**

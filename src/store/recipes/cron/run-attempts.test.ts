@@ -68,6 +68,7 @@ for (const [name, [pattern, options, expected]] of Object.entries<[string, CronO
   'five attempts, although later times pass': ['*/10 * * * * *', {}, 5],
   'the attempts that fall before the next time': [EVERY_MINUTE, {}, 6],
   'five attempts if it has no next time': ['0 0 0 1 2 * 2027', {}, 5],
+  'seven attempts with attempts: 7 if it has no next time': ['0 0 0 1 2 * 2027', { attempts: 7 }, 7],
   'one attempt with attempts: 1': [MONTHLY, { attempts: 1 }, 1],
   'seven attempts with attempts: 7': [MONTHLY, { attempts: 7 }, 7],
   'no attempt after the next time with attempts: 9': [EVERY_MINUTE, { attempts: 9 }, 6],
@@ -108,6 +109,7 @@ test('a NonRetryableError ends the extra attempts', () =>
 for (const [crashing, expected] of [
   [4, 8],
   [5, 5],
+  [6, 6],
   [7, 7],
 ])
   test(`a crash in attempt ${crashing} ${crashing === expected ? 'ends' : 'does not end'} a run`, () =>
@@ -176,12 +178,13 @@ test('a run that waits for its retry is reported, and is not overdue after a tri
 for (const [options, expected] of [
   [{}, 5],
   [{ attempts: 2 }, 2],
+  [{ attempts: 7 }, 7],
 ] as const)
   test(`a trigger gets ${expected} attempts with ${JSON.stringify(options)}`, () =>
     scenario(async ({ cluster: { store }, start, until, runs }) => {
       await start('m', '0 0 15 * *', fail, options);
       await store.triggerCron('c', { at: new Date(FIRST_MS) });
-      await until(70);
+      await until(140);
       assert.deepEqual(runs, times(expected));
     }));
 

@@ -3,7 +3,8 @@
  *
  * A run has five attempts, like a job. It gets extra attempts while the retry falls before the next scheduled time, so
  * that a short failure does not drop a rare run. A crash from the fifth attempt on ends the run, because retrying it for
- * a month would keep killing instances. The option `attempts` is an upper limit on all of this.
+ * a month would keep killing instances. The option `attempts` is the maximum. It does not lift the limit of the next
+ * scheduled time, because the retries of one run would then cost the later runs.
  */
 
 import { chargedAttempts, type JobProgress } from '../../api/calls/job-record.ts';
@@ -16,10 +17,10 @@ const BACKOFF_MS = 1_000;
 export class RunAttempts {
   /** Number of attempts that every run has. */
   readonly guaranteed: number;
-  readonly #max: number;
+  readonly #max: number | undefined;
 
-  constructor(max: number = Number.POSITIVE_INFINITY) {
-    this.guaranteed = Math.min(ATTEMPTS, max);
+  constructor(max: number | undefined) {
+    this.guaranteed = Math.min(ATTEMPTS, max ?? ATTEMPTS);
     this.#max = max;
   }
 
@@ -29,8 +30,9 @@ export class RunAttempts {
    */
   totalFor({ chargedAttempt, hasCrashedForGood }: FailedAttempt, untilNextMs: number | null): number {
     if (hasCrashedForGood) return chargedAttempt - 1; // the claim that stores the failure is no attempt
-    const mayHaveExtra = this.#max > Math.max(ATTEMPTS, chargedAttempt);
-    const isRetryInTime = untilNextMs !== null && retryDelayMs({ attempts: chargedAttempt }) < untilNextMs;
+    if (untilNextMs === null) return Math.max(this.#max ?? ATTEMPTS, chargedAttempt);
+    const mayHaveExtra = this.#max === undefined || this.#max > Math.max(ATTEMPTS, chargedAttempt);
+    const isRetryInTime = retryDelayMs({ attempts: chargedAttempt }) < untilNextMs;
     return mayHaveExtra && isRetryInTime ? Number.POSITIVE_INFINITY : Math.max(this.guaranteed, chargedAttempt);
   }
 }
