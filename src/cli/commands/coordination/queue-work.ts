@@ -26,7 +26,7 @@ export const work: Command = {
   rest: 'COMMAND',
   flags: {
     concurrency: { value: 'N', help: 'Number of jobs to run at once (default: 1)' },
-    attempts: { value: 'N', help: "Mark a job as failed after N failed attempts (default: the job's, or 5)" },
+    attempts: { value: 'N', help: 'Mark a job as failed after N failed attempts, unless it has its own (default: 5)' },
     backoff: { value: 'TIME', help: 'Delay before the first retry; it doubles after each failure (default: 1s)' },
     'backoff-max': { value: 'TIME', help: 'Maximum delay between attempts (default: 1h)' },
     'backoff-jitter': {
@@ -58,6 +58,9 @@ value as JSON on stdin, the job ID in $COTERIE_JOB_ID, and its group, if any, in
 command exits with a non-zero code, the job is retried with exponential backoff until --attempts is reached.
 Use 'queue list' and 'queue retry' for failed jobs. Ctrl-C waits for running commands to finish.
 With --namespace, the command also gets $COTERIE_NAMESPACE.
+
+Without a flag for attempts, backoff, timeout, rate limit or group concurrency, a job has the option that its
+producer gave to store.queue(), and otherwise the default.
 
 A command and all processes that it started get SIGTERM, and SIGKILL five seconds later, if its job times out
 or is cancelled, if the worker loses its lease, or when --shutdown-timeout has passed. In the last two cases
