@@ -64,6 +64,19 @@ export function numberParameter(query: URLSearchParams, name: string): number {
   throw new InvalidArgumentError(`"${name}" must be a whole number: got "${value.slice(0, 40)}"`);
 }
 
+/** Returns null if the parameter is missing. */
+export function choiceParameter<Choice extends string>(
+  query: URLSearchParams,
+  name: string,
+  choices: readonly Choice[],
+): Choice | null {
+  const value = query.get(name);
+  if (value === null) return null;
+  const choice = choices.find((each) => each === value);
+  if (choice !== undefined) return choice;
+  throw new InvalidArgumentError(`"${name}" must be one of ${choices.join(', ')}: got "${value.slice(0, 40)}"`);
+}
+
 /** Resolves with `code` if the call is refused with that code. */
 export async function orRefusal<T, Code extends RefusedError['code']>(code: Code, call: Promise<T>): Promise<T | Code> {
   try {

@@ -1,13 +1,12 @@
 /** Shows the jobs of one group of a queue by state. */
 import { type Content, type Html, html } from '../../../kernel/html/template.ts';
-import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import { op } from '../../client/kv/operations.ts';
 import { capitalize, figures } from '../../pages/elements.ts';
 import { countFailedJobs, countUnfinishedJobs, groupStateKeys } from '../../recipes/queue/admin/group-jobs.ts';
 import { JobState } from '../../recipes/queue/records/job-keys.ts';
 import { actionButton } from '../actions.ts';
-import { numberParameter, type PageContext, requiredParameter } from '../context.ts';
+import { choiceParameter, numberParameter, type PageContext, requiredParameter } from '../context.ts';
 import { FAILED_LIMITS } from '../failed-jobs.ts';
 import type { View } from '../frame.ts';
 import { groupSearch } from '../group-links.ts';
@@ -25,7 +24,7 @@ export function groupHeader({ query }: PageContext): Html {
 export async function groupPage(context: PageContext): Promise<View> {
   const { store, query } = context;
   const [name, group] = [requiredParameter(query, 'name'), requiredParameter(query, 'group')];
-  const state = chooseState(query.get('state') ?? 'waiting');
+  const state = choiceParameter(query, 'state', JobState) ?? 'waiting';
   const [queue, keys] = [store.queue(name), queueKeys(name)];
   // Read before the counts, so that a drain removes no job that was added after them.
   const { revision } = await store.commit({ success: [op.count(keys.paused)] });
@@ -77,10 +76,4 @@ async function groupJobs(context: PageContext, name: string, group: string, stat
     rows.length === 0 ? html`<p class="empty">No ${state} jobs${skip > 0 && ' on this page'}.</p>` : rows,
     pager(skip === 0 ? null : url('group', list), next),
   ];
-}
-
-function chooseState(given: string): JobState {
-  const state = JobState.find((each) => each === given);
-  if (state !== undefined) return state;
-  throw new InvalidArgumentError(`"state" must be one of ${JobState.join(', ')}: got "${given.slice(0, 40)}"`);
 }

@@ -5,14 +5,13 @@ import { type Content, type Html, html } from '../../../kernel/html/template.ts'
 import { toByteString } from '../../api/byte-string.ts';
 import type { QueueStatus } from '../../api/calls/queue-stats.ts';
 import { toBytes } from '../../client/kv/bytes.ts';
-import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { KeyValue } from '../../client/kv/key-value.ts';
 import { op } from '../../client/kv/operations.ts';
 import { figures, note } from '../../pages/elements.ts';
 import { JobState } from '../../recipes/queue/records/job-keys.ts';
 import { MINUTES_KEPT, readThroughput, STRIPES } from '../../recipes/queue/records/throughput.ts';
 import { actionButton } from '../actions.ts';
-import { type PageContext, requiredParameter } from '../context.ts';
+import { choiceParameter, type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
 import { groupLink, groupSearch } from '../group-links.ts';
 import { pager, table, url } from '../html.ts';
@@ -80,7 +79,7 @@ export async function queuePage(context: PageContext): Promise<View> {
   const health = await readQueueHealth(store, name);
   if (health === null) return { ...frame, main: html`<p class="empty">This queue has no jobs and no workers.</p>` };
   const { counts, isPaused, workers, workerNames, oldestWaitingMs, oldestDueMs } = health;
-  const state = chooseState(query.get('state'), health);
+  const state = chooseState(query, health);
   const tabs = TABS.map(
     (each) =>
       html`<a href="${url('queue', { name, state: each })}"${each === state && html` aria-current="true"`}>${each}${each !== 'completed' && html` ${counts[each]}`}</a>`,
@@ -155,9 +154,6 @@ async function scanJobs(
 }
 
 /** Without a choice, failed jobs come first, because they need an operator. */
-function chooseState(given: string | null, { counts }: QueueStatus): Tab {
-  if (given === null) return counts.failed > 0 ? 'failed' : 'waiting';
-  const state = TABS.find((each) => each === given);
-  if (state !== undefined) return state;
-  throw new InvalidArgumentError(`"state" must be one of ${TABS.join(', ')}: got "${given.slice(0, 40)}"`);
+function chooseState(query: URLSearchParams, { counts }: QueueStatus): Tab {
+  return choiceParameter(query, 'state', TABS) ?? (counts.failed > 0 ? 'failed' : 'waiting');
 }
