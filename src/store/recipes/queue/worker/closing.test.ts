@@ -11,20 +11,23 @@ for (const [where, place] of [
   ['on a member', (store) => store],
   ["in the worker's process", withOwnDispatcher],
 ]) {
-  test(`closing the store of a busy worker reports no error, with a dispatcher ${where}`, () =>
-    calm(async ({ store, connect }) => {
-      const errors = [];
-      for (const index of numbersBelow(5)) {
-        const own = place(connect(`worker-${index}`));
-        const queue = own.queue(`q${index}`);
-        await queue.addMany(numbersBelow(200).map((value) => ({ value })));
-        queue.work(() => {}, { concurrency: 3, onError: ({ code }) => errors.push(code) });
-        await store.clock.wait(40 + index);
-        await own.close();
-      }
-      await store.clock.wait(5_000);
-      assert.deepEqual(errors, []);
-    }));
+  for (const state of ['busy', 'closing']) {
+    test(`closing the store of a ${state} worker reports no error, with a dispatcher ${where}`, () =>
+      calm(async ({ store, connect }) => {
+        const errors = [];
+        for (const index of numbersBelow(5)) {
+          const own = place(connect(`worker-${index}`));
+          const queue = own.queue(`q${index}`);
+          await queue.addMany(numbersBelow(200).map((value) => ({ value })));
+          const worker = queue.work(() => {}, { concurrency: 3, onError: ({ code }) => errors.push(code) });
+          await store.clock.wait(40 + index);
+          if (state === 'closing') void worker.close();
+          await own.close();
+        }
+        await store.clock.wait(5_000);
+        assert.deepEqual(errors, []);
+      }));
+  }
 }
 
 test('a worker whose last job ends while it closes still hands back the job of a lost step', (t) =>

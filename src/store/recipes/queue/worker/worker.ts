@@ -202,7 +202,8 @@ export class QueueWorker<T> implements Worker<T> {
   }
 
   #fail(error: unknown): void {
-    if (this.#stopping.signal.aborted) return;
+    // The jobs of a closing worker must still learn that the store was closed, or they would report their lost endings.
+    if (this.isClosing && !isClosedByCaller(error)) return;
     this.#stopping.abort();
     this.#stopped.abort(error);
     void this.#session?.endLease();
