@@ -158,8 +158,10 @@ export class QueueReader {
     const passedJobs = 2 * (skippedCount - limitedCount) + Math.min(2 * limitedCount, LIMITS.pageKeys);
     this.#extraJobs = Math.max(Math.floor(extraJobs * EXTRA_JOBS_DECAY), passedJobs);
     this.#isDrained = isAtEnd && !head.hasMore && skippedCount === 0 && unheard.size === 0;
-    const mayContinue = revision === null ? isAtEnd && head.hasMore && passedJobs > extraJobs : !this.#isDrained;
-    if (unheard.size === 0 && (revision !== null || !mayContinue)) this.#awaitPermits(assignment, head);
+    // A check alone is no progress: a malformed request survives it, and would be checked again without a pause.
+    const hasMovedJobs = moves?.hasJobs ?? false;
+    const mayContinue = hasMovedJobs ? !this.#isDrained : isAtEnd && head.hasMore && passedJobs > extraJobs;
+    if (unheard.size === 0 && (hasMovedJobs || !mayContinue)) this.#awaitPermits(assignment, head);
     this.#mustLook ||= mayContinue && unheard.size === 0;
     this.#mustLook ||= moves?.mayAdmitMore ?? false;
     if (head.source !== 'watch' && revision !== null) this.#readRevision = revision;
@@ -168,7 +170,7 @@ export class QueueReader {
     const hasClaims = revision !== null || unheard.size > 0;
     if (head.source !== 'watch' && hasClaims && skippedCount === 0 && groups.length === 0)
       this.#rest = { ...head, source: 'earlierRead', waiting: head.waiting.slice(moves?.claims.length ?? 0) };
-    this.#busySteps = this.#isDrained || revision === null ? 0 : this.#busySteps + 1;
+    this.#busySteps = this.#isDrained || !hasMovedJobs ? 0 : this.#busySteps + 1;
     if (this.#busySteps >= BUSY_STEPS && this.#watch.hasBacklog) this.#watch.stop();
   }
 

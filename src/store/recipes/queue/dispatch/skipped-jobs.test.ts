@@ -92,3 +92,17 @@ test("the reads stay small while each step passes over a backlog with another pr
     assert.ok(limits.length > 8 && Math.max(...limits) <= 200, String(limits));
     await worker.close({ timeoutMs: 0 });
   }));
+
+for (const count of [2, 30]) {
+  test(`a malformed group request beside ${count} rate-limited jobs causes no busy loop`, (t) =>
+    calm(async ({ store, connect }) => {
+      await store.queue('q', HOURLY).addMany(numbersBelow(count).map((value) => ({ value })));
+      await store.put(`${keys.groupRequests()}malformed`, '');
+      const own = withOwnDispatcher(connect('worker'));
+      await using _worker = own.queue('q').work(() => {});
+      await store.clock.wait(3_000);
+      const { mock } = t.mock.method(own, 'commit');
+      await store.clock.wait(3_000);
+      assert.ok(mock.callCount() <= 15, `${mock.callCount()} requests`);
+    }));
+}

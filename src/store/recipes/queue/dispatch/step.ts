@@ -78,6 +78,8 @@ interface Moves {
   readonly items: readonly string[];
   /** Whether a group may have both a free slot and a blocked job afterwards. */
   readonly mayAdmitMore: boolean;
+  /** False if the step only checks groups, and neither admits nor claims a job. */
+  readonly hasJobs: boolean;
 }
 
 export function planStep(clock: Clock, keys: JobKeys, totals: ThroughputCounter, input: StepInput): Step {
@@ -195,7 +197,8 @@ function planMoves(
     failure: inChunks(groups.flatMap(({ name }) => requestFor(keys, freed, name))),
   });
   items.push(...waiting.map(({ keyText }) => keyText));
-  return { assignment, moves: { txn, claims, reservation, items, mayAdmitMore } };
+  const hasJobs = admissions.length + claims.length > 0;
+  return { assignment, moves: { txn, claims, reservation, items, mayAdmitMore, hasJobs } };
 }
 
 /** Yields the waiting jobs, and among them the admitted jobs that no unread job can precede. */
