@@ -12,22 +12,23 @@ import type { AttachedWorker } from './attached-worker.ts';
 /** A worker with a free slot. */
 export interface Taker {
   readonly worker: AttachedWorker;
-  /** Whether it was heard recently enough for a claim. */
+  /** Whether the worker's last message is recent enough to claim a job for it without a ping. */
   readonly isHeard: boolean;
   readonly isolation: IsolationRule;
-  /** The number of its jobs that stay after the step. */
+  /** The number of its running jobs that the step does not complete. */
   readonly stayingCount: number;
+  /** The number of jobs that it has been assigned in this step. */
   takenCount: number;
 }
 
 export interface AssignmentRules {
   /** Maximum number of jobs to take besides those that the step admits. */
   readonly waitingMax: number;
-  /** What the live workers of a cron are dedicated to. */
+  /** For each live worker of a cron, the id of the job that it is dedicated to, or '' if it takes any job. */
   readonly dedications: readonly string[];
   /** Whether no worker should take the job now. */
   isPassedOver(job: Candidate): boolean;
-  /** Whether a retry is left to a better place than this worker's, which another dispatcher serves. */
+  /** Whether a retry is left to another dispatcher, which has a worker farther from the host or process where it failed. */
   isLeftToOtherHost(worker: AttachedWorker, job: Candidate): boolean;
   /** Returns null if no rate limit applies. */
   permitsFor(worker: AttachedWorker, job: Candidate): Permits | null;
@@ -43,14 +44,14 @@ interface AssignedJob {
 export interface Assignment {
   /** The jobs to claim, in order. */
   readonly jobs: readonly AssignedJob[];
-  /** The workers that would get a job if they had been heard. The jobs from the first of those on wait for their answer. */
+  /** The workers that must answer a ping before they get their jobs. All later jobs wait too, to keep the order. */
   readonly unheard: ReadonlySet<AttachedWorker>;
   readonly skippedCount: number;
   /** Whether every candidate was considered. */
   readonly isAtEnd: boolean;
   /** The rate limit from which the jobs take their permits. A step has at most one. */
   readonly permits: Permits | null;
-  /** The limits that have lacked a permit. */
+  /** The rate limits that had no permit for some job. */
   readonly exhausted: ReadonlySet<Permits>;
   /** The number of jobs that were skipped for lack of a permit, or because the step has another limit. */
   readonly limitedCount: number;
@@ -81,7 +82,7 @@ class Assigner implements Assignment {
   readonly #rules: AssignmentRules;
   /** The workers that can take another job, those with the fewest first. */
   readonly #takers: Taker[];
-  /** No job is claimed past a job of its group that has not started yet. */
+  /** The groups with a skipped job that has never started. Their later jobs are skipped too, to keep the order. */
   readonly #heldGroups: Set<string> = new Set();
   #waitingCount = 0;
   #bytes = 0;

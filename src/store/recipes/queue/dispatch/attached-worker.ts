@@ -5,7 +5,7 @@ import type { Claim } from '../records/job-claims.ts';
 import { NEVER } from '../wake-up.ts';
 import { aloneMs, Isolation } from '../worker/recovery/isolation.ts';
 
-/** A dispatcher claims only for a worker that it has heard this recently, and waits this long for the answer to a ping. */
+/** A claim needs a message from its worker that is at most this old. It is also the timeout of a ping. */
 export const HEARD_MS = 100;
 
 /** The dispatcher's end of a stream. */
@@ -26,7 +26,7 @@ export class AttachedWorker {
   readonly running: Set<string> = new Set();
   /** The completions that no step has stored yet, oldest first. */
   readonly completions: Completion[] = [];
-  /** Until this time the worker assumes that dead workers have had an outage. */
+  /** If the worker has just come through an outage, other workers' expired leases count as outages until this time. */
   readonly outageUntilMs: number;
   /** The lease and the value of the worker's key. Null until that is read, and while it or a claim may have changed. */
   registration: { readonly lease: bigint; readonly dedicatedTo: string } | null = null;
@@ -37,7 +37,7 @@ export class AttachedWorker {
   /** When a ping becomes overdue. `NEVER` if none is unanswered, or if the worker already counts as silent. */
   pongDueAtMs: number = NEVER;
   readonly #clock: Clock;
-  /** By id, the time until which each running suspect should stay alone. */
+  /** By id, the time until which each running job that is suspected of crashing its workers should run alone. */
   readonly #suspects: Map<string, number> = new Map();
   #state: 'open' | 'closing' | 'closed' = 'open';
   #contact: 'answering' | 'pinged' | 'silent' = 'answering';
@@ -107,7 +107,7 @@ export class AttachedWorker {
     this.pongDueAtMs = NEVER;
   }
 
-  /** Call it only while no step is in flight. */
+  /** Tells the worker of a cancellation, and confirms its request to close. Call it only while no step is in flight. */
   sendNotices(): void {
     if (this.hasCancellation) this.link.send({ type: 'cancelled' });
     this.hasCancellation = false;

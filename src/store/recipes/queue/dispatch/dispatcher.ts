@@ -1,14 +1,14 @@
 /**
- * Claims jobs for all workers of one queue that are attached to it, and stores their plain completions. It sends one
- * request at a time. A round of its loop has these parts, and the methods follow in their order:
+ * Claims jobs for all workers of one queue that are attached to it, and stores the completions that have no writes
+ * of a handler. It sends one request at a time. A round of its loop has these parts, and the methods follow in their order:
  *
  * 1. **Check the workers.** End the streams of those that lack a permission, or whose key or claims have changed.
  * 2. **Recover** the jobs of dead workers (`recovery.ts`).
- * 3. **Read** the queue (`queue-reader.ts`), and **plan** one conditional write (`step.ts`).
+ * 3. **Read** the queue (`queue-reader.ts`), and **plan** a step, which is one conditional write (`step.ts`).
  * 4. **Commit** it, and send each worker its part.
  *
  * A dispatcher's memory is only a cache. When it does not know what a step has done, it ends the streams. Each worker then
- * rewrites its key, which fences that step, and finds out from the store.
+ * rewrites its key, which fences that step, and reads its claims from the store.
  */
 import { assert } from '../../../../kernel/assert.ts';
 import type { QueueStream, ToDispatcher, WorkerHello } from '../../../api/calls/queue-messages.ts';
@@ -36,7 +36,7 @@ import { Recovery } from './recovery.ts';
 import { type Completions, planStep, type QueueRead, type Step } from './step.ts';
 import { TaskSchedule } from './task-schedule.ts';
 
-/** A store with low limits refuses a step whenever it has grown beyond them again. */
+/** The step size grows by one after this many commits. Faster growth would hit a store's low limits more often. */
 const COMMITS_PER_GROWTH = 4;
 
 export class Dispatcher {
@@ -46,7 +46,7 @@ export class Dispatcher {
   readonly #recovery: Recovery;
   readonly #totals: ThroughputCounter;
   readonly #wakeUp: WakeUp;
-  /** The completions and moves of a step together. It halves after a refusal, and grows slowly. */
+  /** Maximum number of completions, admissions and claims in a step. It halves after a refusal, and grows slowly. */
   readonly #stepSize: BatchSize = new BatchSize(2 * LIMITS.batchJobs);
   readonly #onEnded: () => void;
   #commitCount = 0;
@@ -62,7 +62,7 @@ export class Dispatcher {
       tasks: new TaskSchedule(store.clock, (error) => this.#report(error)),
       roundTrips: new RoundTrips(store.clock),
       wake: () => this.#wakeUp.wake(),
-      // The loop's own requests meet any other error that lasts.
+      // Any other lasting error also fails the loop's own requests, which report it.
       onWatchError: (error) => error instanceof TooManyWatchesError && this.#report(error),
     };
     this.#reader = new QueueReader(this.#context);
@@ -77,7 +77,7 @@ export class Dispatcher {
     const worker = new AttachedWorker(store.clock, hello, link);
     this.#workers.add(worker);
     peers.onOwnChanged();
-    // The store may have been replaced by one with a lower revision, and a watch then gets no events and no error.
+    // A lost lease may mean that the store was restored to a lower revision. The old watches would then stay silent.
     if (isFirst || hello.hasLostLease) {
       this.#reader.reset();
       inBackground(() => this.#recovery.start());
@@ -119,7 +119,7 @@ export class Dispatcher {
 
   async #run(): Promise<void> {
     const { clock } = this.#context.store;
-    // A worker counts as heard if it has spoken since the last round began, however long that has taken.
+    // A message that arrived during the last round counts as recent, even if that round took longer than `HEARD_MS`.
     let lastRoundMs = 0;
     for (await this.#wakeUp.sleep(); this.#workers.size > 0;) {
       const startMs = clock.now();
@@ -144,7 +144,7 @@ export class Dispatcher {
     if (this.#context.tasks.isReady('commit')) await this.#step(heardSinceMs, isPongOverdue);
 
     let atMs = this.#reader.lookAtMs(false);
-    // A task of the recovery that was ready but has not run waits for a pong.
+    // A recovery task that was due but has not run is waiting for a pong, which will wake the loop.
     let otherAtMs = this.#recovery.readyAtMs > startMs ? this.#recovery.readyAtMs : NEVER;
     for (const { completions, registration, pongDueAtMs } of this.#workers) {
       if (completions.length > 0 || registration === null) atMs = startMs;
@@ -176,7 +176,7 @@ export class Dispatcher {
     return isPongOverdue;
   }
 
-  /** Reads what a step compares of each worker. A worker that fails the check finds out why by itself. */
+  /** Reads each worker's key and the claims that it wants to complete. Ends the worker's stream if any has changed. */
   async #verify(workers: readonly AttachedWorker[]): Promise<void> {
     const { store, keys } = this.#context;
     const checks = workers.map((worker) => ({ worker, held: worker.completions.slice(0, LIMITS.batchJobs) }));
@@ -300,7 +300,7 @@ export class Dispatcher {
     if (isStoreFull(error)) return tasks.backOff('commit', error);
     if (count > 1) return this.#stepSize.halve(count);
     this.#stepSize.resize(Number.POSITIVE_INFINITY);
-    // The worker meets the error itself, and can leave out a part of what it stores.
+    // The worker then writes the completion itself, gets the same error, and can retry with less data.
     if (worker !== undefined) return this.#end(worker, null);
     if (item !== undefined && isTooLarge(error)) this.#reader.passOver(item);
     tasks.backOff('look', error);

@@ -31,8 +31,10 @@ export async function requeueDueJobs(store: KeyValueStore, keys: JobKeys): Promi
 }
 
 /**
- * Returns the position behind which postponed jobs of these priorities must go, or 0 if the wall clock's will do. Jobs
- * from a clock that was ahead lie in the future. They count only if no other new job waits, because a backlog holds them up.
+ * Returns the position behind which postponed jobs of these priorities must go, or 0 if the current time will do.
+ *
+ * A producer whose clock is ahead gives its jobs positions in the future, and postponed jobs could overtake them again and
+ * again. Such positions are ignored while an unstarted job with a past position waits, because that backlog precedes them anyway.
  */
 async function lastWaitingMicros(
   store: KeyValueStore,

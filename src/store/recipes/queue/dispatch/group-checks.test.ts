@@ -29,7 +29,7 @@ test('groups with a high concurrency and a backlog do not starve the groups whos
     assert.equal(new Set(started).size, groups.length);
   }));
 
-test('a late check that has seen no free slot does not delete the request that a new job relies on', () =>
+test('a delayed check of a full group does not delete a newer request for a check', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     const cancelled = await queue.add(1, { group });

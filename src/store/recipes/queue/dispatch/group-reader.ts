@@ -40,7 +40,7 @@ export class GroupReader {
   readonly #watch: QueueWatch;
   readonly #refused: RefusedItems;
   #afterGroup: string | null = null;
-  /** Set by a conflict over groups, and cleared by a read that finds no paused group. */
+  /** Whether to read the groups' pauses. Set by a conflict over groups, and cleared by a read that finds no paused group. */
   #mayHavePausedGroups = false;
 
   constructor(context: DispatchContext, watch: QueueWatch, refused: RefusedItems) {
@@ -57,9 +57,9 @@ export class GroupReader {
   async read(head: QueueHead, { workers, wanted, roomInStep, freedGroups }: Look): Promise<Outcome> {
     const grouped = this.#mayHavePausedGroups ? jobsWithGroup(this.#context.keys, head) : [];
     const readsPauses = this.#mayHavePausedGroups && grouped.length + head.requests.length + freedGroups.length > 0;
-    // Each job may then need a second compare, for its group.
+    // With paused groups, each job may need a second compare for its group's pause, so only half as many jobs fit.
     const jobsMax = readsPauses ? Math.min(roomInStep, Math.ceil(LIMITS.batchJobs / 2)) : roomInStep;
-    // The jobs that wait already get up to half of the step.
+    // Up to half of the step is reserved for claims of jobs that are already waiting.
     const admissionsMax = jobsMax - Math.min(wanted, head.waiting.length, Math.floor(jobsMax / 2));
     const { requested, hasNextPage } = this.#takeRequests(head, admissionsMax);
     const names = [...new Set([...requested, ...freedGroups.filter((group) => !this.#isRefused(group))])];

@@ -9,7 +9,7 @@ import { CHECKED, groupsIn, requestCheck, volunteerForRepair } from '../records/
 import type { JobKeys } from '../records/job-keys.ts';
 import { rangeAfter } from '../records/queue-head.ts';
 
-/** Requests a check of every group, if a slot was freed without a request. */
+/** Requests a check of every group after `groupsChecked` was deleted. A full store frees slots that way, because it refuses puts. */
 export class GroupRepair {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;

@@ -37,7 +37,7 @@ for (const count of [1, 50]) {
     }));
 }
 
-/** Each starts a worker that will take no job, although it keeps its turns. It gets one job first, which never ends. */
+/** Ways to start a worker that stays registered but takes no more jobs. Its first job never ends. */
 const UNAVAILABLE = {
   full: ({ own }) => ({ worker: own.queue('q').work(forever) }),
   closing: ({ own }) => {
@@ -73,7 +73,7 @@ for (const [what, start] of Object.entries(UNAVAILABLE)) {
     }));
 }
 
-test('a worker that joins the watch of a paused queue starts its jobs when the queue resumes', () =>
+test('a worker that is started while the queue is paused takes its jobs when the queue resumes', () =>
   calm(async ({ store }) => {
     const [queue, seen] = [store.queue('q'), []];
     const first = queue.work(() => {});
@@ -91,7 +91,7 @@ test('a worker that joins the watch of a paused queue starts its jobs when the q
     assert.deepEqual(seen, ['waiting', 'delayed']);
   }));
 
-test('workers that lose their leases one after another do not keep a watch that has fallen silent', (t) =>
+test("a worker's lost lease restarts the watches, which may have stopped delivering events", (t) =>
   calm(async ({ store, connect }) => {
     const [queue, own] = [store.queue('q'), withOwnDispatcher(connect('workers'))];
     // As when the store is replaced by one with a lower revision: the open watches get neither events nor an error.

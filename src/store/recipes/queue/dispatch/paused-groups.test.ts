@@ -71,7 +71,7 @@ const STATES = {
 for (const [state, prepare] of Object.entries(STATES)) {
   for (const hasOtherPause of [false, true]) {
     const beside = hasOtherPause ? ', beside another paused group' : '';
-    test(`a pause stops the claim that is on its way for a job that is ${state}${beside}`, (t) =>
+    test(`a group's pause fails a claim in flight for a job that is ${state}${beside}`, (t) =>
       calm(async ({ store }) => {
         const queue = withOwnDispatcher(store).queue('q', { backoffMs: 5_000, backoffJitter: 0 });
         await prepare(store, queue);
@@ -220,7 +220,7 @@ test('with several dispatchers, groups that are paused at random run each job in
   }
 });
 
-test('the key of an older worker prevents a pause only if it has a lease, which a copy has not', () =>
+test("a worker of 0.10 prevents a group's pause, but a copy of its key without a lease does not", () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await store.put('queue/q/workers/1a.7@copied', '');

@@ -13,7 +13,10 @@ interface Ranking {
   readonly distances: Map<string, readonly number[]>;
 }
 
-/** The live workers that take the same jobs as a dispatcher's own, those included. Every release must rank them the same way. */
+/**
+ * The live workers that compete for the same jobs, including this dispatcher's own. Their ranking decides which dispatcher
+ * goes first for a job, so every release must rank them the same way.
+ */
 export class Peers {
   readonly #keys: JobKeys;
   readonly #own: ReadonlySet<AttachedWorker>;
@@ -51,7 +54,7 @@ export class Peers {
     return this.#ranked().byName.length;
   }
 
-  /** Returns at how many `distance`s from a failure other dispatchers have workers that are farther than `worker`. */
+  /** Counts the distinct `distance`s from `failedOn` that exceed this worker's, among other dispatchers' workers. */
   fartherPlaces(failedOn: string, worker: string): number {
     const { byName, ranks, distances } = this.#ranked();
     let others = distances.get(failedOn);
@@ -71,7 +74,7 @@ export class Peers {
 
   /**
    * Returns the number of other workers that go before the first of this dispatcher's for a key.
-   * @param firstWorker  the worker that the key names
+   * @param firstWorker  the worker that a group's request names as the first in turn, or ''
    */
   rank(key: string, firstWorker: string): number {
     const { byName, ranks, isAlone } = this.#ranked();

@@ -1,9 +1,10 @@
 /**
- * Decides when a dispatcher looks for jobs, and gets what its step must know with as few reads as possible:
+ * Decides when a dispatcher looks for jobs. A **look** gets the **head** of the queue, which is its first waiting jobs, with
+ * as few reads as possible:
  *
- * - On a quiet queue, the head is the copy of the watch.
+ * - On a quiet queue, the head comes from the keys that the watch has cached (`queue-watch.ts`).
  * - Over a backlog, a queue's only dispatcher reads ahead, so that one read serves several small steps.
- * - Otherwise it is read, as it is whenever groups, a rate limit or a cron are involved, and after a conflict.
+ * - Otherwise the head is read from the store. That is always so with groups, a rate limit or a cron, and after a conflict.
  */
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { LIMITS } from '../limits.ts';
@@ -22,7 +23,7 @@ import { QueueWatch } from './queue-watch.ts';
 import { RefusedItems } from './refused-items.ts';
 import type { QueueRead, Step } from './step.ts';
 
-/** Due jobs must be in the queue for their priority to count, but claims wait for at most this many pages of them. */
+/** Maximum number of pages of due jobs to requeue before a claim. They are requeued first so that their priority counts. */
 const DUE_PAGES_MAX = 10;
 /** After this many steps without running out of jobs, a dispatcher stops watching a backlog, which saves it the events. */
 const BUSY_STEPS = 4;
@@ -42,17 +43,19 @@ export class QueueReader {
   readonly #groups: GroupReader;
   /** Whether to look for jobs as soon as a slot is free, without waiting for the watch. */
   #mustLook = true;
+  /** Whether the next look must read the store, and may use no cached head. */
   #mustRead = true;
   /** When a job that the last look has passed over may get a permit. */
   #permitAtMs: number = NEVER;
   /** Whether the last look has left no job that a free worker could take. */
   #isDrained = false;
-  /** What the last step has left of its head, or null. */
+  /** The jobs that the last step has read but not claimed, or null if they cannot be reused. */
   #rest: QueueHead | null = null;
   /** The revision of the last read, or of the step that followed it. An older copy of the watch is outdated. */
   #readRevision = 0;
-  /** The number of jobs that the next read must expect to pass over. */
+  /** How many additional jobs the next read fetches, because recent looks had to skip some. */
   #extraJobs = 0;
+  /** The number of consecutive steps that have admitted or claimed jobs, and left more. */
   #busySteps = 0;
 
   constructor(context: DispatchContext) {
@@ -97,7 +100,7 @@ export class QueueReader {
     return Math.max(atMs, Math.min(this.#permitAtMs, this.#watch.nextTurnAtMs()));
   }
 
-  /** Called before the dispatcher sleeps. It needs the watch if nothing else will make it look for a free worker's job. */
+  /** Called before the dispatcher sleeps. Starts the watch if a worker is free and nothing else will cause a look. */
   watchIfIdle(): void {
     if (this.#mustLook || this.#watch.hasCopy) return;
     const workers = [...this.#context.workers];
@@ -166,7 +169,7 @@ export class QueueReader {
     this.#mustLook ||= moves?.mayAdmitMore ?? false;
     if (head.source !== 'watch' && revision !== null) this.#readRevision = revision;
     for (const { job } of moves?.claims ?? []) this.#watch.onClaimed(job);
-    // Only a claim finds out that a head is outdated.
+    // Only the compares of a claim detect an outdated head, so a look without claims must not keep its head.
     const hasClaims = revision !== null || unheard.size > 0;
     if (head.source !== 'watch' && hasClaims && skippedCount === 0 && groups.length === 0)
       this.#rest = { ...head, source: 'earlierRead', waiting: head.waiting.slice(moves?.claims.length ?? 0) };
@@ -174,7 +177,7 @@ export class QueueReader {
     if (this.#busySteps >= BUSY_STEPS && this.#watch.hasBacklog) this.#watch.stop();
   }
 
-  /** Called when a step's moves have lost to another write. Only an outdated cache is no reason to back off. */
+  /** Called when a step's moves have lost to another write. Backs off, unless the cause was only an outdated cache. */
   onConflict(read: QueueRead): void {
     const { store, tasks, peers } = this.#context;
     const mustBackOff = (read.head.source === 'read' || !peers.isAlone) && !store.clock.isFaked?.();
@@ -209,7 +212,7 @@ export class QueueReader {
     return readHead(store, keys, { limit, afterGroup, onPermits });
   }
 
-  /** A retry that has just become due is left to other dispatchers' workers for longer than their turns take. */
+  /** A retry that has just become due is left to workers farther from its failure, until their dispatchers have had a turn. */
   #isLeftToOtherHost(worker: AttachedWorker, job: Candidate): boolean {
     const { store, peers, roundTrips } = this.#context;
     const failedOn = failedWorker(job.progress);
@@ -219,7 +222,10 @@ export class QueueReader {
     return waitedMs >= 0 && waitedMs < peers.fartherPlaces(failedOn, worker.hello.name) * turnsMs;
   }
 
-  /** A worker's own limit stops that worker. A job's limit does not, because other jobs may have none. */
+  /**
+   * Schedules the next look for when a permit may be free. A worker whose own rate limit is used up gets no job until then.
+   * A producer's limit blocks no worker, because other jobs may have no limit.
+   */
   #awaitPermits({ exhausted, jobs }: Assignment, head: QueueHead): void {
     const { store, tasks, workers } = this.#context;
     let lookInMs = NEVER;
@@ -233,7 +239,7 @@ export class QueueReader {
     if (lookInMs === NEVER) return;
     this.#permitAtMs = store.clock.now() + lookInMs;
     if (!head.hasMore || jobs.length > 0) return;
-    // A new job goes behind this backlog, so a look for each would find nothing.
+    // Most new jobs go behind this rate-limited backlog, so a look for each of them would find nothing.
     tasks.schedule('look', lookInMs);
     this.#mustLook = true;
   }

@@ -24,7 +24,7 @@ const FIRST_PAGES = 2;
 const ADDED_PAGES_MAX = 10;
 /** More waiting jobs and requests than this are a backlog. */
 const BACKLOG_KEYS = 16;
-/** A key that outlasts this dispatcher's turn is tried again with exponential backoff. */
+/** The exponential backoff for further looks, while a key still exists after this dispatcher's turn. */
 const RETRY_MS = { first: 25, max: 1_000 };
 
 interface WatchedKey {
@@ -133,13 +133,13 @@ export class QueueWatch {
     };
   }
 
-  /** Deletes a job before the watch shows its claim. A later put of the same key stays. */
+  /** Removes a claimed job from the copy before the watch reports the claim, unless its key has been written again. */
   onClaimed({ keyText, revision }: Candidate): void {
     if (this.#watched.get(keyText)?.kv.modRevision === revision && !this.#lastKeys.includes(keyText))
       this.#watched.delete(keyText);
   }
 
-  /** Whether another dispatcher goes first for a key. One that the copy lacks has no turns. */
+  /** Whether another dispatcher goes first for a key. False for a key that is not in the copy. */
   isLeftToOthers(key: string): boolean {
     const watched = this.#watched.get(key);
     return watched !== undefined && !watched.wasTried && watched.waits > 0;

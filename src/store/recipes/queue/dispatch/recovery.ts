@@ -38,8 +38,8 @@ export class Recovery {
   }
 
   /**
-   * It acts only for a worker that it has just heard. If all workers are cut off, their jobs wait for the first one to
-   * return, which knows that it was an outage and not a crash.
+   * Requeues the jobs of dead workers, and repairs groups. It does so only after a recent message from some worker. If all
+   * workers are cut off, their jobs wait for the first one to return, which knows that it was an outage and not a crash.
    */
   async run(heardSinceMs: number): Promise<void> {
     const { tasks, workers } = this.#context;

@@ -34,7 +34,7 @@ test('a worker starts its next job in the step that completes a suspect', () =>
     assert.ok(times[1] - times[0] < 100, `${times[1] - times[0]} ms`);
   }));
 
-test('a worker stops making room for a suspect that is cancelled', () =>
+test('a worker that waits to run a suspect alone takes other jobs once the suspect is cancelled', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await queue.pause();

@@ -26,7 +26,7 @@ import { type Assignment, type AssignmentRules, assignJobs, type Taker } from '.
 import type { AttachedWorker } from './attached-worker.ts';
 import { arePausesUnchanged, isInPausedGroup, type PausedGroups } from './paused-groups.ts';
 
-/** Up to this many compares and checked groups, a step stays within etcd's limit on operations without guards. */
+/** Maximum number of compares and checked groups that fit etcd's limit on operations. A larger step uses `guards`. */
 const UNGUARDED_COMPARES_MAX = 80;
 
 /** The completions for a step, and the lease for each worker's receipt. */
@@ -39,12 +39,12 @@ export interface StepInput {
   readonly takers: readonly Taker[];
 }
 
-/** The groups that a step checks, and the size that they allow it. */
+/** The groups that a step checks for a job to admit, and the step's limits. */
 export interface GroupChecks extends GroupsRead {
-  /** Those of the groups that have a request. */
+  /** The groups that have a stored request for a check. The others are checked because the step frees a slot. */
   readonly requestedGroups: ReadonlySet<string>;
   readonly pausedGroups: PausedGroups;
-  /** At least the number of groups. */
+  /** Maximum number of jobs to admit. It is at least the number of groups. */
   readonly admissionsMax: number;
   /** Maximum number of jobs to admit or to claim. */
   readonly jobsMax: number;
@@ -70,11 +70,15 @@ export interface Step {
   readonly workers: readonly AttachedWorker[];
 }
 
+/** The nested transaction of a step that checks groups, and admits and claims jobs. The completions commit even if it fails. */
 interface Moves {
   readonly txn: TxnRequest;
   readonly claims: readonly (Claim & { readonly worker: AttachedWorker })[];
   readonly reservation: Reservation | null;
-  /** What the step can be split into: the key of each waiting job, and a group's prefix of requests for each admission or check. */
+  /**
+   * The units by which a refused step is split. A claim of a waiting job is named by the job's key, and an admission or a
+   * check by the prefix of its group's requests.
+   */
   readonly items: readonly string[];
   /** Whether a group may have both a free slot and a blocked job afterwards. */
   readonly mayAdmitMore: boolean;
@@ -158,7 +162,8 @@ function planMoves(
     items.push(...Array<string>(Math.max(1, admitted.length)).fill(keys.groupRequests(group.name)));
   }
 
-  // Turns only save requests, so they give way where they could hold up a job behind a stream of more urgent ones.
+  // Taking turns with other dispatchers only saves requests. With mixed priorities it is skipped, because a stream of
+  // urgent jobs could then starve the others.
   const hasOnePriority = priorityOf(keys, head.waiting[0]) === priorityOf(keys, head.waiting.at(-1));
   const assignment = assignJobs(inQueueOrder(keys, head, claimable), takers, head.hasMore, {
     waitingMax: read.jobsMax - items.length,
@@ -201,7 +206,7 @@ function planMoves(
   return { assignment, moves: { txn, claims, reservation, items, mayAdmitMore, hasJobs } };
 }
 
-/** Yields the waiting jobs, and among them the admitted jobs that no unread job can precede. */
+/** Merges waiting and newly admitted jobs in queue order. Omits admitted jobs that an unread waiting job might precede. */
 function* inQueueOrder(keys: JobKeys, head: QueueHead, admissions: readonly Admission[]): Generator<Candidate> {
   // In reverse, so that the next one is last.
   const admitted = admissions.toSorted((a, b) => (a.ownerOrTime < b.ownerOrTime ? 1 : -1));

@@ -1,4 +1,4 @@
-/** Claims straight from the watch. `idle-workers.test.ts` has their exact cost. */
+/** Claims that rely on the keys cached by the watch, without a read. `idle-workers.test.ts` has their exact cost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { numbersBelow } from '../../../../../test/support/values.ts';
