@@ -108,6 +108,16 @@ for (const [placement, place] of Object.entries(PLACEMENTS)) {
       assert.deepEqual(Object.fromEntries(counts), { hourly: 1, quick: 10, unlimited: 200 });
     }));
 
+  test(`a job without a groupConcurrency waits for the earlier jobs of its group that have one, with ${placement}`, () =>
+    calm(async (world) => {
+      await fill(world.store.queue('q', { groupConcurrency: 3 }), 2, { group: 'g' });
+      await world.store.queue('q').add('alone', { group: 'g' });
+      const starts = startWorkers(world, {}, () => world.store.clock.wait(1_000));
+      await world.store.clock.wait(3_000);
+      const [, second, last] = starts;
+      assert.ok(last.value === 'alone' && last.atMs - second.atMs >= 1_000, JSON.stringify(starts));
+    }));
+
   for (const [options, expected] of [
     [{}, 12],
     [{ groupConcurrency: 2 }, 2],

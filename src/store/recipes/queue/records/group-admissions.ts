@@ -79,14 +79,16 @@ export async function readGroups(
     const [slots, ...lanes] = results;
     const found = lanes.flatMap(keysRead).sort((a, b) => byPlace(keys, a, b));
     const count = slotCount(name, found[0]);
+    // A job with another concurrency is left for the next check.
+    const other = found.slice(0, limit).findIndex((kv, index) => index > 0 && slotCount(name, kv) !== count);
     return {
       name,
       revision,
       freeSlots: count - (slots?.type === 'get' ? slots.count : 0),
       lastMicros: Number(keysRead(slots)[0]?.valueText) || 0,
       lastRevision: keysRead(slots)[0]?.modRevision ?? 0,
-      blocked: found.slice(0, limit),
-      hasMore: found.length >= limit,
+      blocked: found.slice(0, other < 0 ? limit : other),
+      hasMore: found.length >= limit || other >= 0,
       needsFullRead: keysRead(lanes.at(-1)).length > 0 || limit < Math.min(count, ADMISSIONS_MAX),
     };
   };
