@@ -1,5 +1,7 @@
 /** Retries and discards failed jobs, in batches. */
+
 import { isRecord } from '../../../../kernel/is-object.ts';
+import { describe } from '../../../../kernel/text/describe-value.ts';
 import { withAllAttempts } from '../../../api/calls/job-record.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
@@ -33,6 +35,10 @@ export function toSelection(call: string, given: readonly unknown[]): FailedJobS
   if (given.length === 1 && isRecord(first) && Object.hasOwn(first, 'signal')) {
     checkOptions(call, first, CALL_OPTIONS);
     return { id: null, signal: (first as CallOptions).signal };
+  }
+  if (isRecord(first)) {
+    const forms = "a job's id, or for every failed job no argument or only { signal }";
+    throw new InvalidArgumentError(`${call} takes ${forms}: got ${describe(first)}`);
   }
   const { signal } = itemOptions(call, options as CallOptions, surplus, CALL_OPTIONS);
   if (first !== undefined) return { id: toId(first), signal };
