@@ -22,9 +22,9 @@ const BUDGETS = [
   { name: 'put', calls: 1, requests: 2, rows: 3, parses: 1 },
   { name: 'puts', calls: 48, requests: 96, rows: 144, parses: 48 },
   { name: 'job', calls: 1, requests: 3, rows: 10, parses: 2 },
-  { name: 'job', calls: 48, requests: 53, rows: 339, parses: 96 },
+  { name: 'job', calls: 48, requests: 51, rows: 339, parses: 96 },
   { name: 'checkout', calls: 1, requests: 6, rows: 17, parses: 8 },
-  { name: 'checkout', calls: 48, requests: 243, rows: 816, parses: 384 },
+  { name: 'checkout', calls: 48, requests: 242, rows: 816, parses: 384 },
 ];
 
 test('each operation of an embedded store takes exactly its requests, rows written and JSON parses', async (t) => {

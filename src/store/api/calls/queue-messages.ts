@@ -2,7 +2,7 @@
  * What a worker and a queue's dispatcher say to each other; see docs/internals/queue.md. Messages arrive in order until
  * either side ends the stream. Whoever cannot deliver a message must end the stream.
  */
-import type { RunOptions } from './job-record.ts';
+import type { JobProgress, RunOptions } from './job-record.ts';
 
 /** Opens a stream. */
 export interface WorkerHello {
@@ -62,6 +62,8 @@ export interface DispatchedJob {
   readonly id: string;
   /** The value of the job's key under `active/`. */
   readonly progress: string;
+  /** The same, for a worker in the dispatcher's thread, which then need not parse it. */
+  readonly parsed?: JobProgress | undefined;
   /** Null if the job has no value, because someone has deleted it. */
   readonly body: string | null;
 }

@@ -56,7 +56,7 @@ test('every field of a hello is validated', () => {
     name: ['', 'a/b', 'a'.repeat(513), LONE_SURROGATE, 1],
     revision: [0, -1, 1.5, 2 ** 53, '1'],
     concurrency: [0, Number.POSITIVE_INFINITY],
-    attempts: [0, null],
+    attempts: [0, '1'],
     graceMs: [-1, Number.NaN],
     groupConcurrency: [0],
     rateLimit: [

@@ -122,10 +122,10 @@ export class AttachedWorker {
     claims: readonly (Claim & { readonly body: string | null })[],
   ): void {
     for (const { id } of this.completions.splice(0, step.completed)) this.#removeJob(id);
-    const jobs = claims.map(({ job, progress, body }) => {
+    const jobs = claims.map(({ job, progress, parsed, body }) => {
       this.#addJob(job.id, aloneMs(job.progress.stalls));
       this.#bytesSincePong += progress.length + (body?.length ?? 0);
-      return { id: job.id, progress, body };
+      return { id: job.id, progress, parsed: this.link.isLocal ? parsed : undefined, body };
     });
     this.link.send({ type: 'step', ...step, jobs });
     // Flow control: on a slow link, more jobs in flight would hold up the renewals of the worker's lease.

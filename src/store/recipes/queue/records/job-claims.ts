@@ -15,8 +15,9 @@ const UTF8_BYTES_MAX = 3;
 
 export interface Claim {
   readonly job: Candidate;
-  /** The value of the job's key under `active/`. */
+  /** The value of the job's key under `active/`, as text and parsed. */
   readonly progress: string;
+  readonly parsed: JobProgress;
   readonly writes: readonly Operation[];
   /** Reads what `valueIn` needs. It must be part of the claim's transaction, because a debounced job's value can change. */
   readonly read: Operation;
@@ -24,9 +25,10 @@ export interface Claim {
 
 /** @param startedAtMs  on the wall clock */
 export function claimJob(keys: JobKeys, job: Candidate, worker: WorkerHello, startedAtMs: number): Claim {
-  const progress = progressFormat.write(nextAttempt(job.progress, worker, startedAtMs));
+  const parsed = nextAttempt(job.progress, worker, startedAtMs);
+  const progress = progressFormat.write(parsed);
   const put = op.put(keys.stateKey('active', worker.name, job.id, isNewer(job.progress)), progress);
-  return { job, progress, writes: [op.delete(job.key), put], read: op.get(keys.body(job.id)) };
+  return { job, progress, parsed, writes: [op.delete(job.key), put], read: op.get(keys.body(job.id)) };
 }
 
 /** Returns null if the job has no value, because someone has deleted it. */

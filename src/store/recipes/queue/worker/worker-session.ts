@@ -168,8 +168,8 @@ export class WorkerSession<T> {
       this.#confirmedAtMs = store.clock.now();
       this.#checkIn(CHECK_INTERVAL_MS);
     }
-    for (const { id, progress: valueText, body } of jobs) {
-      const progress = progressFormat.read({ keyText: id, valueText });
+    for (const { id, progress: valueText, parsed, body } of jobs) {
+      const progress = parsed ?? progressFormat.read({ keyText: id, valueText });
       const key = keys.stateKey('active', this.name, id, isNewer(progress));
       const stateKey: StateKey = {
         key,
