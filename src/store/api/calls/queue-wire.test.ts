@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode } from '../../../kernel/data/decode.ts';
+import { encode } from '../../../kernel/data/encode.ts';
 import { TTL_MS_MAX } from '../lease-limit.ts';
 import { COMPLETION, HELLO, MAIL, PONG } from './queue-wire.fixture.ts';
 import {
@@ -82,7 +83,7 @@ test("every field of a worker's message is validated", () => {
     group: [LONE_SURROGATE, 1],
     isNewer: [null],
     isNamed: [1],
-    outcome: [LONE_SURROGATE, {}],
+    outcome: [], // the encoder converts it to bytes, so it is tested below
     keepMs: [0, TTL_MS_MAX + 1],
   };
   assert.deepEqual(Object.keys(invalid), Object.keys(COMPLETION));
@@ -91,4 +92,6 @@ test("every field of a worker's message is validated", () => {
   );
   for (const change of [...changes, { freed: [1] }, { freed: 'a' }, { isPong: 1 }, { isClosing: 1 }, { sentAtMs: '' }])
     assert.throws(() => decodeToDispatcher(encodeToDispatcher({ ...PONG, ...change })), /malformed/);
+  const [[completion], ...rest] = decode(encodeToDispatcher({ ...PONG, completions: [COMPLETION] }));
+  assert.throws(() => decodeToDispatcher(encode([[completion.with(5, 'text')], ...rest])), /invalid outcome/);
 });

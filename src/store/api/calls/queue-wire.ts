@@ -33,7 +33,7 @@ type WireToWorker =
   | readonly [type: 'error' | 'end', error: WireError | null]
   | readonly [type: 'shardLeader', member: string];
 
-type WireJob = readonly [id: string, progress: string, body: string | null];
+type WireJob = readonly [id: string, progress: Uint8Array, body: Uint8Array | null];
 
 export function encodeHello({ namespace, prefix }: QueueAddress, hello: WorkerHello): Uint8Array {
   const { rateLimit } = hello;
@@ -120,7 +120,7 @@ export function decodeToDispatcher(bytes: Uint8Array): ToDispatcher {
 }
 
 function fromCompletion({ id, token, group, isNewer, isNamed, outcome, keepMs }: Completion): unknown[] {
-  return [id, token, group, isNewer, isNamed, outcome, keepMs];
+  return [id, token, group, isNewer, isNamed, outcome === null ? null : Buffer.from(outcome), keepMs];
 }
 
 function toCompletion(wire: unknown): Completion {
@@ -132,7 +132,7 @@ function toCompletion(wire: unknown): Completion {
     group: group === null ? null : checked(group, isText, 'group'),
     isNewer: checked(isNewer, isBoolean, 'isNewer'),
     isNamed: checked(isNamed, isBoolean, 'isNamed'),
-    outcome: outcome === null ? null : checked(outcome, isText, 'outcome'),
+    outcome: outcome === null ? null : fromUtf8(checked(outcome, isBytes, 'outcome')),
     keepMs: checked(keepMs, outcome === null ? isDuration : isTtl, 'keepMs'),
   };
 }
@@ -144,7 +144,9 @@ export function encodeToWorker(message: ToWorker | ShardLeader): Uint8Array {
 function fromToWorker(message: ToWorker | ShardLeader): WireToWorker {
   switch (message.type) {
     case 'step': {
-      const jobs = message.jobs.map(({ id, progress, body }): WireJob => [id, progress, body]);
+      const jobs = message.jobs.map(
+        ({ id, progress, body }): WireJob => [id, Buffer.from(progress), body === null ? null : Buffer.from(body)],
+      );
       return ['step', message.completed, jobs, message.token, message.sentAtMs];
     }
     case 'ping':
@@ -172,7 +174,11 @@ export function decodeToWorker(bytes: Uint8Array, toError: (error: WireError) =>
   const wire = decode(bytes) as WireToWorker;
   switch (wire[0]) {
     case 'step': {
-      const jobs = wire[2].map(([id, progress, body]) => ({ id, progress, body }));
+      const jobs = wire[2].map(([id, progress, body]) => ({
+        id,
+        progress: fromUtf8(progress),
+        body: body && fromUtf8(body),
+      }));
       return { type: 'step', completed: wire[1], jobs, token: wire[3], sentAtMs: wire[4] };
     }
     case 'ping':
@@ -187,6 +193,11 @@ export function decodeToWorker(bytes: Uint8Array, toError: (error: WireError) =>
     default:
       return wire satisfies never;
   }
+}
+
+/** Stored values travel as bytes, because the kernel's codec is slow for long strings. */
+function fromUtf8({ buffer, byteOffset, length }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, length).toString();
 }
 
 function checked<Value>(value: unknown, isValid: (value: unknown) => value is Value, field: string): Value {
