@@ -13,6 +13,7 @@ import {
   encodeToWorker,
 } from './queue-wire.ts';
 
+const EMPTY_OBJECT = new TextEncoder().encode('{}');
 const LONE_SURROGATE = '\ud800';
 
 test('a hello has a fixed wire form, and is read back', () => {
@@ -26,14 +27,14 @@ test('a hello has a fixed wire form, and is read back', () => {
 test("a worker's message has a fixed wire form, and is read back", () => {
   const message = { ...PONG, completions: [{ ...COMPLETION, group: 'g' }], freed: ['b'], sentAtMs: 1.5 };
   const bytes = encodeToDispatcher(message);
-  assert.deepEqual(decode(bytes), [[['a', 7, 'g', false, true, '{}', 1_000]], ['b'], true, false, 1.5]);
+  assert.deepEqual(decode(bytes), [[['a', 7, 'g', false, true, EMPTY_OBJECT, 1_000]], ['b'], true, false, 1.5]);
   assert.deepEqual(decodeToDispatcher(bytes), message);
 });
 
 test("a dispatcher's messages have a fixed wire form, and are read back", () => {
   const step = { type: 'step', completed: 1, jobs: [{ id: 'a', progress: '{}', body: null }], token: 7, sentAtMs: 2 };
   for (const [message, wire] of [
-    [step, ['step', 1, [['a', '{}', null]], 7, 2]],
+    [step, ['step', 1, [['a', EMPTY_OBJECT, null]], 7, 2]],
     [{ type: 'ping' }, ['ping']],
     [{ type: 'cancelled' }, ['cancelled']],
     [{ type: 'closed' }, ['closed']],
