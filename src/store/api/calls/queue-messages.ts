@@ -1,6 +1,6 @@
 /**
  * What a worker and a queue's dispatcher say to each other; see docs/internals/queue.md. Messages arrive in order until
- * either side ends the stream. Whoever cannot deliver a message must end the stream.
+ * either side ends the stream. A side that cannot deliver a message must end the stream.
  */
 import type { JobProgress, RunOptions } from './job-record.ts';
 

@@ -7,7 +7,7 @@ export const NEVER: number = Number.POSITIVE_INFINITY;
  */
 const SLEEP_MS_MAX = 30_000;
 
-/** Lets a loop sleep. The loop resumes in its own async context, whoever wakes it. */
+/** Lets a loop sleep. The loop resumes in its own async context, and not in that of the code that wakes it. */
 export class WakeUp {
   readonly #clock: Clock;
   #isWoken = false;

@@ -19,7 +19,7 @@ import { attachWorker } from '../../recipes/queue/dispatch/dispatchers.ts';
 import type { Member } from '../api.ts';
 import { watchResponses } from '../keyspace/watch-parts.ts';
 
-/** So many namespaces keep their store without a worker, so that a worker that reconnects needs no new leases for TTLs. */
+/** Maximum number of namespaces that keep their store without a worker. A worker that reconnects then needs no new leases for TTLs. */
 const UNUSED_STORES_MAX = 100;
 
 interface NamespaceStore {
