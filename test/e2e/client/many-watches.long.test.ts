@@ -7,6 +7,7 @@ import { connect, op, open, type Store } from '../../../src/exports/coterie.ts';
 import { connectNatively } from '../../../src/store/client/connection.ts';
 import { WATCHES_MAX } from '../../../src/store/client/kv/backed-key-value-store.ts';
 import { BackedStore } from '../../../src/store/facade/backed-store.ts';
+import { withOwnDispatcher } from '../../../src/store/recipes/queue/dispatch/placement.fixture.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../src/store/server/served.fixture.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -48,7 +49,7 @@ test('a process that shares a directory with a long path holds more watches than
   await watchKeys(store, 2_500)();
 });
 
-test('beyond the limit, a watch, a lock and a worker report tooManyWatches until a watch ends', async (t) => {
+test('beyond the limit, a watch, a lock and a worker with its own dispatcher report tooManyWatches until a watch ends', async (t) => {
   await using served = await serveMember();
   const backend = connectNatively(served.address, LONG_TIMEOUT);
   await using store = new BackedStore(backend);
@@ -66,7 +67,9 @@ test('beyond the limit, a watch, a lock and a worker report tooManyWatches until
   await assert.rejects(Array.fromAsync(store.watch('k')), refusal);
   await assert.rejects(store.lock('busy'), refusal);
   const codes = [];
-  const worker = store.queue('jobs').work(() => {}, { onError: ({ code }) => codes.push(code) });
+  const worker = withOwnDispatcher(store)
+    .queue('jobs')
+    .work(() => {}, { onError: ({ code }) => codes.push(code) });
   await eventually(() => codes.length > 0);
   assert.deepEqual(codes, ['tooManyWatches']);
   await worker.close();
