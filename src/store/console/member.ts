@@ -1,4 +1,4 @@
-/** Connects the console to a member. The server does not import the console, so whoever assembles a member passes this in. */
+/** Connects the console to a member. The server does not import the console, so the caller passes this in. */
 import type { Permission } from '../api/auth_pb.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { ConsoleMode } from '../api/console.ts';

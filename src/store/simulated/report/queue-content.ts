@@ -43,7 +43,7 @@ export function contentOfAnswer(message: ToWorker): Content {
   return contentOfFailure(message.error === null ? 'the dispatcher has ended the stream' : errorMessage(message.error));
 }
 
-/** Returns what a message tells the worker apart from answers, or null. */
+/** Describes the jobs, cancellation or error that a message carries. Returns null if it carries none. */
 export function contentOfNotice(queue: QueueAddress, message: ToWorker): Content | null {
   switch (message.type) {
     case 'step':

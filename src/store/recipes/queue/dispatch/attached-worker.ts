@@ -30,7 +30,7 @@ export class AttachedWorker {
   readonly outageUntilMs: number;
   /** The lease and the value of the worker's key. Null until that is read, and while it or a claim may have changed. */
   registration: { readonly lease: bigint; readonly dedicatedTo: string } | null = null;
-  /** Whether a job was cancelled, and the worker has yet to be told. */
+  /** Whether a job was cancelled, and the worker has not been notified yet. */
   hasCancellation = false;
   /** When the worker's own rate limit may have a free permit again. */
   blockedUntilMs: number = Number.NEGATIVE_INFINITY;
@@ -107,7 +107,7 @@ export class AttachedWorker {
     this.pongDueAtMs = NEVER;
   }
 
-  /** Tells the worker of a cancellation, and confirms its request to close. Call it only while no step is in flight. */
+  /** Notifies the worker of a cancellation, and confirms its request to close. Call it only while no step is in flight. */
   sendNotices(): void {
     if (this.hasCancellation) this.link.send({ type: 'cancelled' });
     this.hasCancellation = false;

@@ -8,7 +8,7 @@
  * | --- | --- |
  * | No unfinished job | Adds a job, and gives it the group's slot |
  * | A job that no worker holds | Replaces that job's value |
- * | Only an active job | Adds a blocked successor, which a worker admits when the active job has ended |
+ * | Only an active job | Adds a blocked successor, which a dispatcher admits when the active job has ended |
  *
  * An older value must not come back from `failed/`. So an add discards the key's failed jobs, and marks the other older
  * jobs as superseded, which a retry checks. The mark is the job's outcome, written in advance.
