@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/operations/helm*.md against a real Kubernetes control plane, with `Kubelet` in place of the
+ * Runs the commands of docs/operations/helm.md against a real Kubernetes control plane, with `Kubelet` in place of the
  * nodes. test/release/release.long.test.ts starts it in private network, mount and process namespaces, so the kernel
  * removes all that it leaves.
  */
@@ -20,9 +20,7 @@ import { tool } from '../support/tools.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { Kubelet, REPOSITORY } from './kubelet.ts';
 
-const SECTIONS = ['docs/operations/helm.md', 'docs/operations/helm-members.md'].flatMap((page) =>
-  readFileSync(join(ROOT, page), 'utf8').split(/^## /m),
-);
+const SECTIONS = readFileSync(join(ROOT, 'docs/operations/helm.md'), 'utf8').split(/^## /m);
 const CONTROLLERS = 'statefulset,job,garbagecollector,pvc-protection,serviceaccount';
 const DNS_CACHE_SECONDS = 8;
 const PASSWORD = 'root-password';
@@ -66,7 +64,7 @@ async function succeed(script: string, variables: Readonly<Record<string, string
   return stdout;
 }
 
-/** Runs the commands in a section of the pages. */
+/** Runs the commands in a section of the page. */
 function follow(heading: string, variables: Readonly<Record<string, string>> = {}): Promise<string> {
   console.error(`${new Date().toISOString().slice(11, 19)}  ${heading}`);
   const section = SECTIONS.find((text) => text.startsWith(`${heading}\n`)) ?? assert.fail(heading);
