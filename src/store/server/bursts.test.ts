@@ -17,7 +17,7 @@ const LOOKUPS_PER_TURN_MAX = 80;
 const OWN = { ...LONG_TIMEOUT, client: OWN_PROCESS };
 const bytes = (text) => new TextEncoder().encode(text);
 
-/** The clock jumps, which must not cause an election. */
+/** Timing that tolerates the test's clock jumps without an election. */
 const PATIENT = { toleratedStallMs: 600_000 };
 
 const CLIENTS = {
@@ -32,7 +32,7 @@ const SETUPS = {
   'shards with quorum reads': { reads: 'quorum', shards: 2 },
 } as const;
 
-test('a sole member with shards keeps the order of a long burst, and times out none of it', async (t) => {
+test('a sharded single member serves a long burst in order, with no timeouts', async (t) => {
   await using served = await serveMember({ directory: temporaryDirectory(t) });
   const { member } = served;
   await enableSharding([served], 2);
@@ -47,7 +47,7 @@ test('a sole member with shards keeps the order of a long burst, and times out n
   });
 });
 
-test('the renewal of a lease overtakes a burst', async (t) => {
+test('a lease renewal skips ahead of a burst of queued requests', async (t) => {
   await using served = await serveMember();
   const { member } = served;
   const lease = await member.call({ type: 'leaseGrant', id: 0n, ttlSeconds: 600 }, OWN);
@@ -77,11 +77,11 @@ for (const [setup, { reads, shards }] of Object.entries(SETUPS)) {
       assert(worstTurn <= LOOKUPS_PER_TURN_MAX, `${worstTurn} lookups in one turn, for ${what}`);
     };
 
-    await t.test('are spread over many turns, on every member', async () => {
+    await t.test('a burst is spread over many event-loop turns, on every member', async () => {
       for (const { member } of served) await assertSpread('gets', (key) => member.call(range(bytes(key)), OWN));
     });
 
-    await t.test('are spread over many turns, for native and gRPC clients', async () => {
+    await t.test('bursts from native and gRPC clients are spread over many event-loop turns', async () => {
       for (const [protocol, connectWith] of Object.entries(CLIENTS)) {
         await using store = connectWith(served.map(({ address }) => address));
         await eventually(() => store.get('k/0').catch(() => null)); // connecting has a short timeout of its own
@@ -95,7 +95,7 @@ for (const [setup, { reads, shards }] of Object.entries(SETUPS)) {
     // With shards, a write can get its revision while earlier gets wait for a query to the sequencer that is in flight.
     // It could in version 0.9 too.
     if (shards > 0) return;
-    await t.test('do not let a get see a later write, on any member', async () => {
+    await t.test('a get in a burst never sees a write that was issued after it, on any member', async () => {
       for (const { member } of served) {
         await withSlowLookups(t, async () => {
           const gets = KEYS.map((key) => member.call(range(bytes(key)), OWN));

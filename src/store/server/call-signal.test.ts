@@ -20,7 +20,7 @@ test('aborting calls each listener once, except those removed before their turn'
   assert.throws(() => signal.throwIfAborted(), { name: 'AbortError' });
 });
 
-test('a standard signal follows the call, whether it is created before or after the abort', () => {
+test('a derived AbortSignal aborts with the call, whether created before or after the abort', () => {
   const signal = new CallSignal();
   const before = signal.toAbortSignal();
   assert.equal(before.aborted, false);

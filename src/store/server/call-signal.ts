@@ -4,8 +4,8 @@ import type { AbortSignalLike } from '../api/calls/abort.ts';
 const CANCELLED: unknown = AbortSignal.abort().reason;
 
 /**
- * Tells a handler that its call has ended. An `AbortController` is too costly to have one for every call: it takes
- * 2.5 µs to listen to, and 16 µs to abort.
+ * A lightweight abort signal that fires when a handler's call ends. An `AbortController` per call would be too costly:
+ * it takes 2.5 µs to listen to, and 16 µs to abort.
  */
 export class CallSignal implements AbortSignalLike {
   #isAborted = false;

@@ -9,7 +9,7 @@ import { BackedStore } from '../facade/backed-store.ts';
 import { serveEtcd } from './etcd.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
 
-test('a gRPC write that crosses the GOAWAY of a graceful shutdown is executed', async (t) => {
+test("a gRPC write that races with a graceful shutdown's GOAWAY is executed", async (t) => {
   const server = await serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: 0 });
   let [near, far]: Socket[] = [];
   const relay = createServer((socket) => {

@@ -15,7 +15,7 @@ const leaseRow = (id) => LEASE_PREFIX + leaseDigits(BigInt(id));
 const report = ({ member }, row) => member.node.deliver(REPLICA, { type: 'damaged', row, isRead: true });
 const storageOf = ({ member }) => member.core.learner.storage;
 
-/** Returns a function that counts how often a replica has given up its state. */
+/** Returns a function that counts how often a replica has discarded its state, to be rebuilt from a snapshot. */
 function countInvalidations(t, { running }) {
   const mocks = running.flatMap(replicasOf).map(([, { catchUp }]) => t.mock.method(catchUp, 'replaceRow').mock);
   return () => mocks.reduce((sum, mock) => sum + mock.callCount(), 0);
@@ -65,7 +65,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     assert.equal(invalidations(), 0);
   });
 
-  test('members that each cannot load another lease at their start repair each other', async () => {
+  test('members that each start with a different damaged lease row repair each other', async () => {
     await using cluster = await startWithKeys(false);
     await grantLeases(cluster);
     for (const [index, name] of NAMES.entries())
@@ -86,7 +86,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
   });
 
   for (const role of ['follower', 'leader']) {
-    test(`a ${role} takes a snapshot instead of another version of a row that changes in place`, async (t) => {
+    test(`a ${role} recovers a damaged mutable row by snapshot, not from a peer's different version`, async (t) => {
       await using cluster = await startWithKeys(false);
       const odd = await untilSucceeds(() =>
         cluster.running.find(({ member }) => member.core.isLeader === (role === 'leader')),
@@ -102,7 +102,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     });
   }
 
-  test('a row is not taken from a quarantined peer, and the other keys are served meanwhile', async (t) => {
+  test('a row is not repaired from a quarantined peer, and other keys are still served', async (t) => {
     await using cluster = await startWithKeys(false);
     const [a, , c] = cluster.running;
     const invalidations = countInvalidations(t, cluster);
@@ -121,7 +121,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     assert.equal(invalidations(), 0);
   });
 
-  test('a compaction passes damaged old versions, tombstones and keys alike on all members', async (t) => {
+  test('compaction handles damaged old versions, tombstones and keys identically on all members', async (t) => {
     await using cluster = await startWithKeys(false);
     await using store = connect(cluster.first.address, LONG_TIMEOUT);
     await store.put('deleted', '');
@@ -151,7 +151,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     assert.equal(invalidations(), 0);
   });
 
-  test('reads repair a damaged storage key on each member, and a snapshot repairs a row without a trace', async (t) => {
+  test('reads repair a damaged storage key, and a snapshot restores a row that is missing entirely', async (t) => {
     await using cluster = await startWithKeys(false);
     const invalidations = countInvalidations(t, cluster);
     await cluster.assertServes(); // the index's summary repeats the key of the last row
@@ -166,7 +166,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     await read(cluster.first);
   });
 
-  test('a late report or offer starts no snapshot, and a damaged last row hides no newer one', async (t) => {
+  test('a late damage report or snapshot offer starts no transfer, and a damaged last row hides no newer row', async (t) => {
     await using cluster = await startWithKeys(false);
     const { core, node } = cluster.first.member;
     await damage(cluster.directoryOf('a'), 'value-of-c');

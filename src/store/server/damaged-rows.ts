@@ -8,7 +8,7 @@ import { REPLICA } from '../machine/process-names.ts';
 import type { Environment } from './environment.ts';
 import type { MemberContext } from './keyspace/keyspace.ts';
 
-/** After this time, a client does better to try another member. */
+/** Maximum wait for a row repair. After that, the client is better off trying another member. */
 const REPAIR_TIMEOUT_MS = 1_000;
 
 /**

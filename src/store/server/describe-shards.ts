@@ -116,7 +116,10 @@ export function describeChanges({ groups, splits, merges = [] }: Overview): stri
   return [...splitting, ...merging, ...moving];
 }
 
-/** Says why each shard whose load is above the split threshold stays whole. Includes no keys, like `describeChanges`. */
+/**
+ * Explains why each shard whose load is above the split threshold is not split. Includes no keys, like
+ * `describeChanges`.
+ */
 export function describeBusyShards(overview: Overview): string[] {
   return groupsInOrder(overview).flatMap(({ group, whyNotSplit }) =>
     whyNotSplit === undefined ? [] : `group ${group} is busy but is not split, because ${WHY_NOT_SPLIT[whyNotSplit]}`,

@@ -63,7 +63,7 @@ test('a value put can be read back, and every header has the member id and the r
   ]);
 });
 
-test('a delete says how many keys went, and what they held if asked', async (t) => {
+test('a delete returns the number of deleted keys, and their previous values if requested', async (t) => {
   const { client } = await start(t);
   for (const key of ['a', 'b', 'c']) await client.call(kvService.put, put(key, key));
   const range = DeleteRequest.of({ key: utf8('a'), end: utf8('c'), previous: true });
@@ -75,7 +75,7 @@ test('a delete says how many keys went, and what they held if asked', async (t) 
   );
 });
 
-test('a transaction answers each of its operations, with the revision alone in their headers', async (t) => {
+test('a transaction returns a response per operation, whose header has only the revision', async (t) => {
   const { client } = await start(t);
   await client.call(kvService.put, put('k', 'v'));
   const held = Compare.of({ key: utf8('k'), target: 'value', value: utf8('v') });
@@ -87,7 +87,7 @@ test('a transaction answers each of its operations, with the revision alone in t
   assert.equal(responses[1].count, 1);
 });
 
-test('reads are stale only if all of them may be', async (t) => {
+test('a transaction is served as a stale read only if all its ranges are serializable', async (t) => {
   const { member, client } = await start(t);
   const wasStale = async (call: Promise<unknown>): Promise<boolean> => {
     await call;
@@ -104,7 +104,7 @@ test('reads are stale only if all of them may be', async (t) => {
   assert.equal(await wasStale(txn()), false);
 });
 
-test('what the store refuses has the status and the words that it has in etcd', async (t) => {
+test('store errors have the same gRPC status and text as in etcd', async (t) => {
   const { member, client } = await start(t);
   const expected = {
     compacted: status.OUT_OF_RANGE,
@@ -121,7 +121,7 @@ test('what the store refuses has the status and the words that it has in etcd', 
   }
 });
 
-test('a request that no store could execute is refused as etcd refuses it', async (t) => {
+test('an invalid request is rejected with the same error as in etcd', async (t) => {
   const { client } = await start(t);
   const invalid = (details: string) => ({ code: status.INVALID_ARGUMENT, details });
   const { range, txn } = kvService;
@@ -145,7 +145,7 @@ test('a request that no store could execute is refused as etcd refuses it', asyn
   });
 });
 
-test('reads of compacted and of future revisions are out of range', async (t) => {
+test('reads at compacted or future revisions fail with OUT_OF_RANGE', async (t) => {
   const { client } = await start(t);
   for (const value of ['1', '2', '3']) await client.call(kvService.put, put('k', value));
   await client.call(kvService.compact, CompactRequest.of({ revision: 3 }));
@@ -160,7 +160,7 @@ test('reads of compacted and of future revisions are out of range', async (t) =>
   assert.equal((await client.call(kvService.range, get('k', { revision: 3 }))).count, 1);
 });
 
-test('bytes that are no request are refused with the reason; a revision beyond all is one of the future', async (t) => {
+test('malformed bytes are rejected with a reason, and a huge revision is a future revision', async (t) => {
   const { client } = await start(t);
   const { path } = kvService.range;
   await assert.rejects(client.callRaw(path, Buffer.from('0aff', 'hex')), {
@@ -173,7 +173,7 @@ test('bytes that are no request are refused with the reason; a revision beyond a
   });
 });
 
-test('a compressed request is read, and one that grows too large is not', async (t) => {
+test('a compressed request is accepted, unless it decompresses beyond the size limit', async (t) => {
   const { member, server } = await start(t);
   const grpc = new Client(server.address, credentials.createInsecure(), { 'grpc.default_compression_algorithm': 2 });
   t.after(() => grpc.close());
@@ -191,14 +191,14 @@ test('a compressed request is read, and one that grows too large is not', async 
   assert.equal(member.calls.length, 1);
 });
 
-test('a message beyond 2 MiB is not read', async (t) => {
+test('a message larger than 2 MiB is rejected unread', async (t) => {
   const { member, client } = await start(t);
   const huge = PutRequest.of({ key: utf8('k'), value: Buffer.alloc(2 * 1024 * 1024) });
   await assert.rejects(client.call(kvService.put, huge), { code: status.RESOURCE_EXHAUSTED });
   assert.deepEqual(member.calls, []);
 });
 
-test('a call that was not executed, one of unknown outcome and one that met a bug are distinguished', async (t) => {
+test('not-executed, unknown-outcome and internal errors are reported differently', async (t) => {
   const { member, client } = await start(t);
   const failWith = (error: Error): Promise<unknown> => {
     member.instead = () => Promise.reject(error);
@@ -220,7 +220,7 @@ test('a call that was not executed, one of unknown outcome and one that met a bu
   });
 });
 
-test("the caller's deadline bounds the member's call; without one the member's default does", async (t) => {
+test("a call's timeout is the client's deadline, or else the member's default", async (t) => {
   const { member, client } = await start(t);
   await client.call(kvService.put, put('k', 'v'));
   await client.call(kvService.put, put('k', 'v'), { timeoutMs: 60_000 });
@@ -265,7 +265,7 @@ test('a call that is cancelled, or whose deadline passes, aborts its signal; a c
   );
 });
 
-test('status reports the member as etcd does its own', async (t) => {
+test("Status reports the member in etcd's format", async (t) => {
   const { member, client } = await start(t);
   await client.call(kvService.put, put('k', 'v'));
   member.diskSpace = { spareBytes: 1_000 };
@@ -318,7 +318,7 @@ test('status reports the member as etcd does its own', async (t) => {
   assert.deepEqual({ leaderId, errors }, { leaderId: 0n, errors: ['etcdserver: no leader'] });
 });
 
-test('the member list has URLs, and none for a client address not announced yet', async (t) => {
+test('the member list has URLs, except for a client address that is not yet announced', async (t) => {
   const { member, client } = await start(t);
   const [self] = member.status().members;
   assert(self !== undefined);
@@ -377,7 +377,7 @@ test("a downgrade is refused with etcd's errors", async (t) => {
   }
 });
 
-test('a port in use, and an address that is not here, are errors that say what to do', async (t) => {
+test('a port in use or a non-local address gives an error with a remedy', async (t) => {
   const { server, member } = await start(t);
   await assert.rejects(serveEtcd({ member, host: '127.0.0.1', port: server.port }), {
     code: 'portInUse',
@@ -408,7 +408,7 @@ test('closing waits for the calls in flight, and leaves the port free', async (t
   next.close();
 });
 
-test('closing ends a call that takes too long, and says that its outcome is unknown', async (t) => {
+test('closing ends a call that takes too long with an unknown outcome', async (t) => {
   const { member, server, client } = await start(t);
   const reached = Promise.withResolvers<AbortSignal | undefined>();
   member.instead = (_request, { signal }) => {
@@ -425,7 +425,7 @@ test('closing ends a call that takes too long, and says that its outcome is unkn
   assert.equal(signal?.aborted, true);
 });
 
-test('closing does not wait for a caller that never ends its call', async (t) => {
+test('closing does not wait for a client that never finishes its request', async (t) => {
   const { server } = await start(t);
   const session = connect(`http://${server.address}`);
   session.on('error', () => {});
@@ -447,7 +447,7 @@ test('closing does not wait for a caller that never ends its call', async (t) =>
   await closed;
 });
 
-test('what is not HTTP/2 gets nothing, and the server goes on', async (t) => {
+test('a connection that is not HTTP/2 gets no response, and the server keeps serving', async (t) => {
   const { server, client } = await start(t);
   const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
   const settings = Buffer.from('000000040000000000', 'hex');
@@ -468,7 +468,7 @@ test('what is not HTTP/2 gets nothing, and the server goes on', async (t) => {
   await assert.doesNotReject(client.call(kvService.put, put('k', 'v')));
 });
 
-test('stores that hold the same at a revision hash the same there, whatever happened since', async (t) => {
+test('HashKV is equal for equal data at a revision, regardless of later writes', async (t) => {
   const [one, other] = [await start(t), await start(t)];
   const hash = async ({ client }: Fixture, revision = 0): Promise<number> =>
     (await client.call(maintenanceService.hashKV, HashKVRequest.of({ revision }))).hash;
@@ -494,7 +494,7 @@ test('a full store reports an alarm in the alarm list and in the status', async 
   await assert.rejects(disarm, { code: status.FAILED_PRECONDITION, details: /the disks are full/ });
 });
 
-test('without authentication there are no roles and no users, and nobody logs in', async (t) => {
+test('without authentication the user and role lists are empty, and logins fail', async (t) => {
   const { client } = await start(t);
   const header = { ...HEADER, revision: 1 };
   assert.deepEqual(await client.call(authService.roleList, Empty.of()), { ...header, roles: [] });

@@ -18,7 +18,7 @@ async function start(t: TestContext): Promise<{ etcdctl: Etcdctl; address: strin
   return { etcdctl, address: server.address, member };
 }
 
-/** On a busy machine, etcdctl's own few seconds may not be enough. */
+/** Longer timeouts, because etcdctl's defaults may be too short on a busy machine. */
 const PATIENCE = ['--dial-timeout=60s', '--command-timeout=60s'];
 
 /** Resolves with etcdctl's output, or rejects with its error message. */
@@ -47,7 +47,7 @@ test('etcdctl puts, gets and deletes', { skip }, async (t) => {
   assert.equal(await etcdctl('del', 'city'), '0\n');
 });
 
-test('etcdctl reads ranges in every way that it has', { skip }, async (t) => {
+test('etcdctl get works with all of its range options', { skip }, async (t) => {
   const { etcdctl } = await start(t);
   for (const [key, value] of [
     ['a/1', 'pear'],
@@ -86,7 +86,7 @@ test('etcdctl reads ranges in every way that it has', { skip }, async (t) => {
   assert.equal(await etcdctl('get', '--consistency', 's', '--print-value-only', 'c'), 'date\n');
 });
 
-test('etcdctl reads the past by revision, until it is compacted', { skip }, async (t) => {
+test('etcdctl reads old revisions until they are compacted', { skip }, async (t) => {
   const { etcdctl } = await start(t);
   for (const value of ['one', 'two', 'three']) await etcdctl('put', 'k', value);
   assert.equal(await etcdctl('get', '--rev', '3', '--print-value-only', 'k'), 'two\n');
@@ -97,7 +97,7 @@ test('etcdctl reads the past by revision, until it is compacted', { skip }, asyn
   await assert.rejects(etcdctl('compaction', '3'), /required revision has been compacted/);
 });
 
-test('etcdctl prints what is stored as JSON, exactly', { skip }, async (t) => {
+test("etcdctl's JSON output matches the stored data exactly", { skip }, async (t) => {
   const { etcdctl } = await start(t);
   await etcdctl('put', 'k', 'v');
   // Compared as text: 64-bit ids do not fit in a JavaScript number.
@@ -118,7 +118,7 @@ test('etcdctl runs transactions, and gets errors for invalid ones', { skip }, as
   await assert.rejects(txn('\nput k 1\nput k 2\n\n\n'), /duplicate key given in txn request/);
 });
 
-test('etcdctl prints each refusal as one line', { skip }, async (t) => {
+test('etcdctl prints each server error as one line', { skip }, async (t) => {
   const { etcdctl } = await start(t);
   await assert.rejects(etcdctl('put', '', 'v'), /Error: etcdserver: key is not provided/);
   await assert.rejects(etcdctl('put', '--ignore-value', 'missing'), /Error: etcdserver: key not found/);

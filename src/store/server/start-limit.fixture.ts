@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Makes the directory of a stopped member say that it has started this many times. */
+/** Sets the start count in a stopped member's directory. */
 export async function setStarts(directory: string, starts: number): Promise<void> {
   const file = join(directory, 'identity.json');
   const identity = JSON.parse(await readFile(file, 'utf8'));

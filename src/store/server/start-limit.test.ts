@@ -26,7 +26,7 @@ async function afterLastStart(t: TestContext): Promise<string> {
   return directory;
 }
 
-test('a sharded member is refused at every start past the limit, and offline tools can only read it', async (t) => {
+test('a sharded member past the start limit cannot start, and offline tools can only read it', async (t) => {
   const directory = await afterLastStart(t);
   for (let attempt = 0; attempt < 3; attempt += 1)
     await assert.rejects(serveMember({ directory }), { code: 'tooManyStarts' });
@@ -44,7 +44,7 @@ test('a sharded member is refused at every start past the limit, and offline too
   }
 });
 
-test('a member past the limit runs without shards, and stops if the store is sharded all the same', async (t) => {
+test('a member past the start limit runs while unsharded, and stops if the store becomes sharded', async (t) => {
   const directory = join(temporaryDirectory(t), 'my store');
   await (await serveMember({ directory }))[Symbol.asyncDispose]();
   await setStarts(directory, INCARNATION_MAX);

@@ -38,7 +38,7 @@ async function assertServes(member: Member): Promise<void> {
 const [a, c] = await Promise.all([start('a'), start('c')]);
 await assertServes(a);
 
-test('a greeting with a forged incarnation does not get the real member refused, before they have met or after', async () => {
+test('a handshake with a forged incarnation does not get the real member rejected, before or after first contact', async () => {
   for (const isLast of [false, true]) {
     assert.deepEqual([await impersonate(atA), await impersonate(atC, { to: 'c' })], ['', '']);
     const b = await start('b');

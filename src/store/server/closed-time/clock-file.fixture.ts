@@ -6,7 +6,7 @@ const HOUR_MS = 3_600_000;
 
 export const readClockFile = (directory: string): string => readFileSync(join(directory, CLOCK_FILE), 'utf8');
 
-/** For the leases of a closed store, has the effect of waiting. */
+/** Simulates hours passing for the leases of a closed store, by backdating its clock files. */
 export function passHours(directory: string, hours: number, changes = {}): void {
   const latest = join(directory, LATEST_TIME_FILE);
   if (existsSync(latest))

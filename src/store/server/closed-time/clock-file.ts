@@ -16,12 +16,18 @@ import { wallNow } from '../../../runtimes/host/time.ts';
 import type { ClockRecord, ClockRecords } from './closed-time.ts';
 
 export const CLOCK_FILE = 'clock.json';
-/** The latest wall time must outlast the runs that leave no record, and those of 0.8, so it has a file of its own. */
+/**
+ * File for the latest wall time seen. It is separate from the clock record, because it must survive runs that write no
+ * record, and runs of release 0.8.
+ */
 export const LATEST_TIME_FILE = 'clock-latest.json';
 const FILE_BYTES = 512;
 
 interface StoredRecord extends ClockRecord {
-  /** The directory's count of starts, and the name of that start, which distinguishes directories with the same count. */
+  /**
+   * The directory's start count. `incarnation` is the id of that start, and distinguishes directories with the same
+   * count.
+   */
   readonly starts: number;
   readonly incarnation: string;
   /** CRC-32 of the other fields. */
@@ -54,7 +60,7 @@ export class ClockFile implements ClockRecords {
   /** Null until the file has been opened. */
   #sync: (() => Promise<void>) | null = null;
 
-  /** @param directory  has recorded the current start */
+  /** @param directory  must already have recorded the current start */
   constructor(directory: DataDirectory) {
     const { starts, incarnations } = directory.history;
     this.#directory = directory;
@@ -97,7 +103,7 @@ export class ClockFile implements ClockRecords {
     try {
       if (descriptor !== null) closeSync(descriptor);
     } catch {
-      // The store's own files report a failed disk.
+      // Ignore the error: writes to the store's own files will report a disk failure.
     }
   }
 
@@ -106,18 +112,23 @@ export class ClockFile implements ClockRecords {
     return openSync(this.#path, constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC, privateMode(this.#path));
   }
 
-  /** The open file moves with its directory. It becomes another store's only if that store's files are copied over it. */
+  /**
+   * Whether the open file still belongs to this store. It does after the directory is moved, but not after another
+   * store's files are copied over it.
+   */
   #isOwn(descriptor: number): boolean {
     if (this.#directory.guard.isOwn()) return true;
     return statSync(this.#path, { throwIfNoEntry: false })?.ino !== fstatSync(descriptor).ino;
   }
 
-  /** Without a descriptor, the file holds at most the record of an earlier start, which no later start accepts. */
+  /**
+   * Empties the file if it is open. Otherwise it holds at most an earlier start's record, which later starts reject.
+   */
   #discard(): void {
     try {
       if (this.#descriptor !== null && this.#isOwn(this.#descriptor)) ftruncateSync(this.#descriptor);
     } catch {
-      // The store's own files report a failed disk.
+      // Ignore the error: writes to the store's own files will report a disk failure.
     }
   }
 }

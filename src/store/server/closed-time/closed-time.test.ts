@@ -58,8 +58,8 @@ async function command(...typed: string[]): Promise<string> {
   return stdout;
 }
 
-describe('the time for which a store is closed', () => {
-  it('counts, and adds up', async () => {
+describe('TTLs while a store is closed', () => {
+  it('closed time counts against TTLs, and accumulates across restarts', async () => {
     const directory = newStore();
     const seen = [];
     for (const hours of [0.5, 0.4, 0.4, 8.5, 2]) {
@@ -78,7 +78,7 @@ describe('the time for which a store is closed', () => {
     }),
     (_, index) => index === 0,
   )) {
-    it(`counts for a young lease of a script that ends with ${ending}`, async () => {
+    it(`closed time counts for a just-granted lease of a script that ends with ${ending}`, async () => {
       const directory = newPath();
       const script = `const store = await (await import(process.argv[1])).open(process.argv[2]);
         await store.put('short', '', { ttlMs: ${HOUR_MS} }); ${last}`;
@@ -106,7 +106,7 @@ describe('the time for which a store is closed', () => {
       cpSync(join(other, CLOCK_FILE), path);
     },
   })) {
-    it(`is nothing if the record is ${fault}`, async () => {
+    it(`closed time does not count if the clock record is ${fault}`, async () => {
       const directory = newStore();
       passHours(directory, 2);
       damage(join(directory, CLOCK_FILE));
@@ -114,7 +114,7 @@ describe('the time for which a store is closed', () => {
     });
   }
 
-  it('counts only for leases with a checkpoint after a power failure, which may have lost renewals', async () => {
+  it('after a power failure, which may lose renewals, closed time counts only for checkpointed leases', async () => {
     const directory = newStore();
     const member = await startAs(directory, { kind: { type: 'embedded' } });
     const { id } = await member.call({ type: 'leaseGrant', id: 0n, ttlSeconds: 3_600 });
@@ -127,7 +127,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long');
   });
 
-  it('is nothing for a server, nor for commands and open() after it', async () => {
+  it('closed time does not count for a server, nor for a later CLI command or open()', async () => {
     const directory = newStore();
     passHours(directory, 2);
     const record = readClockFile(directory);
@@ -137,7 +137,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long,short');
   });
 
-  it('counts for a command, and for open() after it', async () => {
+  it('closed time counts for a CLI command, and for a later open()', async () => {
     const directory = newStore();
     passHours(directory, 2);
     assert.doesNotMatch(await command('get', '--prefix', '', '--data', directory), /short/);
@@ -145,7 +145,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), '');
   });
 
-  it('counts before any of several sharing openers gets a response', async () => {
+  it('closed time is applied before any opener of a shared directory gets a response', async () => {
     const directory = newStore();
     passHours(directory, 2);
     assert.deepEqual(await Promise.all([1, 2, 3].map(() => keysIn(directory, { shared: true }))), [
@@ -155,7 +155,7 @@ describe('the time for which a store is closed', () => {
     ]);
   });
 
-  it('is nothing for a takeover, and counts again after it', async () => {
+  it("closed time does not count at a shared directory's takeover, but counts again afterwards", async () => {
     const directory = newStore();
     passHours(directory, 2);
     const member = await startAs(directory, { kind: { type: 'shared', occasion: 'takeover' } });
@@ -166,7 +166,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long,x');
   });
 
-  it('counts after a takeover that ended before it had a leader, and leaves no file open', async (t) => {
+  it('closed time counts after a takeover that ended before electing a leader, and no file stays open', async (t) => {
     const directory = newStore();
     const close = t.mock.method(ClockFile.prototype, 'close');
     const reload = t.mock.method(Leases.prototype, 'reload', () => {
@@ -179,7 +179,7 @@ describe('the time for which a store is closed', () => {
     assert.deepEqual([await keysIn(directory), closes], ['long', 1]);
   });
 
-  it('is nothing once the store has had a second member', async () => {
+  it('closed time never counts once the store has had a second member', async () => {
     const directory = newStore();
     const member = await startAs(directory, { kind: { type: 'embedded' } });
     assert.equal(await member.changeMembers({ type: 'addLearner', node: 'other' }), null);
@@ -191,7 +191,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long,short');
   });
 
-  it('counts in a store with shards', async () => {
+  it('closed time counts against TTLs in a sharded store', async () => {
     const directory = newStore();
     const member = await startAs(directory);
     await enableSharding([{ member }], ['m']);
@@ -201,7 +201,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long');
   });
 
-  it('counts in a store with authentication', async () => {
+  it('closed time counts against TTLs with authentication enabled', async () => {
     const directory = newStore();
     const member = await startAs(directory, { kind: { type: 'embedded' } });
     for (const action of ['addUser', 'grantRole', 'enable'])
@@ -212,7 +212,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long');
   });
 
-  it('is nothing for a restored store', async () => {
+  it("a restored store counts no closed time, even with the original's clock file", async () => {
     const [directory, backup, restored] = [newStore(), newPath(), newPath()];
     {
       await using store = await open(directory);
@@ -229,7 +229,7 @@ describe('the time for which a store is closed', () => {
     Date: (t) => t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 20 * HOUR_MS }),
     'Date.now': (t, now = Date.now) => t.mock.method(Date, 'now', () => now() + 20 * HOUR_MS),
   })) {
-    it(`is the real time if ${fake} is replaced at either end`, async (t) => {
+    it(`closed time uses the real clock if ${fake} is mocked in either run`, async (t) => {
       const directory = newStore();
       passHours(directory, 2);
       install(t);
@@ -245,7 +245,7 @@ describe('the time for which a store is closed', () => {
     });
   }
 
-  it('is nothing if the timers are faked at either end', async (t) => {
+  it('closed time does not count if timers are faked in either run', async (t) => {
     const directory = newStore();
     passHours(directory, 2);
     t.mock.timers.enable({ now: Date.now() });
@@ -261,7 +261,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long,short');
   });
 
-  it('revokes many leases, and a lease with many keys, before open() resolves', async () => {
+  it('many expired leases, and one with many keys, are revoked before open() resolves', async () => {
     const directory = newStore();
     {
       await using store = await open(directory);
@@ -277,7 +277,7 @@ describe('the time for which a store is closed', () => {
     }
     passHours(directory, 2);
     assert.equal(await keysIn(directory), 'long');
-    // The long revocation has deleted the checkpoint of the other lease, which must have got it back.
+    // The long revocation deleted the other lease's checkpoint, which must have been written again.
     passHours(directory, 9);
     assert.equal(await keysIn(directory), '');
   });
@@ -312,26 +312,26 @@ describe('a wrong clock', () => {
     'two runs, the second less so': [-YEAR_HOURS, -100],
     'two runs, the second more so': [-100, -YEAR_HOURS],
   })) {
-    it(`deletes nothing after it was behind in ${runs}, and time then counts again`, async (t) => {
+    it(`no key expires early after the clock was behind in ${runs}, and TTLs then resume`, async (t) => {
       const seen = await runAt(t, newStore(), [...offsets, 0, 2]);
       assert.deepEqual(seen, [...offsets.map(() => 'long,short'), 'long,short', 'long']);
     });
   }
 
-  it('deletes nothing after it was behind in the first run after 0.8, which remembers no latest time', async (t) => {
+  it('no key expires early if the clock was behind in the first run after upgrading from 0.8', async (t) => {
     const directory = newStore();
     rmSync(join(directory, LATEST_TIME_FILE));
     const seen = await runAt(t, directory, [-YEAR_HOURS, -YEAR_HOURS, 0, 2]);
     assert.deepEqual(seen, ['long,short', 'long,short', 'long,short', 'long']);
   });
 
-  it('is recognized after a server has used the directory', async (t) => {
+  it('a clock that is behind is still detected after a server has used the directory', async (t) => {
     const directory = newStore();
     await (await startAs(directory)).close();
     assert.equal((await runAt(t, directory, [-YEAR_HOURS, 0])).at(-1), 'long,short');
   });
 
-  it('is compared with the end of a long run that was killed, and not with its start', async (t) => {
+  it('a clock set back is detected against the end of a killed run, not its start', async (t) => {
     const [directory, killed] = [newStore(), newPath()];
     const setClock = controlClock(t);
     {
@@ -363,12 +363,12 @@ describe('a wrong clock', () => {
     });
   }
 
-  it('that was ahead suspends the counting until that date', async (t) => {
+  it('after the clock was ahead, closed time does not count until that date', async (t) => {
     const seen = await runAt(t, newStore(), [0.5, 0, 0.4, 5, 5.4, 7]);
     assert.deepEqual(seen, [...Array(5).fill('long,short'), 'long']);
   });
 
-  it('that was ahead is forgotten with the two files that the manual names', async (t) => {
+  it('deleting the two documented clock files recovers from a clock that was ahead', async (t) => {
     const directory = newPath();
     const setClock = controlClock(t);
     setClock(YEAR_HOURS);
@@ -384,7 +384,7 @@ describe('a wrong clock', () => {
   });
 });
 
-describe('the record of a running store', () => {
+describe('the clock record of a running store', () => {
   function replaceInFs(t, name: string, isAffected, replacement) {
     const original = fs[name];
     const mock = t.mock.method(fs, name, (...args) => (isAffected(...args) ? replacement : original)(...args));
@@ -408,7 +408,7 @@ describe('the record of a running store', () => {
     return { member, id };
   }
 
-  it('is removed if it cannot be updated', async (t) => {
+  it('the clock record is discarded if it cannot be updated', async (t) => {
     const directory = newStore();
     const { member, id } = await startWithLease(directory);
     replaceInFs(t, 'writeSync', isRecord, failWith('ENOSPC'));
@@ -417,7 +417,7 @@ describe('the record of a running store', () => {
     await member.close();
   });
 
-  it('does not count twice if it cannot be opened', async (t) => {
+  it('closed time is not counted twice if the clock file cannot be opened for writing', async (t) => {
     const directory = newStore();
     passHours(directory, 6);
     const isOpenForWriting = (path, flags) => String(path).endsWith(CLOCK_FILE) && flags & fs.constants.O_WRONLY;
@@ -428,7 +428,7 @@ describe('the record of a running store', () => {
     assert.equal(await keysIn(directory), 'long');
   });
 
-  it('is not written for puts, grants or reads', async () => {
+  it('puts, lease grants and reads do not rewrite the clock record', async () => {
     const directory = newStore();
     await using store = await open(directory);
     await store.put('first', '');
@@ -438,7 +438,7 @@ describe('the record of a running store', () => {
     assert.equal(JSON.parse(readClockFile(directory)).renewedByMs, renewedByMs);
   });
 
-  it('follows the clocks while the store is idle', async (t) => {
+  it('the clock record tracks clock changes while the store is idle', async (t) => {
     const directory = newStore();
     await using store = await open(directory);
     await store.get('long');
@@ -449,7 +449,7 @@ describe('the record of a running store', () => {
     await eventually(() => originMs() < beforeMs - 1_000);
   });
 
-  it('moves with its directory, and is not written over the files of another store', async () => {
+  it("the clock record moves with its directory, and never overwrites another store's files", async () => {
     const [directory, moved, other] = [newStore(), newPath(), OTHER];
     const first = await startWithLease(directory);
     renameSync(directory, moved);

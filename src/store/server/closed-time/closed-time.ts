@@ -34,36 +34,38 @@ export interface ClockRecord {
   readonly boot: string;
 }
 
-/** The place of the record and the clocks of the machine, real or simulated. No method throws. */
+/** Storage for the clock record, and access to the machine's clocks, real or simulated. No method throws. */
 export interface ClockRecords {
   /** The record of the start immediately before this one, or null. */
   readonly previous: ClockRecord | null;
   /** The latest wall time that earlier starts have written, or null. */
   readonly latestWallMs: number | null;
-  /** Differs after a restart of the machine, and on another machine. */
+  /** The machine's boot id. It differs after a reboot, and between machines. */
   readonly boot: string;
-  /** Whether the directory remembers another member. */
+  /** Whether the data directory has a record of any peer. */
   readonly hadPeers: boolean;
-  /** The clock of the node's processes. */
+  /** Returns the time on the clock that the node's processes use. */
   nodeNow(): number;
   /** Returns null while a test fakes the timers. */
   wallNow(): number | null;
-  /** Replaces `latestWallMs` for all later starts. After a failure, the earlier time stays. */
+  /** Stores `latestWallMs` for all later starts. If the write fails, the previous value remains. */
   writeLatestWall(wallMs: number): void;
-  /** Replaces the record, so that it survives the end of the process. After a failure there is no record. */
+  /** Replaces the record, so that it survives a process exit. If the write fails, there is no record. */
   write(record: ClockRecord | null): void;
-  /** Makes the record survive a power failure, before any later write to the log does. */
+  /** Syncs the record to disk, so that it is durable before any later write to the log. */
   sync(): void;
   close(): void;
 }
 
 const CLOSED = 'closed';
 /**
- * Added to `originMs`, so that the rounding of the two clocks causes no updates. Each start counts this much less, which
- * adds up in a program that opens its store for every request.
+ * Margin added to `originMs`, so that rounding in the two clocks does not trigger updates. Each start undercounts the
+ * closed time by this much, which adds up in a program that opens its store for every request.
  */
 const JITTER_MS = 4;
-/** An `originMs` that is too high only counts too little, and is corrected once it is off by this much. */
+/**
+ * An `originMs` that is too high only undercounts the closed time, so it is corrected only once it is off by this much.
+ */
 const EXCESS_MS_MAX = 1_000;
 /** The latest wall time is written again once the clock has passed it by this much. */
 const LATEST_STEP_MS = 1_000;
@@ -71,12 +73,15 @@ const LATEST_STEP_MS = 1_000;
 export class ClosedTime {
   readonly #records: ClockRecords;
   readonly #resumed: { readonly process: string; readonly resumption: ClockResumption } | null = null;
-  /** False for a command on a directory that `open()` did not use last, such as a server's, and after `close`. */
+  /**
+   * Whether the clock record is maintained. False after `close`, and for a CLI command on a directory that was not last
+   * used by `open()`, such as a server's.
+   */
   #isRecording: boolean;
   #record: ClockRecord | null = null;
   /** The latest wall time that any run has seen, to within `LATEST_STEP_MS`. */
   #latestWallMs: number;
-  /** What the last update saw. Reads change none of it, and so cost no reading of a clock. */
+  /** The state at the last update. Reads change none of these fields, so they skip the update and its clock reads. */
   #seen: { readonly term: Term | null; readonly chosen: number; readonly renewedMs: number } | null = null;
 
   constructor(records: ClockRecords, occasion: Occasion) {
@@ -95,7 +100,7 @@ export class ClosedTime {
       consultedByMs: isComplete ? renewedByMs : Number.POSITIVE_INFINITY,
     };
     if (occasion !== 'takeover') this.#resumed = { process, resumption };
-    // Pass the record on at once, in case this start ends before it has a leader.
+    // Save the record for the next start now, in case this run ends before a leader is elected.
     this.#save({ process, originMs: originMs + JITTER_MS, renewedByMs, boot: isComplete ? records.boot : boot });
   }
 
@@ -108,8 +113,8 @@ export class ClosedTime {
   }
 
   /**
-   * Must be called before each response leaves the member, and after each write to the log. An idle store with leases
-   * logs its time every second, and so notices that the wall clock was set.
+   * Updates the clock record. Must be called before each response leaves the member, and after each write to the log.
+   * An idle store with leases logs its time every second, and so detects changes to the wall clock.
    */
   update(context: MemberContext): void {
     const holder = this.#isRecording ? findLeaseHolder(context) : null;
@@ -131,12 +136,13 @@ export class ClosedTime {
     this.#records.close();
   }
 
-  /** Returns null if the next start must count nothing. */
+  /** Builds the current clock record. Returns null if the next start must not count any closed time. */
   #describe({ core }: MemberContext, { process, replica, store }: LeaseHolder, boot: string): ClockRecord | null {
     const { term } = replica.leader;
     const { membership } = core.learner;
     if (everyone(membership).length + membership.removed.length > 1 || this.#records.hadPeers) return null;
-    const nodeMs = this.#records.nodeNow(); // read first, so that a delay before the next line counts too little
+    // read first, so that a delay before the wall clock is read can only undercount the closed time
+    const nodeMs = this.#records.nodeNow();
     const wallMs = this.#readWall();
     if (wallMs === null) return null;
     if (term === null) return this.#record;
@@ -144,7 +150,7 @@ export class ClosedTime {
     return { process, originMs, renewedByMs: Math.ceil(Math.max(term.reachedMs, store.leases.renewedMs)), boot };
   }
 
-  /** Returns the wall clock, or null if it is faked or behind a time that it has shown before. */
+  /** Returns the wall time, or null if the clock is faked or has moved backwards. */
   #readWall(): number | null {
     const wallMs = this.#records.wallNow();
     if (wallMs === null || wallMs < this.#latestWallMs) return null;
@@ -164,7 +170,8 @@ export class ClosedTime {
     if (hasSameClock && record?.renewedByMs === old?.renewedByMs && record?.boot === old?.boot) return;
     this.#record = record;
     this.#records.write(record);
-    // After the machine has slept, for example, the old record would count that time against newer leases.
+    // The clock offset has changed, as after a suspend. Sync, or after a crash the old record would charge that time to
+    // newer leases.
     if (old !== null && !hasSameClock) this.#records.sync();
   }
 }

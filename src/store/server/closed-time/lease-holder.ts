@@ -13,7 +13,7 @@ export interface LeaseHolder {
   readonly store: StoreMachine<unknown>;
 }
 
-/** Returns null if that replica does not run on this member. */
+/** Returns the replica that holds the leases, or null if it does not run on this member. */
 export function findLeaseHolder({ node, core }: MemberContext): LeaseHolder | null {
   if (!core.machine.isSharded) return { process: REPLICA, replica: core, store: core.machine };
   const process = replicaName(LEASES.group);

@@ -144,7 +144,7 @@ describe('the consistency check', { concurrency: true }, () => {
     });
   }
 
-  test('a new cluster can be forced from the data of a quarantined member', async () => {
+  test('force-new-cluster works on the data of a quarantined member', async () => {
     await using cluster = await start('a', 'b', 'c');
     const [a, , c] = cluster.running;
     await a.member.call(put(Buffer.from('key'), Buffer.from('right')), LONG_TIMEOUT);
@@ -161,7 +161,7 @@ describe('the consistency check', { concurrency: true }, () => {
     assert.equal(forced.member.status().corruptReplicas, undefined);
   });
 
-  test('without a majority, a difference is only reported, and the alarm can be disarmed', async () => {
+  test('without an agreeing majority, a mismatch only raises an alarm, which can be disarmed', async () => {
     await using cluster = await start('a', 'b');
     const [a, b] = cluster.running;
     await using store = connect(a.address, LONG_TIMEOUT);
@@ -188,7 +188,7 @@ describe('the consistency check', { concurrency: true }, () => {
     );
   });
 
-  test('in a sharded store only the differing replica stops, and its node serves that shard from the others', async () => {
+  test('in a sharded store only the diverged replica stops, and its node routes to the other replicas', async () => {
     await using cluster = await start('a', 'b', 'c');
     await enableSharding(cluster.running, ['m']);
     const [a] = cluster.running;
@@ -211,7 +211,8 @@ describe('the consistency check', { concurrency: true }, () => {
       assert.equal(rowOf(cluster.running[0], 'z', group), undefined);
     }
 
-    // The node is ready again once the group no longer counts on its replica. The alarm stays until a discard.
+    // The node is ready again once the group no longer depends on its replica. The alarm stays until the replica is
+    // discarded.
     const [odd, other] = cluster.running;
     assert.equal((await get(odd, '/readyz/data_corruption')).status, 503);
     const { version } = other.member.core.machine.state.map;
@@ -260,7 +261,7 @@ describe('the consistency check', { concurrency: true }, () => {
     assert.equal(member.status().corruptReplicas, undefined);
   });
 
-  test("checks keep the operator's interval, also after a start and a disconnection, and wait for a slow peer", async () => {
+  test('checks follow the configured interval, even after a start or disconnect, and wait for a slow peer', async () => {
     await using cluster = await DurableCluster.start(
       new Map([
         ['a', 'a'],
@@ -363,13 +364,14 @@ describe('the consistency check', { concurrency: true }, () => {
       const completed = () => cluster.running.some(({ monitor }) => monitor.sources.completedChecks() > 0) || undefined;
       await until(completed, () => 'no check completes');
 
-      // Every member takes a sample each second, so this waits for longer than the shortest pause between two checks.
+      // Every member takes a monitor sample each second. Use those to wait longer than the shortest pause between two
+      // checks.
       const { monitor, member } = cluster.first;
       let quiet = { requests: -1, samples: 0, slot: 0 };
       await until(
         () => {
           const slot = member.core.learner.chosen;
-          // Without a lease the log must stand still too, though an election on a busy machine may restart the wait.
+          // Without a lease the log must not grow either, though an election on a busy machine may restart the wait.
           if (requests() !== quiet.requests || (!hasLease && slot > quiet.slot))
             quiet = { requests: requests(), samples: monitor.samples.length, slot };
           return (monitor.samples.length - quiet.samples >= 7 && slot > quiet.slot === hasLease) || undefined;

@@ -22,7 +22,7 @@ export interface HashReply {
   readonly hash: number | null;
   /** Last slot that the replica had started to execute when the hash was complete. */
   readonly slot: number;
-  /** Time spent on the hash. */
+  /** Time spent computing the hash. */
   readonly costMs?: number;
 }
 

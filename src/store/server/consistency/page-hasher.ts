@@ -15,7 +15,10 @@ import { hashPage, type Page, type PageHash, SECTIONS, type StoreReplica } from 
 export const CATCH_UP_TIMEOUT_MS = 2_000;
 /** A step ends after this time, because on a cold store each row may wait for the disk. */
 const STEP_MS = 1;
-/** A step that takes longer was probably preempted, and must not postpone the next check for minutes. */
+/**
+ * Cap on a step's measured cost. A longer step was probably preempted, and must not postpone the next check for
+ * minutes.
+ */
 const STEP_COST_MS_MAX = 10;
 
 /** Hashes pages of this member's replicas, between the node's events. */
@@ -49,7 +52,7 @@ export class PageHasher {
     });
   }
 
-  /** Resolves with null if the page cannot be read. After the repair of a damaged row, it starts over. */
+  /** Hashes a page. Resolves with null if the page cannot be read. Starts over after a damaged row is repaired. */
   async hash(
     group: GroupId,
     page: Page,
@@ -87,7 +90,7 @@ export class PageHasher {
     return null;
   }
 
-  /** Starts the repair of a row, and returns whether it has ended in time. */
+  /** Starts the repair of a row, and returns whether the repair finished in time. */
   async #repair(group: GroupId, replica: StoreReplica, row: string): Promise<boolean> {
     const { node, environment } = this.#context;
     node.deliver(replicaName(group), { type: 'damaged', row, isRead: true });

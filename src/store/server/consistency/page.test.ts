@@ -66,7 +66,7 @@ test('each kind of difference changes the hash of its section', () => {
   assert.deepEqual(differences(whole, lacking), ['keys', 'history']);
 });
 
-test('the progress of a compaction changes no hash', () => {
+test('hashes do not depend on how far a compaction has progressed', () => {
   const requests = [...writes(2_000), ...writes(2_000), compact(3_500)];
   const [swept, unswept] = [replicaAfter(requests), replicaAfter(requests)];
   while (swept.machine.compaction.isSweeping) swept.machine.wake({ slot: 0, timeMs: 0, principal: '' });
@@ -123,7 +123,7 @@ test('replicas have equal hashes at each slot, through crashes, snapshots, compa
   assert.deepEqual([...compared].sort(), ['ceded', 'held', 'loading', 'purging', 'settled']);
 });
 
-test('only a majority that can go on alone outvotes the other replicas', () => {
+test('replicas are outvoted only by an agreeing majority that forms a quorum', () => {
   const verdict = (hashes, membership) => verdictOn(new Map(Object.entries(hashes)), membership);
   const three = membershipOf(['a', 'b', 'c']);
   const reported = (...suspects) => ({ suspects, majority: [] });

@@ -47,7 +47,7 @@ export interface PageHash {
   readonly end: string;
 }
 
-/** One step's hash so far, and the key at which the next step starts. */
+/** The result of a step: the running hash, and the key at which the next step starts. */
 type Step = readonly [hash: number, next: string];
 
 export const ROWS_PER_STEP = 256;
@@ -70,7 +70,7 @@ export function pageAt(replica: StoreReplica, section: Section, from: string, to
   });
   switch (section) {
     case 'keys':
-      // A shard may have compacted past a transaction in doubt, and so past its watermark.
+      // A shard may have compacted past an in-doubt transaction, and so past its watermark.
       return within(shard.from, shard.to, isCore ? revision : Math.max(revision, machine.compaction.revision));
     case 'history':
       return within(rowKey(machine.compaction.revision + 1, 0), rowKey(revision + 1, 0), revision);
@@ -163,7 +163,7 @@ function hashKeys(
   return [sum, next];
 }
 
-/** Bypasses the flight recorder, which would otherwise copy the whole store into its recording. */
+/** Returns the storage without the flight recorder, which would otherwise copy the whole store into its recording. */
 function rowsOf({ storage }: Versions): View {
   return storage instanceof ObservedStorage ? storage.unobserved : storage;
 }

@@ -1,11 +1,11 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { isAcceptQuorum, isPrepareQuorum, type Membership } from '../../../replication/membership/membership.ts';
 
-/** Who is to blame for differing hashes. Both lists are sorted. */
+/** The replicas held responsible for a hash mismatch. Both lists are sorted. */
 export interface Verdict {
   /** The replicas outside `majority`. */
   readonly suspects: readonly NodeId[];
-  /** The replicas that agree, if they outnumber the others and the group can go on with them alone. Otherwise empty. */
+  /** The replicas whose hashes agree, if they outnumber the others and form a quorum by themselves. Otherwise empty. */
   readonly majority: readonly NodeId[];
 }
 

@@ -25,7 +25,7 @@ async function awaitFormat({ peerFormat, raisedAtMs = Number.POSITIVE_INFINITY, 
   return [await awaitClusterFormat(12, context, { catchUpWithCore }, { timeoutMs }), nowMs];
 }
 
-test('a call waits for a format that the leader is about to log, also if a peer has yet to connect', async () => {
+test('a call waits for an imminent format upgrade, even if a peer has yet to connect', async () => {
   for (const peerFormat of [12, 0]) assert.deepEqual(await awaitFormat({ peerFormat, raisedAtMs: 300 }), [true, 300]);
 });
 
@@ -33,7 +33,7 @@ test('a call does not wait for a format that a connected member cannot read', as
   assert.deepEqual(await awaitFormat({ peerFormat: 11 }), [false, 0]);
 });
 
-test('while a member is down, a call waits for half of its timeout, and at most five seconds', async () => {
+test('while a member is down, a call waits for the format for half its timeout, at most 5 s', async () => {
   assert.deepEqual(await awaitFormat({ peerFormat: 0, timeoutMs: 1_000 }), [false, 500]);
   assert.deepEqual(await awaitFormat({ peerFormat: 0, timeoutMs: 60_000 }), [false, 5_000]);
 });

@@ -7,7 +7,7 @@ import { range, txn } from '../../machine/requests.ts';
 import { damage, startWithKeys, untilSucceeds } from '../damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../served.fixture.ts';
 
-test('a get, a compare, a watch and a backup each start the repair of a row, and the replica serves on', async (t) => {
+test("a get, compare, watch or backup triggers a damaged row's repair, and the replica keeps serving", async (t) => {
   await using cluster = await startWithKeys(false);
   const { member, address } = cluster.first;
   const { mock: invalidations } = t.mock.method(member.core.catchUp, 'replaceRow');

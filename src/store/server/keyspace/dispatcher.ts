@@ -20,8 +20,9 @@ export const TIMEOUT_DEFAULT_MS = 5_000;
 const READ_BARRIER = { type: 'query', query: range(EVERYTHING.key), consistency: 'linearizable' } as const;
 
 /**
- * The router receives all waiting requests together. Its reads then share a revision, which precedes those of the writes
- * behind them. A sole member assigns revisions in order anyway, and its exempt calls must not time out behind each other.
+ * Batch sizes for delivery to the router. It normally receives all queued requests in one batch, so that the reads
+ * share a revision that precedes the writes queued after them. A single-member store assigns revisions in order anyway,
+ * so its calls that are exempt from flow control use smaller batches, and do not time out behind each other.
  */
 const ROUTED = { batchMax: Number.POSITIVE_INFINITY };
 const ROUTED_EXEMPT = { batchMax: 256 };
@@ -29,7 +30,7 @@ const ROUTED_EXEMPT = { batchMax: 256 };
 interface DispatcherHooks {
   readonly onFailedWrite: () => void;
   /**
-   * Returns a description of the member's disk while that holds up work, and otherwise null.
+   * Returns a description of the current disk stall, or null if there is none.
    * @param isBlocked  whether the call has waited for a group that seems to be down
    */
   readonly describeHoldUp: (isBlocked: boolean) => string | null;
@@ -43,7 +44,7 @@ export class Dispatcher {
   readonly #calls = new PendingCalls<Execution>();
   /** The `onBlocked` callbacks of the calls in flight, by call id. */
   #blockedListeners = new Map<number, (blocker: Blocker) => void>();
-  /** The `onReleased` callbacks of the jobs that the router still has, by call id. */
+  /** The `onReleased` callbacks of the jobs that are still in the router, by call id. */
   #releaseListeners = new Map<number, () => void>();
   readonly #node: MemberNode;
   readonly #core: MemberContext['core'];
@@ -59,8 +60,9 @@ export class Dispatcher {
   }
 
   /**
-   * Returns whether a client is the process of a store's only member, whose calls bypass flow control. That process's other
-   * work delays the replies, and would be measured as congestion. And holding its calls would spare no link and no member.
+   * Returns whether a client bypasses flow control, as the own process of a single-member store does. That process's
+   * other work delays replies, which would be mistaken for congestion, and throttling it would protect no network link
+   * or peer.
    */
   isExempt(client: string | undefined): boolean {
     const { voters, learners } = this.#core.learner.membership;
@@ -68,8 +70,8 @@ export class Dispatcher {
   }
 
   /**
-   * Restarts the timeouts of a sole member's own calls while it executes commands whose rows are not in memory. The calls
-   * wait for that work and will succeed. A stalled log still times them out, because the execution then ends.
+   * Restarts the timeouts of a single-member store's in-process calls while execution is waiting for disk reads. Those
+   * calls are making progress and will succeed. If the log stalls, execution stops, so the calls still time out.
    */
   restartTimeoutsIfCold(): void {
     if (this.#core.learner.isWaitingForDisk && this.isExempt(OWN_PROCESS))
@@ -80,7 +82,8 @@ export class Dispatcher {
     const { signal, timeoutMs = TIMEOUT_DEFAULT_MS, client } = options;
     const isRenewal = message.type === 'question' && message.isExempt === true;
     const pacing = isRenewal || message === READ_BARRIER ? null : { signal };
-    // Pacing already bounds the reads of the member's own program. Holding them too would let its writes overtake them.
+    // Pacing already limits in-process reads. Applying flow control to them as well would let the program's writes
+    // overtake them.
     const isPacedRead = message.type === 'query' && client === OWN_PROCESS && this.#node.deliverCall !== undefined;
     const isExempt = message.isExempt || isPacedRead || this.isExempt(client);
     return this.#calls.start(
@@ -98,9 +101,10 @@ export class Dispatcher {
   }
 
   /**
-   * Throws synchronously if the member has stopped or the signal has already aborted.
-   * @param onBlocked  called if the job goes on waiting for a group that is down; see `RouterOutput`
-   * @param onReleased  called when a request with `bytes` has left the router, which may be after its caller has gone
+   * Submits a job to the router. Throws synchronously if the member has stopped or the signal has already aborted.
+   * @param onBlocked  called if the job keeps waiting for a group that is down; see `RouterOutput`
+   * @param onReleased  called when a request with `bytes` has left the router, which may be after its caller has given
+   * up
    */
   sendToRouter<Reply>(
     job: Job,
@@ -137,7 +141,9 @@ export class Dispatcher {
     this.#releaseListeners.delete(outcome.id);
   }
 
-  /** While the disk holds up work, an error names the disk, and not a leader or a group that seems to be down. */
+  /**
+   * Settles a call. During a disk stall, its error blames the disk, and not a leader or a group that seems to be down.
+   */
   #settle(outcome: Exclude<RouterOutput, { readonly type: 'blocked' }>): void {
     if (outcome.routerStamp !== undefined)
       return this.#calls.settle(outcome, new BelowHorizonError(outcome.routerStamp));

@@ -1,6 +1,9 @@
 import { PAGE_BYTES, PAGE_ROWS, type Page } from '../../machine/portable-state.ts';
 
-/** Regroups rows into the pages that `statePages` yields if it never waits for the disk. Each has one key prefix. */
+/**
+ * Regroups rows into full pages, like those that `statePages` yields when no disk read cuts a page short. All keys in a
+ * page have the same prefix.
+ */
 export async function* asFullPages(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
   const page: Page[number][] = [];
   let bytes = 0;

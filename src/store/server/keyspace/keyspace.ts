@@ -57,9 +57,11 @@ export type EncodedRequest = Pick<
   readonly encoded: Uint8Array;
 };
 
-/** Keeps the store readable as of one revision, whatever is compacted, until it is disposed. */
+/** A compaction hold, which keeps the store readable at one revision until it is disposed. */
 export interface ReadHold extends Disposable {
-  /** Executes a valid and authorized read. All ranges that name no revision are read at the same one. */
+  /**
+   * Executes a validated and authorized read. All ranges without an explicit revision are read at the same revision.
+   */
   read(request: RangeRequest | TxnRequest, options: CallOptions): Promise<StoreResult>;
 }
 
@@ -77,7 +79,8 @@ export interface KeyspaceRequests {
    */
   buildResponse(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult>;
   /**
-   * Holds a revision that includes everything this member has applied. That takes a flush, or a command in every group.
+   * Places a compaction hold at a revision that includes everything this member has applied. Costs a flush, or one
+   * command in every group.
    * @param pin  flushes and pins the core replica's storage
    * @throws UnavailableError  if a group is down, or there are too many holds
    */
@@ -101,7 +104,7 @@ export interface KeyspaceRequests {
 export type JobRunner = Pick<KeyspaceRequests, 'runJob'>;
 
 export interface KeyspaceWatches {
-  /** Holds the memory budget that large watch responses share with large reads. */
+  /** The time slicer whose memory budget large watch responses share with large reads. */
   readonly responseSlicer: TimeSlicer;
   /**
    * Fetches a sharded store's current revision, to pass to `openWatch`. An unsharded store needs no fetch and returns
@@ -160,7 +163,7 @@ export interface KeyspaceMaintenance {
   waitForFreedSpace(isEnough: () => boolean): Promise<void>;
   /** Waits until this member's replicas have begun to delete the history that the last compaction discarded. */
   waitForSweepStart(): Promise<void>;
-  /** Waits briefly until the statistics no longer count what this member's replicas have deleted. */
+  /** Waits briefly until the size statistics reflect the rows that this member's replicas have deleted. */
   waitForSweepReport(): Promise<void>;
 }
 

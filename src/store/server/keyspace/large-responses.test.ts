@@ -76,7 +76,7 @@ for (const [layout, into] of [
       await call(put(Buffer.from('small'), Buffer.from('v')));
     });
 
-    it('returns a range up to a third of the container, and refuses a larger one', async () => {
+    it("returns a range of up to a third of the container's memory, and rejects a larger one", async () => {
       assert.equal(await mibIn(prefix('big', { limit: 94 })), 47);
       await assertRefused(prefix('big'));
       await assertRefused(prefix('big', { limit: 97 }));
@@ -84,7 +84,7 @@ for (const [layout, into] of [
       await assertRefused(prefix('big', { sortBy: 'value', order: 'ascend', keysOnly: true }));
     });
 
-    it('counts only the keys that a sorted range keeps', async () => {
+    it('the size limit counts only the keys that a sorted range returns', async () => {
       const kvs = keysIn(await call(prefix('big', { sortBy: 'mod', order: 'descend', limit: 30 })));
       assert.deepEqual(
         kvs.map(({ key }) => Buffer.from(key).toString()),
@@ -92,7 +92,7 @@ for (const [layout, into] of [
       );
     });
 
-    it('gives the ranges of a transaction one limit, however unequal or nested they are', async () => {
+    it('all ranges of a transaction share one size limit, however unequal or nested', async () => {
       const small = copies(60, range(Buffer.from('small')));
       const unequal = [...small, prefix('big', { limit: 70 }), txn([], [prefix('mid')]), ...small];
       const response = await call(txn([], unequal));
@@ -107,7 +107,7 @@ for (const [layout, into] of [
       await assertRefused(txn([], copies(97, range(Buffer.from('mid/1')))));
     });
 
-    it('allows half of the setting in a smaller container, and more in a larger one', async (t) => {
+    it('the response limit is half the memory setting in a small container, and more in a large one', async (t) => {
       resize(t, 66 * MIB);
       assert.equal(await mibIn(prefix('big', { limit: 60 })), 30);
       await assertRefused(prefix('big', { limit: 66 }), /larger than 32 MiB, half of this member's memory setting/);
@@ -115,14 +115,14 @@ for (const [layout, into] of [
       assert.equal(await mibIn(prefix('big')), 50);
     });
 
-    it('refuses more small keys than fit into its memory', async (t) => {
+    it('rejects a range with more small keys than fit in memory', async (t) => {
       resize(t, 66 * MIB);
       await fillSmall('tiny', 2048, 10);
       assert.equal(keysIn(await call(txn([], copies(39, prefix('tiny'))))).length, 39 * 2048);
       await assertRefused(txn([], copies(40, prefix('tiny'))), TOO_MANY_KEYS);
     });
 
-    it('adds up the values and the objects of their keys', async (t) => {
+    it('the size limit counts both the values and the per-key object overhead', async (t) => {
       resize(t, 66 * MIB);
       await fillSmall('short', 1024, 300);
       await fillSmall('kibibyte', 1024, 1024);
@@ -145,7 +145,7 @@ for (const [layout, into] of [
       await assertRefused(txn([], [newer, newer]), TOO_MANY_KEYS);
     });
 
-    it('gives the same refusal over gRPC, HTTP and the native protocol', async () => {
+    it('an oversized response gets the same error over gRPC, HTTP and the native protocol', async () => {
       using client = new TestClient(served.address);
       await assert.rejects(client.call(kvService.range, prefix('big')), { code: 3, details: THIRD });
       const json = { key: base64('big/'), range_end: base64('big0') };
@@ -157,7 +157,7 @@ for (const [layout, into] of [
       await assert.rejects(store.commit({ success }), { code: 'requestTooLarge', message: THIRD });
     });
 
-    it('executes a write whose response is too large, and says so', async () => {
+    it('a write whose response is too large is executed, and the error says so', async () => {
       const executed = { code: 'answerGone', message: /executed.*larger than 48 MiB/ };
       await using store = connect(served.address, LONG_TIMEOUT);
       const reads = Array.from({ length: 100 }, () => op.get('mid/1'));
@@ -175,7 +175,7 @@ for (const [layout, into] of [
   });
 
 for (const layout of ['single group', 'shards'])
-  test(`${layout}: a response that waits for its client holds only its own size`, async () => {
+  test(`${layout}: a response waiting for its client reserves only its own size in memory`, async () => {
     await using served = await serveMember();
     if (layout === 'shards') await enableSharding([served], ['big/2']);
     await fill(served, 'big', 20);
@@ -204,7 +204,7 @@ for (const layout of ['single group', 'shards'])
     );
   });
 
-test('the keys that a sorted range keeps do not hold the pages of other members in memory', async (t) => {
+test("a sorted range's result does not keep the pages fetched from other members in memory", async (t) => {
   const all = await serveMembers(['a', 'b', 'c']);
   t.after(() => Promise.all(all.map((served) => served[Symbol.asyncDispose]())));
   await enableSharding(all, ['m']);

@@ -1,4 +1,4 @@
-/** A transaction that commits on one group commits on shards. */
+/** Checks that any transaction that commits in an unsharded store also commits in a sharded one. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { z } from 'zod';

@@ -39,6 +39,6 @@ test('runs that split while they are read are merged in order, and each page is 
   assert.equal(await merge(5, 300, 1, 100), 0);
 });
 
-test("rows that exceed their run's share of the memory are dropped, and read again in their turn", async () => {
+test("rows beyond a run's share of the buffer are dropped, and read again later", async () => {
   assert((await merge(20, 50, 2 ** 20, Number.POSITIVE_INFINITY)) > 0);
 });

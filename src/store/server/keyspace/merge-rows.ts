@@ -12,7 +12,10 @@ export interface RunPage<Cursor> {
   readonly rest: readonly Cursor[];
 }
 
-/** Limits on the rows that wait for their turn, in all runs together. What exceeds a run's share is read again later. */
+/**
+ * Limits on the rows buffered for the merge, across all runs. Rows beyond a run's share are dropped, and read again
+ * later.
+ */
 const BUFFER_ROWS_MAX = 32_768;
 const BUFFER_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -38,7 +41,10 @@ export async function* mergeRows<Cursor extends RunCursor>(
   }
 }
 
-/** A row at the cursor is next in order, so it counts however large it is. */
+/**
+ * Returns how many rows fit in one run's share of the buffer. A row at the cursor is next in order, so it is always
+ * included.
+ */
 function countWithinShare(rows: Page, from: string, runs: number): number {
   let bytes = 0;
   for (const [index, [key, row]] of rows.entries()) {

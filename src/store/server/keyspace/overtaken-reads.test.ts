@@ -31,14 +31,14 @@ function assertSnapshot(kvs) {
   assert(kvs.at(-1).modRevision - kvs[0].modRevision === 0, 'the first and the last key are from different revisions');
 }
 
-describe('a long read that a compaction overtakes in each of its slices', () => {
+describe('a long read with a compaction during each of its slices', () => {
   const exists = Compare.of({ ...EVERYTHING, target: 'version', relation: 'greater', version: 0 });
   for (const [what, request, rangeOf] of [
     ['a range', ALL, (response) => response],
     ['a stale range', { ...ALL, stale: true }, (response) => response],
     ['a transaction', txn([exists], [ALL]), (response) => response.responses[0]],
   ]) {
-    it(`succeeds as ${what}`, async (t) => {
+    it(`${what} succeeds despite concurrent compactions`, async (t) => {
       const { member, call, overtake } = await start(t, 'single-group');
       await overtake();
       let clockMs = 0;
@@ -49,7 +49,7 @@ describe('a long read that a compaction overtakes in each of its slices', () => 
     });
   }
 
-  it('frees the memory of its first attempt before the second', async (t) => {
+  it('a read retried after a compaction first frees the memory of its first attempt', async (t) => {
     const { member, overtake } = await start(t, 'single-group');
     let clockMs = 0;
     t.mock.method(member.environment, 'realNow', () => (clockMs += 10));
@@ -61,7 +61,7 @@ describe('a long read that a compaction overtakes in each of its slices', () => 
     await assert.rejects(member.call(ALL, { ...LONG_TIMEOUT, ended: new Promise(() => {}) }), /holds memory: false/);
   });
 
-  it('fails if it names a revision', async (t) => {
+  it('a read at an explicit revision fails if that revision is compacted meanwhile', async (t) => {
     const { member, call, overtake } = await start(t, 'single-group');
     t.mock.method(member.environment, 'yieldToEventLoop', overtake);
     for (const wrap of [(one) => one, (one) => txn([], [one])])
@@ -69,7 +69,7 @@ describe('a long read that a compaction overtakes in each of its slices', () => 
   });
 });
 
-it('a sharded store repeats a large read whose history is gone', async (t) => {
+it('a sharded store retries a large read whose history was compacted meanwhile', async (t) => {
   const { member, call, overtake } = await start(t, 'sharded');
   await overtake();
   const { sharded } = member.keyspace;

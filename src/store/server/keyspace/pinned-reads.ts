@@ -77,7 +77,9 @@ export class PinnedReads {
   }
 }
 
-/** `Versions` writes while it loads only if it has to rebuild its index. */
+/**
+ * Wraps a view as storage that rejects writes. `Versions` writes during loading only if it has to rebuild its index.
+ */
 function readOnly(view: View): Storage {
   const refuse = (): never => {
     throw notExecuted('this member is rebuilding its index');

@@ -38,7 +38,7 @@ for (const [name, bounds, key] of [
   ['one shard', ['m'], 'a'],
   ['two shards', ['m'], 'z'],
 ]) {
-  test(`in ${name}, the range compares of a write may cover 4,000,000 keys and no more, and those of a read any number`, async () => {
+  test(`in ${name}, a write's range compares may cover at most 4,000,000 keys, and a read's any number`, async () => {
     await using served = await serveMember();
     if (bounds !== null) await enableSharding([served], bounds);
     const call = (request) => served.member.call(request, LONG_TIMEOUT);
@@ -50,7 +50,7 @@ for (const [name, bounds, key] of [
   });
 }
 
-test('each shard counts only its own keys', async () => {
+test('the limit on compared keys applies to each shard separately', async () => {
   await using served = await serveMember();
   await enableSharding([served], 4);
   await putComparedKeys(served, 2_000);

@@ -5,7 +5,8 @@ import { isUrgent } from '../../machine/validate.ts';
 import type { StoreMap } from '../../sharding/map.ts';
 import { leasesOf, shardsForRequest } from '../../sharding/txn/read-write-set.ts';
 
-// These are shares of the budget. Urgent requests may use all of it, so that overload does not make leases expire.
+// The constants below are fractions of the memory budget. Urgent requests may use the whole budget, so that overload
+// does not make leases expire.
 /** Memory that the requests in flight in the router share. */
 const SHARED = 1 / 2;
 /** Memory that the requests for one set of groups may use even if the shared memory is full. */
@@ -21,7 +22,10 @@ const TOTAL = 7 / 8;
 export class RequestBudget {
   readonly #bytesMax: number;
   #bytes = 0;
-  /** Memory by the set of groups that the requests need. A transaction does not use the reserve of any one of its groups. */
+  /**
+   * Bytes in use, keyed by the set of groups that the requests need. A cross-shard transaction is thus not charged to
+   * the reserve of any single group.
+   */
   readonly #bytesBySet = new Map<string, number>();
 
   constructor(bytesMax: number) {

@@ -1,4 +1,6 @@
-/** The size of a large response: what it holds until it is sent, and the errors for one above the limits. */
+/**
+ * Estimates the memory that a large response holds until it is sent, and defines the errors for an oversized response.
+ */
 import type { KeyValue } from '../../api/kv_pb.ts';
 import type { StoreResult, Unfinished } from '../../machine/outcome.ts';
 import { KEY_VALUE_OVERHEAD_BYTES } from '../../machine/watch/watches.ts';

@@ -17,15 +17,22 @@ import type { TimeSlicer } from './time-slicer.ts';
 const ATTEMPT_BYTES = [16 * 1024 * 1024, 128 * 1024 * 1024];
 /** Minimum timeout of an attempt. */
 const TIMEOUT_MS_MIN = 60_000;
-/** A response's memory, with the objects of its keys, may be this multiple of the limit on its keys and values. */
+/**
+ * Limit on a response's total memory, including per-key objects, as a multiple of the limit on its key and value bytes.
+ */
 const MEMORY_FACTOR = 1.25;
-/** The objects of a key take a little over half of this in V8's heap, and nearly all of it with their garbage. */
+/**
+ * Heap budget per key. A key's objects take a little over half of this in V8's heap, and nearly all of it including
+ * garbage.
+ */
 const HEAP_BYTES_PER_KEY = 512;
-/** The part of the machine that the heap may fill. In a small container, V8's own limit leaves too little. */
+/**
+ * Fraction of the machine's memory that the heap may fill. In a small container, V8's own limit leaves too little free.
+ */
 const HEAP_SHARE_MAX = 0.6;
 
 export interface ShardedMemory extends MemoryPlan {
-  /** Returns what the process really has, which a container's owner may change at any time. */
+  /** Returns the process's actual memory limits, which can change at any time in a container. */
   readonly readLimits: () => MemoryLimits;
 }
 

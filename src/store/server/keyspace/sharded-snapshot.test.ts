@@ -76,7 +76,7 @@ test('a backup has the keys and the leases of one revision, before, during and a
   }
 });
 
-test('a backup outlasts a split and a compaction, and is restored as a single group that can be sharded again', async (t) => {
+test('a backup survives a split and a compaction, and restores as one group that can be sharded again', async (t) => {
   const directory = temporaryDirectory(t);
   await call(AuthRequest.of({ action: 'addUser', user: 'ann' }));
   await call({ type: 'leaseGrant', id: -7n, ttlSeconds: 600 });

@@ -52,7 +52,7 @@ export async function holdGroups(
   const hold = { name: environment.randomBytes(16).toString('hex'), revision };
   const holdFor = (forMs: number): Promise<Shard[]> =>
     jobs.runJob<Shard[]>({ type: 'reprieve', reprieve: { ...hold, forMs } }, JOB_OPTIONS).catch((error) => {
-      // Whether a group has executed the hold does not matter to the caller.
+      // Report an unknown outcome as unavailable: the caller does not care whether a group has placed the hold.
       throw error instanceof ShardUnknownOutcomeError ? new ShardUnavailableError(error.blocker) : error;
     });
   const release = () => void holdFor(0).catch(() => {}); // if releasing fails, the compaction hold expires by itself
@@ -70,7 +70,7 @@ export async function holdGroups(
   return { shards, renewIfDue, release, releaseAndThrow };
 }
 
-/** @param fromCore  what the core holds: its pages have the users and roles */
+/** @param fromCore  the core's part of the snapshot, whose pages hold the users and roles */
 export async function snapshotGroups(
   jobs: JobRunner,
   environment: Environment,
@@ -96,7 +96,8 @@ export async function snapshotGroups(
       yield rows;
     }
   }
-  // The groups sweep at their own pace. Reading only what a finished sweep leaves gives the same rows each time.
+  // Groups delete compacted history at their own pace. Read only the rows that survive the compaction, so that every
+  // pass yields the same rows.
   async function* allRows(): AsyncGenerator<Page> {
     const historyFrom = Math.max(0, compacted);
     const from = rowKey(historyFrom, 0);
@@ -108,7 +109,7 @@ export async function snapshotGroups(
     yield* mergeRows(cursorsAt({ revision, from, historyFrom }), read);
   }
   async function* pages(rows: AsyncIterable<Page>): AsyncGenerator<Page> {
-    // Shards have no deadlines, but the core still has that row just after the handoff.
+    // Drop the "deadlines used" row: shards have no key deadlines, but the core still has the row just after sharding.
     for (const page of corePages) yield page.filter(([key]) => key !== DEADLINES_USED_ROW);
     for await (const page of appendLeases(rows, leases)) {
       if (page.length > 0) yield page;
@@ -146,7 +147,7 @@ async function* appendLeases(
   { granted, ending }: QueryReplies['allLeases'],
 ): AsyncGenerator<Page> {
   const revoked = new Set(ending);
-  /** The keys whose latest version so far has one of those leases. */
+  /** The keys whose latest version so far is attached to a lease that is being revoked. */
   const attached = new Map<string, bigint>();
   for await (const page of rows) {
     for (const [at, row] of revoked.size > 0 ? page : []) {

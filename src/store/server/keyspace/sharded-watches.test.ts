@@ -61,7 +61,7 @@ test('a watch survives sharding, and delivers a cross-shard revision in the orde
   );
 });
 
-test('a watch without a revision begins between its request and its creation', async (t) => {
+test('a watch without a start revision sees the writes after its creation, and none before its request', async (t) => {
   const next = open(t);
   for (let watchId = 1n; watchId <= 10n; watchId += 1n) {
     const before = await write('b', 'z');
@@ -72,7 +72,7 @@ test('a watch without a revision begins between its request and its creation', a
   }
 });
 
-test('progress reaches an earlier read, and is ordered with the events of all watches of its stream', async (t) => {
+test('a progress notification covers earlier reads, and is ordered with all events on its stream', async (t) => {
   const next = open(t);
   for (const key of ['d', 'w', 'idle']) await next(WatchCreate.of({ key: bytes(key) }));
   let isOver = false;
@@ -96,7 +96,7 @@ test('progress reaches an earlier read, and is ordered with the events of all wa
   }
 });
 
-test('a watch can begin at a compaction, and not before it', async (t) => {
+test('a watch can start at the compaction revision, but not before it', async (t) => {
   const next = open(t);
   await write('l', 'n');
   const revision = await call(remove(bytes('l'), { end: bytes('o') }));

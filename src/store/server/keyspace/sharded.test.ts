@@ -68,20 +68,20 @@ describe('three members that are sharded during writes', () => {
     await Promise.all([...writing, enableSharding(all, ['m']).finally(() => (isGrown = true))]);
   });
 
-  it('have executed each write once, at a revision of its own', async () => {
+  it('each write during sharding is executed once, at a distinct revision', async () => {
     assert.equal(new Set(written).size, written.length);
     const kvs = [{ version: written.length, modRevision: Math.max(...written) }];
     for (const { member } of all)
       assert.partialDeepStrictEqual(await member.call(range(Buffer.from('z')), LONG_TIMEOUT), { kvs });
   });
 
-  it('execute a native command once, even if it is sent to all of them', async () => {
+  it('a native command is executed once, even if it is sent to every member', async () => {
     for (const sequence of [1, 2])
       for (const response of await Promise.all(all.map((at) => count(at, RANDOM_SESSION_MIN, sequence))))
         assert.partialDeepStrictEqual(response, { value: BigInt(sequence) });
   });
 
-  it('share the clients that were given only one address', async () => {
+  it('clients that are given one address spread over all members', async () => {
     const deletions = () => all.map(({ monitor }) => monitor.calls.forPath('/etcdserverpb.KV/DeleteRange').started);
     const look = async () => {
       await using store = connect(all[0]?.address ?? '', LONG_TIMEOUT);
@@ -91,7 +91,7 @@ describe('three members that are sharded during writes', () => {
     await until(look, () => `the members were asked ${deletions()} times`);
   });
 
-  it('transfer leadership of the groups, and not only of the core', async () => {
+  it('leadership transfer covers the shard groups, and not only the core', async () => {
     const leadsGroups = ({ member }: Served) => {
       const host = member.node;
       return host.processes
@@ -145,7 +145,7 @@ describe('a member of a sharded store', () => {
     assert.equal(await say(served, ['read', 1, encodeEnvelope(queryV6, { type: 'numbers', count: 2 ** 40 })]), null);
   });
 
-  it('submits a late retry once, rather than repeating it until its timeout', async () => {
+  it('a retry of an already acknowledged request is submitted once, not repeatedly until its timeout', async () => {
     const run = (sequence: number, timeoutMs: number) => {
       const ticket = { client: 'late', sequence, acknowledged: sequence - 1 };
       return served.member.run<{ revision: number }>(
@@ -175,7 +175,7 @@ describe('a member of a sharded store', () => {
     );
   });
 
-  it('writes the bytes that it was given, though the caller uses their memory again at once', async () => {
+  it('a write is unaffected if the caller reuses its buffers immediately', async () => {
     const value = Uint8Array.of(1);
     const written = served.member.call(put(KEY, value), LONG_TIMEOUT);
     value.fill(2);
@@ -185,13 +185,13 @@ describe('a member of a sharded store', () => {
     });
   });
 
-  it('builds no response from a forged outcome', async () => {
+  it('a forged outcome from a client yields no response data', async () => {
     await assert.rejects(served.member.buildResponse(put(KEY, KEY, { previous: true }), [2 ** 50, 1], LONG_TIMEOUT), {
       code: 'answerGone',
     });
   });
 
-  it('refuses what is too large, and what would take too much memory while it waits', async () => {
+  it('rejects oversized requests, and requests beyond the memory limit for pending requests', async () => {
     assert.partialDeepStrictEqual(await served.member.call(put(KEY, new Uint8Array(2e6))), { code: 'requestTooLarge' });
     const impatient = new AbortController();
     const large = { encoded: new Uint8Array(2 ** 27), signal: impatient.signal };
@@ -205,7 +205,7 @@ describe('a member of a sharded store', () => {
   });
 });
 
-test('during an alarm, a defragmentation returns only once the size no longer counts the compacted history', async (t) => {
+test('during an alarm, defragmentation returns only once the reported size excludes compacted history', async (t) => {
   await using served = await serveMember();
   await enableSharding([served], ['m']);
   const { member } = served;

@@ -55,13 +55,16 @@ export class StatsCache implements KeyspaceStats {
     return { revision, compactRevision: compacted, ...this.#totals };
   }
 
-  /** Returns the highest revision that this member has heard of or executed. It sends no message. */
+  /** Returns the highest revision that this member has seen or executed, without sending any message. */
   highestKnownRevision(): number {
     this.#readLocalReplicas();
     return this.stats().revision;
   }
 
-  /** Without word from the sequencer, only the local replicas know how far the store has got. */
+  /**
+   * Updates the highest executed revision from the local replicas, which are the only source without a reply from the
+   * sequencer.
+   */
   #readLocalReplicas(): void {
     for (const name of this.#node.processes)
       this.#executedRevision = Math.max(this.#executedRevision, this.#machineOf(name)?.state.revision ?? 0);
@@ -73,11 +76,14 @@ export class StatsCache implements KeyspaceStats {
     return machine instanceof GroupMachine ? machine : null;
   }
 
-  /** A local replica of the lease group needs no fetch, so its member can warn although nobody asks for statistics. */
+  /**
+   * Number of leases. Prefers a local replica of the lease group, which needs no fetch, so that its member can warn
+   * even if no client requests statistics.
+   */
   get leases(): number {
     const name = replicaName(LEASES.group);
     const local = this.#node.processes.includes(name) ? this.#machineOf(name)?.leases.size : 0;
-    // A replica that is still being filled has none.
+    // A replica that is still receiving its state has no leases yet, so fall back to the fetched count.
     return local || (this.overview?.groups.find(({ group }) => group === LEASES.group)?.leases ?? 0);
   }
 

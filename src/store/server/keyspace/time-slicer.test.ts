@@ -18,14 +18,14 @@ function* reading(slices: number, seen: string[] = [], name = ''): Slices<string
   return name;
 }
 
-/** Takes memory, and returns the function that releases it. */
+/** Reserves memory, and returns the function that releases it. */
 async function hold(slicer: TimeSlicer, bytes: number): Promise<() => void> {
   const { promise: ended, resolve } = Promise.withResolvers<void>();
   await slicer.fetch(bytes, async () => {}, undefined, { ended, bytesOf: () => bytes });
   return resolve;
 }
 
-test('tasks share a memory budget, beyond which a caller is refused', async () => {
+test('tasks share a memory budget, and a task beyond it is rejected', async () => {
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 20, environment: realEnvironment });
   const { promise: ended, resolve: end } = Promise.withResolvers<void>();
   assert.equal(
@@ -51,7 +51,7 @@ test('each turn of the event loop runs at most one task', async () => {
   assert.deepEqual(await Promise.all(both), ['a', 'b']);
 });
 
-test('a task waits for memory beyond the timeout as long as the tasks before it complete', async () => {
+test("a task's memory timeout restarts whenever an earlier task completes", async () => {
   const timers = new ManualTimers();
   const environment = { ...realEnvironment, setTimer: timers.setTimer.bind(timers) };
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 100, environment });
@@ -67,7 +67,7 @@ test('a task waits for memory beyond the timeout as long as the tasks before it 
   assert.deepEqual([slicer.bytes, timers.pending], [10, 0]);
 });
 
-test('a built result holds only its own size, and the next task starts at once', async () => {
+test("a finished task's reservation shrinks to its result, and the next task starts at once", async () => {
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 60_000, environment: realEnvironment });
   const [built, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const delivery = { ended: ended.promise, bytesOf: () => 3 };
@@ -92,7 +92,7 @@ test('a built result holds only its own size, and the next task starts at once',
   assert.equal(slicer.bytes, 0);
 });
 
-test('a fetch does not overtake one that waits, which would then exceed the budget beside it', async () => {
+test('a fetch does not overtake a waiting fetch, so the two never exceed the budget together', async () => {
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 60_000, environment: realEnvironment });
   let peakBytes = 0;
   const fetch = (bytes: number) =>
@@ -104,7 +104,7 @@ test('a fetch does not overtake one that waits, which would then exceed the budg
   assert.equal(peakBytes, 25);
 });
 
-test('a burst of tasks whose first slice fills a turn stays near the budget', async () => {
+test('a burst of tasks whose first slice takes a whole turn stays near the memory budget', async () => {
   let nowMs = 0;
   const environment = { ...realEnvironment, realNow: () => (nowMs += 10) };
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 600_000, environment });

@@ -11,8 +11,8 @@ import { exceedsHalfOfSetting } from './response-size.ts';
  */
 const TURN_MS = 2;
 /**
- * A task up to this size needs no memory from the budget, if it has paused only for the disk. With its rows in memory, the
- * replica would have answered it in one step.
+ * A task up to this size is exempt from the memory budget if it has paused only for disk reads. With its rows cached,
+ * the replica would have served it in one step.
  */
 const SMALL_TASK_BYTES = 64 * 1024;
 
@@ -26,7 +26,10 @@ export interface TimeSlicerOptions {
   readonly environment: Environment;
 }
 
-/** How long the result of a task goes on holding memory, and how much. By default it holds none once it is returned. */
+/**
+ * How much memory a task's result holds until it is sent. By default the memory is released when the result is
+ * returned.
+ */
 export interface Delivery<T> {
   /** Resolves when the result has been sent, or never will be. */
   readonly ended: Promise<void>;
@@ -42,16 +45,19 @@ interface Reservation {
 }
 
 /**
- * The part of the budget that each use may take whatever the others hold. Each use has its own queue, so that a slow
- * watcher of an oversized revision blocks neither reads nor smaller revisions.
+ * The fraction of the budget that is guaranteed to each kind of use, regardless of the others. Each kind has its own
+ * queue, so that a slow watcher of an oversized revision blocks neither reads nor smaller revisions.
  */
 const SHARES = { read: 1, fragment: 1 / 2, revision: 1 / 4, oversized: 0 };
-/** What a large read and an oversized revision may take side by side, in multiples of the memory for one task. */
+/** Limit on the combined memory of a large read and an oversized revision, as a multiple of the per-task limit. */
 const LARGE_TASKS_MAX = 1.5;
 
 export type WatchUse = 'fragment' | 'revision' | 'oversized';
 
-/** The memory of one watch response. Its owner never blocks, because the other watches of its stream must go on. */
+/**
+ * The memory reservation of one watch response. It is non-blocking, because the stream's other watches must keep
+ * running.
+ */
 export interface WatchMemory {
   readonly use: WatchUse;
   /** Whether `mayGrow` has returned false, and `wake` has not been called since. */
@@ -93,7 +99,7 @@ export class TimeSlicer {
     return this.bytes < this.#bytesMax || this.#isWithinShare('revision');
   }
 
-  /** Returns the use to which a whole revision of this size is charged. */
+  /** Returns the budget category to which a whole revision of this size is charged. */
   useOfRevision(bytes: number): WatchUse {
     return bytes > SHARES.revision * this.#bytesMax ? 'oversized' : 'revision';
   }
@@ -149,7 +155,8 @@ export class TimeSlicer {
     delivery?: Delivery<NoInfer<T>>,
   ): Promise<T> {
     return this.#withReservation(async (reservation) => {
-      // Older tasks that have just been woken go first. The oldest may always proceed, so it would run beside this one.
+      // Let older tasks that were just woken go first. The oldest task may always proceed, so it would otherwise run
+      // concurrently with this task.
       await this.#nextTurn();
       // Another waiter may take the memory between the wake-up and this check.
       while (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
@@ -158,7 +165,7 @@ export class TimeSlicer {
     }, delivery);
   }
 
-  /** Once the result is built, it holds only its own size, whatever it took to build it. */
+  /** Runs `build` under a memory reservation, which then shrinks to the size of the result. */
   async #withReservation<T>(
     build: (reservation: Reservation) => Promise<T>,
     delivery?: Delivery<NoInfer<T>>,
@@ -186,7 +193,8 @@ export class TimeSlicer {
     for (;;) {
       await this.#nextTurn();
       signal?.throwIfAborted();
-      // Even a first slice may keep a large value, so the tasks that then wait for memory must not pile up.
+      // Even a task's first slice may retain a large value, so do not start new tasks while the waiting tasks hold half
+      // of the budget.
       if (reservation.bytes === 0 && this.#waitingBytes >= this.#bytesMax / 2 && !this.#mayAllocate(reservation)) {
         await this.#waitForMemory(reservation, signal);
         continue;
@@ -215,8 +223,9 @@ export class TimeSlicer {
   }
 
   /**
-   * The oldest task may always proceed, which prevents deadlock. So may the oldest of each use, up to `LARGE_TASKS_MAX`.
-   * While watch responses only wait for their clients, the next one may use what is left of the memory for one task.
+   * Whether a task may allocate more memory. The oldest task always may, which prevents deadlock. So may the oldest
+   * task of each kind, up to `LARGE_TASKS_MAX`. Finished watch responses that only wait for their clients do not block
+   * the next task, while total memory is below the per-task limit.
    */
   #mayAllocate(reservation: Reservation): boolean {
     if (this.#isWithinShare(reservation.use)) return true;
@@ -243,7 +252,7 @@ export class TimeSlicer {
         wake();
       });
     let cancelTimer = startTimer();
-    // The queue is moving, so the timeout starts again.
+    // Another task has made progress, so restart the timeout.
     const waiter = (): void => {
       cancelTimer();
       cancelTimer = startTimer();

@@ -31,7 +31,7 @@ for (const [name, bounds, key] of [
   ['one shard', ['m'], 'a'],
   ['two shards', ['m'], 'z'],
 ]) {
-  test(`in ${name}, each KiB of a compared value counts as a key`, async (t) => {
+  test(`in ${name}, each KiB of a compared value counts as one key against the compare limit`, async (t) => {
     await using served = await serveMember();
     if (bounds !== null) await enableSharding([served], bounds);
     const call = (request) => served.member.call(request, LONG_TIMEOUT);
@@ -81,7 +81,7 @@ test('the JSON gateway refuses too many compares of a large value', async () => 
   assert.match(await response.text(), /too many operations/);
 });
 
-test('the recipes are not refused beside large values', async () => {
+test('the recipes do not hit the compare limit when large values are stored nearby', async () => {
   await using store = await open(':memory:', LONG_TIMEOUT);
   for (let count = 0; count < 8; count += 1) await store.put(`large/${count}`, LARGE);
   const queue = store.queue('grouped');
@@ -101,7 +101,7 @@ async function putSmall(store, count: number): Promise<string[]> {
   return keys;
 }
 
-test('large values that a write does not compare do not count against it', async () => {
+test('large values that a write does not compare do not count against the compare limit', async () => {
   await using store = await open(':memory:', LONG_TIMEOUT);
   await putSmall(store, 10_001);
   for (let count = 0; count < 30; count += 1) await store.put('large', LARGE);
@@ -109,7 +109,7 @@ test('large values that a write does not compare do not count against it', async
   await store.commit(writeWith(100, compare.value({ prefix: 'small/' }).notEquals('')));
 });
 
-test('500 small values do not hide large ones that are compared 16 times each', async () => {
+test('the compare limit catches large values compared 16 times each among 500 small ones', async () => {
   await using store = await open(':memory:', LONG_TIMEOUT);
   await putSmall(store, 500);
   const large = Array.from({ length: 210 }, (_, at) => `value/${at}`);
@@ -124,7 +124,7 @@ test('500 small values do not hide large ones that are compared 16 times each', 
   });
 });
 
-test('transact names the limit on compares', async () => {
+test('transact reports the compare limit in its error', async () => {
   await using store = await open(':memory:', LONG_TIMEOUT);
   await store.put('large', LARGE);
   const conditions = Array(COMPARES_MAX + 1).fill(OF_LARGE);

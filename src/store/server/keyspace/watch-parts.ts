@@ -8,7 +8,7 @@ export class WatchGoal {
   revision = 0;
   onRaised: () => void = () => {};
 
-  /** @param revision  one that the store has assigned */
+  /** @param revision  a revision that the store has already assigned */
   raise(revision: number): void {
     this.revision = Math.max(this.revision, revision);
     this.onRaised();
@@ -19,12 +19,12 @@ export class WatchGoal {
 function goalOnRequest(keyspace: KeyspaceWatches, onOpen: (requestProgress: () => void) => void): WatchGoal {
   const goal = new WatchGoal();
   const raise = async (): Promise<void> => goal.raise((await keyspace.fetchWatchPosition())?.position ?? 0);
-  // If the revision is not available, the watch reports the one that it has reached.
+  // If the current revision cannot be fetched, the watch reports the revision that it has reached.
   onOpen(() => void raise().catch(() => goal.raise(0)));
   return goal;
 }
 
-/** Like `watchParts`, in the form of a client's backend. */
+/** Like `watchParts`, but yields the responses that a client backend returns. */
 export async function* watchResponses(
   keyspace: KeyspaceWatches,
   request: WatchCreate,

@@ -42,7 +42,10 @@ export class AutoCompaction {
     this.#save();
   }
 
-  /** Returns whether a compaction was due, even if this member could not make it. */
+  /**
+   * Compacts if the retention policy requires it. Returns whether a compaction was due, even if this member could not
+   * run it.
+   */
   async compactIfDue(): Promise<boolean> {
     const { member, keyspace, core, environment, lifecycle } = this.#parts;
     if (this.#isChecking) return false;
@@ -58,7 +61,7 @@ export class AutoCompaction {
     return revision !== null;
   }
 
-  /** Follows the setting. A new policy continues from the saved samples. */
+  /** The `Retention` for the current setting. After a policy change, it is rebuilt from the saved samples. */
   get #retention(): Retention {
     const policy = this.#setting.own ?? 'all';
     if (equal(policy, this.#lastRetention.policy)) return this.#lastRetention;
@@ -74,12 +77,15 @@ export class AutoCompaction {
     const delayMs = Math.max(1, Math.min(wantedMs, this.#retention.checkIntervalMs));
     return this.#parts.environment.setTimer(delayMs, () => {
       this.#cancelTimer = this.#scheduleAfterIdle(2 * delayMs);
-      this.#setting.update(); // a restore may have replaced the setting that the leader's option gave
+      this.#setting.update(); // a restore may have overwritten the setting that was stored from the leader's option
       void this.compactIfDue();
     });
   }
 
-  /** If only a write can make a compaction due, the delay starts at the node's next event. */
+  /**
+   * Schedules the next check. If no compaction can become due without a write, the delay starts only at the node's next
+   * event.
+   */
   #scheduleAfterIdle(wantedMs: number): () => void {
     const { core, keyspace, node } = this.#parts;
     const isSettled = !core.machine.isSharded && this.#retention.isSettled(keyspace.stats());

@@ -58,7 +58,7 @@ export function dataDisk(guard: DirectoryGuard, host: DiskHost): DataDisk {
     try {
       lastBytes = directorySize(join(directory.path, 'storage'));
     } catch {
-      // The status keeps the last size, as when there is no free descriptor.
+      // Report the last known size if the files cannot be read, for example when file descriptors run out.
     }
     return lastBytes;
   };
@@ -113,7 +113,7 @@ export class DiskSpaceMonitor {
     return this.#spareBytes;
   }
 
-  /** Whether the disk is low on space, but has enough for the flushes with which the member frees some. */
+  /** Whether the disk is low on space, but still has enough for the flushes that free up space. */
   get isFreeing(): boolean {
     return this.#isFreeing;
   }
@@ -125,7 +125,7 @@ export class DiskSpaceMonitor {
 
   /** The result of the latest poll. Unlike `status`, it never makes a blocking system call. */
   get lastStatus(): DiskStatus {
-    // An elastic file system may report 8 EiB, which no message can carry.
+    // An elastic file system may report 8 EiB, which exceeds the safe integer range of our messages.
     const freeBytes = Math.min(this.#freeBytes, Number.MAX_SAFE_INTEGER);
     return { freeBytes, totalBytes: Math.min(this.#totalBytes, Number.MAX_SAFE_INTEGER), isLow: this.#isLow };
   }
@@ -175,7 +175,8 @@ export class DiskSpaceMonitor {
     const usage = {
       freeBytes,
       totalBytes,
-      // If all free pages counted, a busy file would grow into the log's part of the reserve, and never give it back.
+      // Exclude unusable free pages. Otherwise a busy file would grow into the space reserved for the log, and never
+      // shrink.
       pageBytes: this.#host.reusableBytes - this.#host.unusableBytes,
       unflushedBytes: isAmple ? 0 : unflushedBytes(),
       isSweeping: !isAmple && isSweeping(),

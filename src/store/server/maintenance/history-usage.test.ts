@@ -34,7 +34,7 @@ const CONSUMERS = {
 };
 
 for (const [name, consume] of Object.entries(CONSUMERS)) {
-  test(`${name} waits for one sample, in many turns, however many callers there are`, async (t) => {
+  test(`concurrent callers of ${name} share one history sample, spread over many turns`, async (t) => {
     await using served = await serveHistory();
     const consumeOften = () => Promise.all(Array.from({ length: 5 }, () => consume(served)));
     const { total, worstTurn } = await withSlowLookups(t, consumeOften);
@@ -44,7 +44,7 @@ for (const [name, consume] of Object.entries(CONSUMERS)) {
   });
 }
 
-test('/health and the fields of a status sample nothing', async (t) => {
+test('/health and reading the status fields do not sample the history', async (t) => {
   await using served = await serveHistory();
   const { total } = await withSlowLookups(t, async () => [
     { ...served.member.status() },
@@ -53,7 +53,7 @@ test('/health and the fields of a status sample nothing', async (t) => {
   assert(total < 10, `${total} lookups`);
 });
 
-test('a caller does not get the result of a sample that began before its writes', async (t) => {
+test('a caller never gets a history estimate whose sample began before its writes', async (t) => {
   await using served = await serveHistory();
   const { member } = served;
   await withSlowLookups(t, async () => {
@@ -75,7 +75,7 @@ const INTERRUPTIONS = {
 };
 
 for (const [name, interrupt] of Object.entries(INTERRUPTIONS)) {
-  test(`${name} cancels the sample`, async (t) => {
+  test(`${name} cancels a running history sample`, async (t) => {
     await using served = await serveHistory();
     const { total } = await withSlowLookups(t, async () => {
       const estimated = served.member.estimateHistory();

@@ -16,7 +16,7 @@ const CHANGE_MAX = 1 / 32;
 const ROWS_CHECK_MS = 60_000;
 /** A client counts as compacting regularly if it compacted twice in this time. Kubernetes does every five minutes. */
 const REGULAR_COMPACTION_MS = 15 * 60_000;
-/** Time for which a sample may read in one turn of the event loop. Even a fast disk serves few reads in it. */
+/** Time slice for sampling, per event-loop turn. Even a fast disk serves only a few reads in this time. */
 const SLICE_MS = 0.5;
 
 interface Parts extends Pick<MemberContext, 'environment'> {
@@ -48,7 +48,7 @@ export class HistoryUsage {
   readonly #estimates = { upperBound: new WeakMap<Store, Estimate>(), full: new WeakMap<Store, Estimate>() };
   /** Resolves when all requested samples have ended. */
   #sampled: Promise<unknown> = Promise.resolve();
-  /** The refresh that has not begun yet, which further callers share. */
+  /** The queued refresh that has not started yet, shared by concurrent callers. Null if there is none. */
   #nextRefresh: Promise<void> | null = null;
   #isChecking = false;
   #compactRevision: number | null = null;
@@ -65,12 +65,17 @@ export class HistoryUsage {
     return this.#scale((store) => this.#estimates.full.get(store));
   }
 
-  /** Whether history is most of a store of some size, nothing compacts it, and nobody has chosen to keep it. */
+  /**
+   * Whether history makes up most of a sizeable store, with no regular compaction and no explicit choice to keep it.
+   */
   get isExcessive(): boolean {
     return this.#mayBeExcessive() && this.bytes >= this.#excessiveBytes;
   }
 
-  /** Resolves once the estimates are as of this call or later, or their replicas can no longer be read. */
+  /**
+   * Refreshes the estimates. Resolves once each is at least as recent as this call, or its replica can no longer be
+   * read.
+   */
   refresh(): Promise<void> {
     if (this.#parts.replicas.stores.every((store) => this.#isKnown(store, 'full', 0))) return Promise.resolve();
     this.#nextRefresh ??= this.#afterOtherSamples(() => {
@@ -81,8 +86,8 @@ export class HistoryUsage {
   }
 
   /**
-   * Returns `isExcessive` after the least sampling that decides it, or false while an earlier check runs. Call it
-   * regularly, to notice compactions.
+   * Returns `isExcessive`, sampling as little as possible. Returns false while an earlier check is running. Call it
+   * regularly, so that it detects compactions.
    */
   async check(): Promise<boolean> {
     if (!this.#mayBeExcessive() || this.#isChecking) return false;
@@ -105,7 +110,7 @@ export class HistoryUsage {
     return !this.#parts.replicas.stores.some(({ compaction }) => compaction.isSweeping);
   }
 
-  /** Returns the size of the whole store's history, if the local replicas have these estimates. */
+  /** Extrapolates the size of the whole store's history from the local replicas' estimates. */
   #scale(estimateOf: (store: Store) => Estimate | undefined): number {
     const localHistoryBytes = this.#parts.replicas.stores
       .filter(hasHistory)
@@ -121,7 +126,10 @@ export class HistoryUsage {
     return this.#parts.replicas.stores.reduce((sum, { versions }) => sum + versions.bytes, 0);
   }
 
-  /** A sharded store's total is cached, and is 0 until somebody has asked for statistics. */
+  /**
+   * The store's total size. In a sharded store the cached total is 0 until statistics are first requested, so the local
+   * size is a lower bound.
+   */
   get #totalBytes(): number {
     return Math.max(this.#localBytes, this.#parts.keyspace.stats().bytes);
   }
@@ -136,7 +144,10 @@ export class HistoryUsage {
     return this.#compactedAtMs.filter((atMs) => nowMs - atMs < REGULAR_COMPACTION_MS).length === 2;
   }
 
-  /** A full estimate removes the upper bound, so an upper bound is the later of the two. */
+  /**
+   * Returns the most recent estimate. A full estimate deletes the upper bound, so an existing upper bound is always
+   * newer.
+   */
   #latest(store: Store): Estimate | undefined {
     return this.#estimates.upperBound.get(store) ?? this.#estimates.full.get(store);
   }

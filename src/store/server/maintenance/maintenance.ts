@@ -50,7 +50,7 @@ export class Maintenance {
   readonly #parts: Parts;
   readonly #pins: CorePins;
   readonly #readPins: CorePins;
-  /** Null for a command, which must not discard the history that it may have been run to rescue. */
+  /** Null for a CLI command, which must not compact the history that it may have been run to rescue. */
   readonly #compaction: AutoCompaction | null;
   #reclaims = 0;
 
@@ -77,7 +77,7 @@ export class Maintenance {
     return this.#pins.count + this.#readPins.count > 0;
   }
 
-  /** Ends the backups and long reads that keep an almost full disk from reusing pages. */
+  /** Aborts the backups and long reads whose snapshots prevent page reuse on an almost full disk. */
   releasePins(): void {
     for (const pins of [this.#pins, this.#readPins]) pins.releaseForSpace();
   }
@@ -88,7 +88,7 @@ export class Maintenance {
     if (this.#compaction === null || core.machine.isSharded || core.learner.membership.voters.length > 1) return;
     const releaseProcess = environment.keepProcess();
     try {
-      // The rest waits for an election, and so for the disk. Most starts have no need to.
+      // The steps below wait for an election, and so for a disk sync. Most starts can skip them.
       if (!this.retention.mayNeedStoring && !(await this.#compaction.compactIfDue())) return;
       await keyspace.catchUp({}).catch(() => {}); // the periodic check tries again
       await this.retention.store();
@@ -119,7 +119,8 @@ export class Maintenance {
     await this.#flushCore();
     await replicas.flush(0);
     await this.copyDataFile();
-    // The caller's next step is to check the size, and to disarm the alarm only if that has fallen.
+    // Wait for fresh statistics: the caller will check the size next, and disarm the alarm only if the size has
+    // dropped.
     if (core.machine.alarms.length > 0) await keyspace.waitForSweepReport();
   }
 

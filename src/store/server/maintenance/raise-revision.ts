@@ -1,4 +1,6 @@
-/** Moves a store that was never written above the revisions of another, before `copy` fills it with that store's keys. */
+/**
+ * Raises the revision of a never-written store above the source store's, before `copy` fills it with the source's keys.
+ */
 import { UnavailableError } from '../../api/calls/errors.ts';
 import { ALL_KEYS } from '../../api/shard.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
@@ -10,9 +12,9 @@ import type { Overview } from '../../sharding/placement/messages.ts';
 import { type AdminHost, submit } from './admin-host.ts';
 
 /**
- * Returns false, and changes nothing, if a key was ever written: the jump compacts, and would take that key's history.
- * Leases and users have no history, and do not count. The member must have caught up with the core.
- * A first write that races with this call keeps its key, but may lose its history.
+ * Raises the store's revision. Returns false, and changes nothing, if a key was ever written, because the jump compacts
+ * and would discard that key's history. Leases and users have no history, and do not count. The member must have caught
+ * up with the core. A first write that races with this call keeps its key, but may lose its history.
  */
 export async function raiseUnwritten(host: AdminHost, revision: number): Promise<boolean> {
   const { machine } = host.core;
@@ -27,7 +29,10 @@ export async function raiseUnwritten(host: AdminHost, revision: number): Promise
   return true;
 }
 
-/** The revision of a sharded store does not tell, because it also rises without writes. */
+/**
+ * Whether a key was ever written to a sharded store. Its revision does not show that, because it also rises without
+ * writes.
+ */
 async function wereShardsWritten(host: AdminHost): Promise<boolean> {
   const { map, shardedAt } = host.core.machine.state;
   if (shardedAt > EMPTY_REVISION) return true;

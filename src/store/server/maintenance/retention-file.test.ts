@@ -8,7 +8,7 @@ import { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { pretendWindows } from '../../../runtimes/host/windows.fixture.ts';
 import { RetentionFile } from './retention-file.ts';
 
-test('on Windows, a member does not wait for a program that has the file open', (t) => {
+test('on Windows, saving the retention file does not block while another program has it open', (t) => {
   const directory = fs.mkdtempSync(join(tmpdir(), 'coterie-retention-'));
   pretendWindows(t);
   const { mock } = t.mock.method(fs, 'renameSync', () => {

@@ -1,9 +1,10 @@
 /**
- * Keeps the samples of a `Retention` in the data directory. Without them, a process that lives shorter than its
+ * Persists the samples of a `Retention` in the data directory. Without them, a process that lives shorter than its
  * retention period would never compact. The file is only a hint: if it is lost or damaged, compaction happens later.
  *
- * A wall clock that was set back and has caught up again must not look like downtime. So while the clock is behind an
- * earlier reading, the file has that reading. Once the clock has passed it, the time since the last sample does not count.
+ * A wall clock that was set back and then corrected must not look like downtime. So while the clock is behind an
+ * earlier reading, the file records that reading. Once the clock has passed it, the time since the last sample is not
+ * counted.
  */
 
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -17,7 +18,10 @@ export interface SavedSamples {
   /** The unit of `Sample.at`: milliseconds since the Unix epoch, or revisions written. */
   readonly unit: 'time' | 'count';
   readonly samples: readonly Sample[];
-  /** The samples by revisions written, beside those by time, if a sharded store keeps both a period and a number. */
+  /**
+   * The samples by revision count, if a sharded store's policy has both a period and a count. `samples` is then by
+   * time.
+   */
   readonly counts?: readonly Sample[];
 }
 
@@ -26,7 +30,7 @@ interface Contents extends SavedSamples {
   readonly setBackFromMs?: number;
 }
 
-/** A smaller step back is an ordinary correction of the clock. */
+/** Minimum backward step at which the clock counts as set back. Smaller steps are ordinary clock corrections. */
 const SET_BACK_MS_MIN = 60_000;
 
 const samplesV1 = list(record<Sample>({ at: ['at', finite], revision: ['revision', count] }));
@@ -70,7 +74,8 @@ export class RetentionFile {
     const contents = nowMs < this.#highestMs - SET_BACK_MS_MIN ? { ...saved, setBackFromMs: this.#highestMs } : saved;
     try {
       writeFileSync(`${this.#path}.new`, JSON.stringify(contents), { mode: 0o600 });
-      // Not retried on Windows, because that would block the member. The next write makes up for a failure.
+      // The rename is not retried on Windows, because that would block the member. After a failure, the next write
+      // saves the samples.
       renameSync(`${this.#path}.new`, this.#path);
     } catch {
       tryRemove(`${this.#path}.new`); // a full disk must not stop the compaction that would free it

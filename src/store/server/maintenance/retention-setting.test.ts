@@ -46,7 +46,7 @@ async function writeMany(store: Store, count: number): Promise<number[]> {
 
 const formatOf = (directory: string) => JSON.parse(readFileSync(join(directory, 'identity.json'), 'utf8')).format;
 
-test('a new store remembers its setting, and only an option changes it', async (t) => {
+test('a new store persists its retention setting, and only an explicit option changes it', async (t) => {
   const directory = temporaryDirectory(t);
   for (const [options, keepHistory] of [
     [{}, DEFAULT],
@@ -61,7 +61,7 @@ test('a new store remembers its setting, and only an option changes it', async (
   assert.equal(formatOf(directory), 12);
 });
 
-test("the default keeps 10,000 revisions after a day, but neither a command nor 'all' compacts", async (t) => {
+test("the default keeps 10,000 revisions after a day, and neither a CLI command nor 'all' compacts", async (t) => {
   const parent = temporaryDirectory(t);
   const directory = join(parent, 'data');
   {
@@ -82,7 +82,7 @@ test("the default keeps 10,000 revisions after a day, but neither a command nor 
   assert.equal(compactRevision, revision - 10_000);
 });
 
-test('the default counts the writes of a store that has grown into shards', async (t) => {
+test('the default retention counts written revisions after the store is sharded', async (t) => {
   const directory = temporaryDirectory(t);
   let revisions: number[];
   {
@@ -101,7 +101,7 @@ test('the default counts the writes of a store that has grown into shards', asyn
 });
 
 for (const kind of ['store', 'sharded store']) {
-  test(`a ${kind} whose founder stopped before it stored the setting gets the default`, async (t) => {
+  test(`a ${kind} whose first leader stopped before storing the retention setting gets the default`, async (t) => {
     const directory = temporaryDirectory(t);
     const { mock } = t.mock.method(RetentionSetting.prototype, 'update', () => {});
     {
@@ -118,7 +118,7 @@ for (const kind of ['store', 'sharded store']) {
   });
 }
 
-test('an unsharded store without a setting gets none when it rises to format 12', async (t) => {
+test('an unsharded store without a retention setting gets none when raised to format 12', async (t) => {
   const directory = await directoryWithoutRetention(t);
   {
     await using served = await serveMember({ directory });
@@ -130,7 +130,7 @@ test('an unsharded store without a setting gets none when it rises to format 12'
   assert.equal(formatOf(directory), 12);
 });
 
-test('a run with a clock that was set back does not age the history', async (t) => {
+test('a run with the clock set back does not make history expire early', async (t) => {
   const directory = temporaryDirectory(t);
   let offsetMs = 0;
   t.mock.method(RetentionFile.prototype, 'wallClockMs', () => Date.now() + offsetMs);
@@ -143,12 +143,12 @@ test('a run with a clock that was set back does not age the history', async (t) 
   for (const days of [0, -365, -364, 1, 2]) assert.equal(await runAt(days), -1, `day ${days}`);
   assert.equal(await runAt(33), 6);
 
-  // If the clock stays back, it was ahead before, and history ages by it.
+  // If the clock stays back, it must have been ahead before, so history ages by the new clock.
   await runAt(-365);
   assert.equal(await runAt(-334), 8);
 });
 
-test('a store without a setting gets none from an option, from shards, or from a restore', async (t) => {
+test('a store without a retention setting gets none from an option, sharding or a restore', async (t) => {
   const directory = await directoryWithoutRetention(t);
   const [file, restored] = ['backup', 'restored'].map((name) => join(temporaryDirectory(t), name));
   const withOption = await statusOf(directory, { keepHistory: '1h' });
@@ -165,7 +165,7 @@ test('a store without a setting gets none from an option, from shards, or from a
   for (const each of [directory, restored]) assert.equal((await statusOf(each)).keepHistory, undefined);
 });
 
-test('three founders store the default, and status shows it', async (t) => {
+test('a new three-member cluster stores the default retention, and status shows it', async (t) => {
   const members = await serveMembers(['a', 'b', 'c'], {}, temporaryDirectory(t));
   await using stack = new AsyncDisposableStack();
   for (const served of members) stack.use(served);
@@ -177,7 +177,7 @@ test('three founders store the default, and status shows it', async (t) => {
   );
 });
 
-test('backups carry the setting, but a copy and an etcd snapshot do not', async (t) => {
+test('backups include the retention setting, but a copy and an etcd snapshot do not', async (t) => {
   const parent = temporaryDirectory(t);
   const at = (name: string): string => join(parent, name);
   const keepHistory = { revisions: 500 };
@@ -201,7 +201,7 @@ test('backups carry the setting, but a copy and an etcd snapshot do not', async 
   }
 });
 
-test('the backup of a sharded store carries the setting', async (t) => {
+test('the backup of a sharded store includes the retention setting', async (t) => {
   const [file, restored] = ['backup', 'restored'].map((name) => join(temporaryDirectory(t), name));
   await using served = await serveMember({ keepHistory: 'all' });
   await enableSharding([served], ['m']);
@@ -210,7 +210,7 @@ test('the backup of a sharded store carries the setting', async (t) => {
   assert.equal((await statusOf(restored)).keepHistory, 'all');
 });
 
-test("a restore into a running store replaces its setting, but not its leader's option", async (t) => {
+test("a restore into a running store replaces its retention setting, but the leader's option still wins", async (t) => {
   const [withSetting, without] = ['with', 'without'].map((name) => join(temporaryDirectory(t), name));
   const [week, month] = [{ seconds: 604_800 }, { seconds: 2_592_000 }];
   for (const [file, directory] of [
@@ -235,7 +235,7 @@ test("a restore into a running store replaces its setting, but not its leader's 
   }
 });
 
-test('simulated stores have the default as soon as they are open', () =>
+test('simulated stores have the default retention as soon as they are open', () =>
   simulate({ seeds: 1 }, ({ run }) =>
     run('app', async () => {
       for (const directory of ['data', ':memory:']) assert.deepEqual((await statusOf(directory)).keepHistory, DEFAULT);

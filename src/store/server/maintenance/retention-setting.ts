@@ -36,7 +36,7 @@ export class RetentionSetting {
     return this.#setting !== undefined;
   }
 
-  /** Whether a member that has just started may find something to store, once it leads and has executed its whole log. */
+  /** Whether a newly started member may have to store a setting, once it is leader and has executed its whole log. */
   get mayNeedStoring(): boolean {
     const { machine, learner } = this.#context.core;
     return (
@@ -44,19 +44,21 @@ export class RetentionSetting {
     );
   }
 
-  /** What applies while this member leads. Undefined if neither an option nor a setting says. */
+  /**
+   * The policy that applies while this member is leader. Undefined if there is neither an option nor a stored setting.
+   */
   get own(): RetentionPolicy | undefined {
     return this.#option ?? this.#setting;
   }
 
-  /** What applies now, as far as this member knows. */
+  /** The policy that applies now, as far as this member knows. */
   get current(): RetentionPolicy | undefined {
     return this.#context.core.isLeader ? this.own : (this.#setting ?? this.#option);
   }
 
   /**
-   * Makes a leader store its own policy, if the store has a setting and that differs. It retries until that is done.
-   * Call it whenever the core's leader or membership changes.
+   * On the leader, stores its own policy if the store has a different setting, and retries until that succeeds. Call it
+   * whenever the core's leader or membership changes.
    */
   update(): void {
     const { environment, lifecycle } = this.#context;
@@ -87,7 +89,10 @@ export class RetentionSetting {
     this.update();
   }
 
-  /** The first slot of the log already shows that a new store has a setting, so any leader after a crash stores it. */
+  /**
+   * The stored policy, or the default for a new store that has not stored one yet. The first log slot marks a new store
+   * as having a setting, so any leader stores it, even after a crash.
+   */
   get #setting(): RetentionPolicy | undefined {
     const { machine, learner, catchUp } = this.#context.core;
     if (machine.retention !== null) return machine.retention;

@@ -16,7 +16,7 @@ export async function directoryWithoutRetention(t: TestContext): Promise<string>
   return directory;
 }
 
-/** Makes it look as if a stopped member had been stopped for this much longer. */
+/** Backdates a stopped member's retention samples, to simulate `byMs` of extra downtime. */
 export function ageSamples(directory: string, byMs: number): void {
   const file = join(directory, 'retention.json');
   const saved: { samples: { at: number }[] } = JSON.parse(readFileSync(file, 'utf8'));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Retention } from './retention.ts';
 
-test('by time, the oldest revision that is kept is the one that was current at the start of the period', () => {
+test('time-based retention keeps the revision that was current at the start of the period', () => {
   const retention = new Retention({ seconds: 10 });
   const look = (seconds: number, revision: number, compactRevision = -1) =>
     retention.check(seconds * 1000, { revision, compactRevision });
@@ -11,7 +11,7 @@ test('by time, the oldest revision that is kept is the one that was current at t
   assert.deepEqual([look(13, 20, 5), look(14, 30, 5), look(60, 30, 8), look(70, 30, 30)], [null, 8, 30, null]);
 });
 
-test('by count, history is compacted when it is a tenth too long', () => {
+test('count-based retention compacts once history exceeds the count by 10%', () => {
   const look = (revision: number, compactRevision: number) =>
     new Retention({ revisions: 100 }).check(0, { revision, compactRevision });
   assert.deepEqual([look(50, -1), look(111, -1), look(120, 11), look(121, 11)], [null, 11, null, 21]);
@@ -29,7 +29,7 @@ test('in a sharded store only written revisions count, however far apart they ar
 const DAY_MS = 86_400_000;
 const DEFAULT = { seconds: DAY_MS / 1000, revisionsMin: 10_000 };
 
-test('a period with a floor keeps whichever is longer, and has nothing to wait for below the floor', () => {
+test('a period with a minimum revision count keeps whichever is longer, and is idle below that count', () => {
   const retention = new Retention(DEFAULT);
   const look = (days: number, revision: number, compactRevision = -1) =>
     retention.check(days * DAY_MS, { revision, compactRevision });
@@ -40,7 +40,7 @@ test('a period with a floor keeps whichever is longer, and has nothing to wait f
   assert.deepEqual([isSettled(9_000, -1), isSettled(90_000, 15_000), isSettled(90_000, 80_000)], [true, false, true]);
 });
 
-test('the floor of a sharded store counts writes, also across a restart', () => {
+test("a sharded store's minimum revision count is measured in writes, also across a restart", () => {
   const range = (revision: number) => ({ revision, compactRevision: -1, shardedAt: 1 });
   const first = new Retention(DEFAULT);
   assert.deepEqual([first.needsCount(range(9_000)), first.needsCount(range(50_000))], [false, true]);
@@ -51,7 +51,7 @@ test('the floor of a sharded store counts writes, also across a restart', () => 
   assert.equal(second.checkByCount(0, 12_000, range(600_000)), 50_000);
 });
 
-test('a day passes for a program that restarts every ten minutes, and starts anew if the clock is set back', () => {
+test('history ages across restarts every ten minutes, and its age resets if the clock is set back', () => {
   let saved = { unit: 'time', samples: [] };
   const run = (wallMs: number, revision: number) => {
     const retention = new Retention(DEFAULT);

@@ -50,7 +50,10 @@ export class Retention implements CompactionPolicy {
     return this.#limitBySubtraction(range) <= oldestIn(range);
   }
 
-  /** A store has written no more revisions than it has used, so below a period's floor nothing needs counting. */
+  /**
+   * Whether the written revisions must be counted. The revision range is an upper bound on that count, so a policy with
+   * both limits needs no count while the range is within the retained number.
+   */
   needsCount(range: RevisionRange): boolean {
     return this.#counts !== null && (this.#times === null || !this.isSettled(range));
   }
@@ -62,7 +65,8 @@ export class Retention implements CompactionPolicy {
     if (counts.list.at(-1)?.at === written) counts.list.pop();
     const sample = counts.newestExpired({ at: written, revision: range.revision });
     if (sample === undefined) return this.#limitByTime(0, nowMs, range);
-    // A burst may fall between two samples. Each revision number after the earlier one stands for at most one write.
+    // A burst of writes may fall between two samples. Interpolating is safe, because each revision number is at most
+    // one write.
     const surplus = written - sample.at - counts.kept;
     return this.#limitByTime(Math.min(sample.revision + surplus, range.revision), nowMs, range);
   }
@@ -84,7 +88,10 @@ export class Retention implements CompactionPolicy {
     return { unit: 'time', samples, ...(counts.length > 0 && { counts }) };
   }
 
-  /** Continues from the samples of an earlier process. If the wall clock was set back, they count as taken now. */
+  /**
+   * Restores the samples of an earlier process. If the wall clock was set back, samples from the future count as taken
+   * now.
+   */
   restore({ unit, samples, counts = [] }: SavedSamples, nowMs: number, wallMs: number): void {
     this.#counts?.list.push(...(unit === 'count' ? samples : counts));
     if (unit !== 'time') return;
@@ -122,7 +129,10 @@ class Samples {
     this.kept = kept;
   }
 
-  /** Adds the sample `now`, and returns the newest sample that is at least `kept` older. Forgets those before that. */
+  /**
+   * Adds the sample `now`, and returns the newest sample that is at least `kept` older. Discards the samples before
+   * that one.
+   */
   newestExpired(now: Sample): Sample | undefined {
     const { list } = this;
     // A member that is still catching up after a restart is behind its saved samples.
@@ -133,7 +143,9 @@ class Samples {
     return expired !== undefined && expired.revision <= now.revision ? expired : undefined;
   }
 
-  /** Leaves out samples close to an earlier one, which only delays compaction. */
+  /**
+   * Returns the samples without those that closely follow an earlier sample. Dropping samples only delays compaction.
+   */
   thinned(): Sample[] {
     const samples: Sample[] = [];
     for (const sample of this.list) {

@@ -15,7 +15,7 @@ function isExcessive(...polls: [file: number, free: number, isPinned?: boolean][
   return verdicts.at(-1);
 }
 
-test("a snapshot is released before the file grows into the log's half of the reserve", () => {
+test('a pinned snapshot is released before the file grows into the disk space reserved for the log', () => {
   assert.equal(isExcessive([100, 500], [536, 64]), false);
   assert.equal(isExcessive([100, 500], [537, 63]), true);
   assert.equal(isExcessive([100, 48], [102, 46]), false);
@@ -27,7 +27,7 @@ test('a snapshot is kept if another program fills the disk, or if the file grew 
   assert.equal(isExcessive([100, 500], [550, 50, false], [550, 50]), false);
 });
 
-test('a snapshot is kept if the file grew while the disk still had its reserve', () => {
+test('a pinned snapshot is kept if the file grew while the disk reserve was still free', () => {
   assert.equal(isExcessive([100, 500], [120, 480], [120, 40]), false);
   assert.equal(isExcessive([100, 500], [536, 64], [537, 63]), false);
   assert.equal(isExcessive([100, 500], [536, 64], [540, 60], [544, 56]), true);

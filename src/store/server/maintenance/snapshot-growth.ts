@@ -11,7 +11,10 @@ const GROWTH_SHARE_MAX = 1 / 4;
  */
 export class SnapshotGrowth {
   readonly #storageBytes: () => number;
-  /** Size of the storage files at the first pin, or at the last later poll that found the reserve free. Null if not pinned. */
+  /**
+   * Size of the storage files at the first pin, or at the latest poll since then at which the disk reserve was
+   * untouched. Null if no snapshot is pinned.
+   */
   #baseBytes: number | null = null;
 
   constructor(storageBytes: () => number) {
@@ -25,7 +28,8 @@ export class SnapshotGrowth {
       this.#baseBytes = isPinned ? this.#storageBytes() : null;
       return false;
     }
-    // If another program has taken the log's part, writes are refused anyway, and only the deletes need space.
+    // If another program has used up the space reserved for the log, writes are rejected anyway, and only deletes need
+    // space.
     const spareBytes = freeBytes < reserve.logBytes ? freeBytes : freeBytes - reserve.logBytes;
     return this.#storageBytes() - this.#baseBytes > GROWTH_SHARE_MAX * spareBytes;
   }

@@ -7,19 +7,22 @@ import { reserveOf } from '../../../runtimes/host/disk-reserve.ts';
  * prevents flapping.
  */
 const HYSTERESIS = 1.25;
-/** The same during a compaction. Writes speed it up, so its flushes need more space once they resume. */
+/**
+ * `HYSTERESIS` during a compaction. Writes speed a compaction up, so its flushes need more space once writes resume.
+ */
 const SWEEP_HYSTERESIS = 2;
 /** Fraction of the free space that one flush may use. */
 const FLUSH_SHARE_MAX = 1 / 4;
 /**
- * The same during a compaction, of the space that the log does not need. The removed rows are scattered, so each may
- * make the flush copy a page of 4 KiB, although it counts for 64 bytes. The replaced pages are reusable only a few
- * flushes later, so one flush gets an eighth.
+ * Fraction of the free space, excluding the log's reserve, that one flush may use during a compaction. The removed rows
+ * are scattered, so each may make the flush copy a 4 KiB page although it counts as 64 bytes. The replaced pages are
+ * reusable only a few flushes later, so one flush gets an eighth.
  */
 const SWEEP_FLUSH_SHARE_MAX = 64 / 4096 / 8;
 /**
- * Fraction of the file's free pages that counts for that limit. Each growth of the file adds free pages, so at their full
- * weight the flushes would never get smaller, and the file could grow into the log's space.
+ * Fraction of the file's free pages that counts as free space for a compaction's flush limit. Each growth of the file
+ * adds free pages, so if all counted, the flushes would never get smaller, and the file could grow into the log's
+ * space.
  */
 const SWEEP_PAGE_SHARE = 1 / 4;
 

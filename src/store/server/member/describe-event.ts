@@ -57,7 +57,10 @@ export function logTransferEvent(event: TransferEvent, { onLog }: MemberOptions)
   onLog?.(`${verb} ${what}`, { ...fields, from: [kept.group], to });
 }
 
-/** Logs that a stall of this member's disk has begun or ended, and that the member has cut itself off or returned. */
+/**
+ * Logs that a stall of this member's disk has begun or ended, and that the member has isolated itself or rejoined its
+ * peers.
+ */
 export function logStallChange(before: StalledDisk | null, after: StalledDisk | null, options: MemberOptions): void {
   const { name, onLog } = options;
   const directory = options.directory ?? name;

@@ -53,7 +53,7 @@ function member({ groups = ['abc'], timing = {} } = {}) {
   return self;
 }
 
-test('a member cuts itself off after four seconds, and returns as soon as its disk has caught up', () => {
+test('a member isolates itself after a 4 s disk stall, and rejoins once the disk catches up', () => {
   const a = member();
   assert.equal(a.hang(4_000), false);
   assert.equal(a.after(NODE_TICK_MS), true);
@@ -63,13 +63,13 @@ test('a member cuts itself off after four seconds, and returns as soon as its di
   assert.deepEqual([a.stall.status, a.stall.needsTicks, a.stall.heldUpMs], [null, false, 0]);
 });
 
-test('the threshold grows with the election timeout', () => {
+test('the stall threshold grows with the election timeout', () => {
   const a = member({ timing: { toleratedStallMs: 5_000 } });
   assert.equal(a.hang(10_000), false);
   assert.equal(a.after(NODE_TICK_MS), true);
 });
 
-test('a log that makes progress, but falls behind, is stalled', () => {
+test('a log that makes progress but keeps falling behind counts as stalled', () => {
   const a = member();
   for (let tick = 0; tick < 40 && !a.hang(NODE_TICK_MS); tick += 1) a.sync(tick % 2);
   assert.equal(a.after(NODE_TICK_MS), true);
@@ -77,7 +77,7 @@ test('a log that makes progress, but falls behind, is stalled', () => {
   assert.equal(a.after(NODE_TICK_MS), true, 'it has not caught up yet');
 });
 
-test('each relapse within 30 s doubles the absence, up to a minute, and a later stall starts over', () => {
+test('each repeated stall within 30 s doubles the isolation, up to a minute, and a later stall resets it', () => {
   const a = member();
   const absenceAfterStall = (): number => {
     assert(a.hang());
@@ -91,7 +91,7 @@ test('each relapse within 30 s doubles the absence, up to a minute, and a later 
   assert.equal(absenceAfterStall(), 0);
 });
 
-test('a stall in which the member has stayed makes the next one no relapse', () => {
+test('a stall without isolation does not trigger backoff for the next stall', () => {
   const a = member();
   a.down.add('b');
   a.hang();
@@ -103,7 +103,7 @@ test('a stall in which the member has stayed makes the next one no relapse', () 
   assert.equal(a.after(NODE_TICK_MS), false);
 });
 
-test('an idle member tries its log while a peer waits for a disk that is much slower', () => {
+test('an idle member probes its log while a peer reports a much slower disk', () => {
   const a = member();
   a.after(5_000);
   assert.equal(a.stall.peaks.logMs, 0);
@@ -115,7 +115,7 @@ test('an idle member tries its log while a peer waits for a disk that is much sl
   assert.equal(a.stall.waits.logMs, 0, 'equally slow disks would keep each other busy');
 });
 
-test('a peer is fit only if it is reachable, answers, is not stalled and is much faster', () => {
+test('a peer counts as healthy only if it is reachable, responds, is not stalled and is much faster', () => {
   const unfit = [undefined, { logMs: 2_000, flushMs: 0 }, { ...HEALTHY, stall: { stalledMs: 4_000, isCutOff: true } }];
   for (const report of unfit) {
     const a = member();
@@ -130,7 +130,7 @@ test('a peer is fit only if it is reachable, answers, is not stalled and is much
   assert.equal(a.after(NODE_TICK_MS), false);
 });
 
-test('every group needs a quorum of fit peers, even one in which the member does not vote', () => {
+test('isolation needs a healthy quorum in every group, even where the member does not vote', () => {
   assert.equal(member({ groups: ['a'] }).hang(), false);
   assert.equal(member({ groups: ['abc', 'ab'] }).hang(), false);
   assert.equal(member({ groups: [''] }).hang(), false);
@@ -140,7 +140,7 @@ test('every group needs a quorum of fit peers, even one in which the member does
   assert.equal(learner.hang(), false);
 });
 
-test('a flush counts only once writes wait for it, and not while those of the peers are as slow', () => {
+test('a slow flush counts as a stall only if it blocks writes and the peers flush faster', () => {
   const a = member();
   a.learner.flushing = true;
   assert.equal(a.after(20_000), false);
@@ -151,7 +151,7 @@ test('a flush counts only once writes wait for it, and not while those of the pe
   assert.equal(a.after(NODE_TICK_MS), true);
 });
 
-test('flushes that follow each other, or wait for a defragmentation, are no stall', () => {
+test('back-to-back flushes, and flushes waiting for a defragmentation, do not count as a stall', () => {
   const a = member();
   Object.assign(a.learner, { flushing: true, isBehind: true });
   for (let flush = 0; flush < 5; flush += 1) {
@@ -163,7 +163,7 @@ test('flushes that follow each other, or wait for a defragmentation, are no stal
   assert.equal(a.hang(), true, 'the log still counts');
 });
 
-test('a disk counts as unfit for 15 s after it has recovered', () => {
+test('a disk counts as unhealthy for 15 s after it recovers', () => {
   const a = member();
   a.hang(3_250);
   a.sync();
@@ -173,7 +173,7 @@ test('a disk counts as unfit for 15 s after it has recovered', () => {
   assert.deepEqual(a.stall.peaks, HEALTHY);
 });
 
-test('the age of a command starts over with the next command', () => {
+test('the measured execution time resets with each new command', () => {
   const a = member();
   a.learner.commandsExecuted = 0;
   a.after(12_250);

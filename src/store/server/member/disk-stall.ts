@@ -23,21 +23,29 @@ import type { MemberNode } from '../node.ts';
 import type { MemberOptions } from './options.ts';
 import { NO_WAITS, StallMeter, type Waits } from './stall-meter.ts';
 
-/** Leaves clients five seconds to recover, and cuts a member off for less than a call's timeout in a stall of 8 s. */
+/**
+ * Wait after which the disk counts as stalled. This value leaves clients five seconds to recover, and an 8 s stall
+ * isolates the member for less than a call's timeout.
+ */
 const STALL_MS = 4_000;
-/** With an election timeout that the operator has chosen, a stall must also last this many of them. */
+/** If the operator has set an election timeout, a stall must also last this many election timeouts. */
 const STALL_ELECTION_TIMEOUTS = 2;
-/** A peer's disk is fit if its longest wait in the last `PEAK_WINDOW_MS` was this many times shorter than the stall. */
+/**
+ * A peer's disk counts as healthy ("fit") if its longest wait in the last `PEAK_WINDOW_MS` was this many times shorter
+ * than the local stall.
+ */
 const FIT_FACTOR = 4;
 const PEAK_WINDOW_MS = 15_000;
-/** A stall is a relapse if it begins this soon after the member has returned. */
+/** A stall that begins this soon after the member has rejoined its peers is a relapse, and triggers backoff. */
 const RELAPSE_MS = 30_000;
-/** How long a member stays away after a relapse, once its disk has caught up. Each further relapse doubles it. */
+/**
+ * How long a member stays isolated after a repeated stall, once its disk has caught up. Each further repeat doubles it.
+ */
 const BACKOFF_MS = { first: 10_000, max: 60_000 };
-/** A shorter wait is neither named in an error nor reported to the peers. */
+/** Minimum disk wait that is mentioned in errors and reported to peers. */
 const HOLD_UP_MS_MIN = 500;
 
-/** The longest waits in the last `PEAK_WINDOW_MS`, finished or not. */
+/** The longest disk waits in the last `PEAK_WINDOW_MS`, including those still in progress. */
 type PeakWaits = Pick<Waits, 'logMs' | 'flushMs'>;
 
 /**
@@ -57,9 +65,9 @@ interface Peers {
   isQuarantined(peer: NodeId, replica: Replica): boolean;
 }
 
-/** Lasts from when the disk counts as stalled until the member may return. */
+/** A disk stall. It lasts from its detection until the member may rejoin its peers. */
 interface Stall {
-  /** The longest time for which the disk has held up work. */
+  /** The longest disk wait during this stall. */
   longestMs: number;
   /** Whether the log has stalled, and not only a flush. */
   isInLog: boolean;
@@ -68,9 +76,9 @@ interface Stall {
 }
 
 export class DiskStall {
-  /** The result of the last tick. */
+  /** The waits measured at the last tick. */
   waits: Waits = NO_WAITS;
-  /** For how long the member has been cut off, or 0. */
+  /** How long the member has been isolated from its peers, or 0. */
   cutOffMs = 0;
   readonly #node: MemberNode;
   readonly #peers: Peers;
@@ -111,7 +119,7 @@ export class DiskStall {
     return { member: this.#name, stalledMs: this.#stall.longestMs, isCutOff: this.#node.isCutOff };
   }
 
-  /** For how long the disk has held up work, if that is long enough to explain a timeout. Otherwise 0. */
+  /** Duration of the current disk wait, if it is long enough to explain a timeout. Otherwise 0. */
   get heldUpMs(): number {
     const waitMs = this.#stall?.longestMs ?? this.waits.diskMs;
     return waitMs < HOLD_UP_MS_MIN ? 0 : waitMs;
@@ -135,11 +143,15 @@ export class DiskStall {
     const stall = this.#stall;
     this.#node.isCutOff = stall !== null && this.#isDispensable(replicas, stall);
     this.cutOffMs = this.#node.isCutOff ? this.cutOffMs + NODE_TICK_MS : 0;
-    // A replica without a leader repeats its pre-vote for ever, also to itself, and a hung log would hold them all.
+    // Drop held messages: a leaderless replica resends its pre-vote forever, also to itself, and they would pile up
+    // behind a hung log.
     if (this.#node.isCutOff) this.#node.dropHeld((to, { type }) => nodeOf(to) !== this.#name || type === 'preVote');
   }
 
-  /** Whether a peer may soon count on this member's disk, of which an idle log would show nothing. */
+  /**
+   * Whether to probe the disk with a log write: a stalled peer may soon rely on this member, and an idle log does not
+   * reveal a hung disk.
+   */
   #isProbeNeeded([core]: readonly Replica[]): boolean {
     const { voters = [], learners = [] } = core?.learner.membership ?? {};
     const waitsMs = [...voters, ...learners].map((peer) => this.#peers.reportedDiskOf(peer)?.heldUpMs ?? 0);
@@ -157,7 +169,7 @@ export class DiskStall {
     stall.longestMs = Math.max(stall.longestMs, diskMs);
     stall.isInLog ||= logMs >= this.#thresholdMs;
     stall.caughtUpMs = diskMs === 0 ? stall.caughtUpMs + NODE_TICK_MS : 0;
-    // A member that has stayed keeps writing, so its disk may never catch up completely.
+    // A member that was not isolated keeps writing, so its disk may never catch up completely.
     const isOver = this.#node.isCutOff ? stall.caughtUpMs > this.#backoffMs : diskMs < this.#thresholdMs / 2;
     if (isOver) this.#stall = null;
   }
@@ -168,7 +180,10 @@ export class DiskStall {
     return { longestMs: 0, isInLog: false, caughtUpMs: 0 };
   }
 
-  /** A replica that has just been created knows no voters yet, and no group counts on it. */
+  /**
+   * Whether every group has a healthy quorum without this member. Ignores newly created replicas, which know no voters
+   * yet and on which no group depends.
+   */
   #isDispensable(replicas: readonly Replica[], stall: Stall): boolean {
     const known = replicas.filter(({ learner }) => learner.membership.voters.length > 0);
     return known.length > 0 && known.every((replica) => this.#hasFitQuorum(replica, stall));

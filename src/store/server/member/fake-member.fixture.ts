@@ -84,7 +84,7 @@ export class FakeMember implements Member {
     return 'type' in command ? command : executeCommand(this.#machine, command);
   };
 
-  /** There is no replica, so clients fall back to gRPC. */
+  /** Returns null, because a fake member has no replica. Clients then fall back to gRPC. */
   connectClient(): null {
     return null;
   }

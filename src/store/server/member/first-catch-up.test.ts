@@ -24,7 +24,7 @@ function readyzSays(member, pattern: RegExp) {
   );
 }
 
-test('only the first readiness waits for a shard replica, and only if the shard has a leader', async (t) => {
+test('readiness waits for a lagging shard replica only after a start, and only if the shard has a leader', async (t) => {
   const served = await serveMembers(['a', 'b', 'c']);
   t.after(() => Promise.all(served.map((one) => one[Symbol.asyncDispose]())));
   await enableSharding(served, ['m']);

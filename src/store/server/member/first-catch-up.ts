@@ -13,7 +13,7 @@ import { LEADER_PROBE } from '../keyspace/stats-cache.ts';
 
 const TIMEOUT_MS = 1_000;
 const CONCURRENT_CHECKS_MAX = 64;
-/** A replica answers this once it has executed all that its leader had when the read arrived. */
+/** A read barrier: a replica responds once it has executed everything that its leader had when the read arrived. */
 const READ_BARRIER = { type: 'read', id: 0, query: range(EVERYTHING.key), consistency: 'linearizable' } as const;
 
 interface Parts extends MemberContext {
@@ -25,7 +25,7 @@ interface Parts extends MemberContext {
 export class FirstCatchUp {
   readonly #parts: Parts;
   readonly #caughtUp = new Set<GroupId>();
-  /** The check in flight, or the one that has passed. */
+  /** The check that is in flight or has already succeeded. Otherwise null. */
   #check: Promise<GroupId | null> | null = null;
 
   constructor(parts: Parts) {
@@ -54,7 +54,7 @@ export class FirstCatchUp {
     const { node, core, member, lifecycle } = this.#parts;
     if (lifecycle.isStopped) return true;
     const placement = core.machine.state.map.groups.get(group);
-    // The group does not depend on a replica that is only being moved here.
+    // Skip a replica that is still being moved to this node, because its group does not depend on it yet.
     if (this.#caughtUp.has(group) || !(placement?.move?.from ?? placement?.replicas)?.includes(node.node)) return false;
     const replica = node.runs(replicaName(group)) ? node.inspect(replicaName(group)) : null;
     if (replica instanceof GroupReplica) {

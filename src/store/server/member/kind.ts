@@ -1,4 +1,4 @@
-/** The kinds of member, and what follows from each. */
+/** The kinds of member, and the behaviour that depends on the kind. */
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Occasion } from '../closed-time/closed-time.ts';
 
@@ -12,7 +12,10 @@ export type MemberKind =
   | SharedKind
   | InstanceKind;
 
-/** The member of a shared directory. Its only clients are the processes that share it, which all count as its own. */
+/**
+ * The member of a shared directory. Its only clients are the processes that share the directory, and all are treated as
+ * in-process clients.
+ */
 export interface SharedKind {
   readonly type: 'shared';
   readonly occasion: Occasion;
@@ -22,15 +25,15 @@ export interface SharedKind {
 export interface InstanceKind {
   readonly type: 'instance';
   /**
-   * The address of each instance of the service. They are further addresses to dial, and take the place of `cluster` in
-   * the checks for copies (admit.ts).
+   * The address of each instance of the service. These are extra addresses to dial, and replace `cluster` in the
+   * duplicate-member checks (admit.ts).
    */
   readonly instances: ReadonlyMap<string, Endpoint>;
 }
 
 const SERVER: MemberKind = { type: 'server' };
 
-/** Returns whether the member dials and accepts peers. A plain `open()` does if its directory has some. */
+/** Returns whether the member dials and accepts peers. A plain `open()` does so if its directory lists peers. */
 export function contactsPeers(kind: MemberKind = SERVER): boolean {
   switch (kind.type) {
     case 'server':
@@ -45,7 +48,9 @@ export function contactsPeers(kind: MemberKind = SERVER): boolean {
   }
 }
 
-/** Returns why a store starts whose TTLs run while it is closed, or null for one whose TTLs stand still. */
+/**
+ * Returns the reason for the start if this kind's TTLs keep running while the store is closed, or null if they pause.
+ */
 export function occasionOf(kind: MemberKind = SERVER): Occasion | null {
   switch (kind.type) {
     case 'embedded':
@@ -63,8 +68,9 @@ export function occasionOf(kind: MemberKind = SERVER): Occasion | null {
 }
 
 /**
- * Returns whether the member may raise its store above `BASE_FORMAT`. A command must leave a directory readable for the
- * program that owns it, which may run the previous release. So must a process that takes over from such a program.
+ * Returns whether the member may raise the format above `BASE_FORMAT`, which rules out a rollback. A CLI command must
+ * leave a directory readable for the program that owns it, which may run the previous release. So must a process that
+ * takes over from such a program.
  */
 export function mayEndRollback(kind: MemberKind = SERVER): boolean {
   switch (kind.type) {

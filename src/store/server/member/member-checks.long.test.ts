@@ -35,7 +35,7 @@ async function commitUnchecked(t: TestContext, cluster: DurableCluster, change: 
   unchecked.mock.restore();
 }
 
-test('a name or an address that no member can have is refused before the log', async () => {
+test('an invalid member name or address is rejected before it enters the log', async () => {
   await using cluster = await startCluster(['a', 'b']);
   const { member, address } = cluster.first;
   const peer = await cluster.reserve();
@@ -59,7 +59,7 @@ test('a name or an address that no member can have is refused before the log', a
   assert.deepEqual(namesIn(cluster), ['a', 'b']);
 });
 
-test('open refuses such a name before it makes a directory or asks another instance', async (t) => {
+test('open rejects an invalid member name before creating a directory or contacting other instances', async (t) => {
   const parent = temporaryDirectory(t);
   await using cluster = await startCluster(['a']);
   const directory = join(parent, 'data');
@@ -70,7 +70,7 @@ test('open refuses such a name before it makes a directory or asks another insta
   assert.deepEqual(namesIn(cluster), ['a']);
 });
 
-test('members with the longest names find each other', async () => {
+test('members with maximum-length names connect to each other', async () => {
   await using cluster = await startCluster(['a', 'b', 'c'].map((letter) => letter.repeat(2_048)));
   assert.equal(cluster.running.length, 3);
 });
@@ -83,7 +83,7 @@ test('an IPv6 peer address is listed in brackets, and cannot be added twice', as
   await assert.rejects(members.add(at, 'c', null), /Peer URLs already exists/);
 });
 
-test("a member does not stop because the others' addresses were updated to those of another cluster", async (t) => {
+test("a member keeps running if its peers' addresses are updated to those of another cluster", async (t) => {
   const failures: Error[] = [];
   const lines: string[] = [];
   const own = await serveMembers(['a', 'b', 'c'], {
@@ -129,7 +129,7 @@ test('a member that cannot listen at its stored address says how to start it', a
   assert.equal(served.member.status().members.length, 2);
 });
 
-test('users and roles cannot grow beyond what can be sent to a member that lags', async () => {
+test('users and roles are limited to a size that can be sent to a lagging member', async () => {
   await using served = await serveMember();
   using client = new TestClient(served.address);
   await client.call(authService.roleAdd, { name: 'small' });
@@ -142,7 +142,7 @@ test('users and roles cannot grow beyond what can be sent to a member that lags'
 });
 
 for (const kind of ['single-group', 'sharded']) {
-  test(`a ${kind} store that holds unusable members restarts, serves, and lets them be removed`, async (t) => {
+  test(`a ${kind} store with invalid members in its membership restarts, serves, and can remove them`, async (t) => {
     await using cluster = await startCluster();
     if (kind === 'sharded') await enableSharding(cluster.running, ['m']);
     const unusable = new Map([

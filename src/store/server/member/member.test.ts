@@ -25,10 +25,10 @@ test('status touches the disk only when the storage size is read', async (t) => 
   assert(status.storageBytes >= before + 10_000_000);
 });
 
-test('a member that was closed after many writes does not execute them again when it starts', async (t) => {
+test('a member closed after many writes does not replay them at its next start', async (t) => {
   const directory = temporaryDirectory(t);
   const first = await startMember({ name: 'a', directory, cluster: null });
-  await first.applyRetention(); // or a timer logs the setting of a new store at any later time
+  await first.applyRetention(); // otherwise a timer logs the new store's retention setting at an unpredictable time
   const key = new Uint8Array([1]);
   for (let written = 0; written < 10; written += 1) await first.call(put(key, new Uint8Array(100_000)));
   await first.close();
@@ -38,7 +38,7 @@ test('a member that was closed after many writes does not execute them again whe
   assert.deepEqual([found.type === 'range' && found.kvs[0]?.version, applied.mock.callCount()], [10, 0]);
 });
 
-test('a member that is started again and again executes a small log only once more', async (t) => {
+test('a member that restarts repeatedly replays a small log only once', async (t) => {
   const directory = temporaryDirectory(t);
   const applied = t.mock.method(StoreMachine.prototype, 'apply');
   const key = new Uint8Array([1]);
@@ -46,7 +46,7 @@ test('a member that is started again and again executes a small log only once mo
   const replayedByRun = async (puts: number, valueBytes: number): Promise<number> => {
     applied.mock.resetCalls();
     const member = await startMember({ name: 'a', directory, cluster: null });
-    await member.applyRetention(); // or a timer logs the setting of a new store at any later time
+    await member.applyRetention(); // otherwise a timer logs the new store's retention setting at an unpredictable time
     await member.call(range(key));
     for (let written = 0; written < puts; written += 1) await member.call(put(key, new Uint8Array(valueBytes)));
     await member.close();
@@ -76,7 +76,7 @@ test('a member of a cluster listens at its stored peer address when it is starte
   });
   const key = new Uint8Array([1]);
   await members[1].call(put(key, key));
-  await members[1].call(range(key)); // answered when this member knows that the cluster has begun
+  await members[1].call(range(key)); // returns once this member knows that the cluster has formed
   await members[1].close();
   members[1] = await start('b', null);
   const socket = connect(other, '127.0.0.1');

@@ -9,7 +9,10 @@ import { MEMBERSHIP_CLIENT, MembershipClient } from '../membership/membership-cl
 import { planMemory } from '../memory/plan.ts';
 import type { MemberOptions } from './options.ts';
 
-/** A crash costs an embedded store no time (`closed-time.ts`), so it logs its clock no more often than for leases. */
+/**
+ * An embedded store loses no TTL time in a crash (`closed-time.ts`), so key deadlines need no more frequent clock
+ * entries than leases do.
+ */
 const EMBEDDED_LIMITS = { deadlineClockIntervalMs: DEFAULT_STORE_LIMITS.leaseClockIntervalMs };
 
 /** @throws RangeError  if `cluster` does not include this member */
@@ -36,7 +39,8 @@ export function defineMemberNode(
   const own = { peer: options.peerAddress ?? cluster?.get(name) ?? options.listen ?? null, client: clientAddress };
   const addresses = new Map(voters.map((node) => [node, { peer: cluster?.get(node) ?? null, client: '' }]));
   addresses.set(name, own);
-  // Several initial voters first learn what the others read: see `foundAtNewestFormat`.
+  // With several initial voters, start at the base format until all are known to support the newest: see
+  // `foundAtNewestFormat`.
   const mayLockOut = voters.length > 1 || options.hasOlderFounder;
   const formats = mayLockOut ? { format: BASE_FORMAT } : { format: FORMAT_0_11, foundingFormat: FORMAT_0_11 };
   const initial = clusterExists ? null : { ...membershipOf(voters, null, addresses), ...formats };

@@ -19,9 +19,12 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly name: NodeId;
   /** The data directory, created if it is missing. Null keeps everything in memory. */
   readonly directory: string | null;
-  /** Where `directory` was found, if the caller was given it earlier. Default: it is found when the member starts. */
+  /**
+   * The resolved location of `directory`, if the caller has resolved it earlier. Default: resolved when the member
+   * starts.
+   */
   readonly dataPath?: DataPath | undefined;
-  /** The claim file of the directory's lock, if the caller holds that and will release it. */
+  /** The directory's lock file, if the caller already holds the lock and will release it. */
   readonly claim?: HeldFile | undefined;
   /**
    * Peer addresses of the initial members, including this one. Null for a store that starts with a single member. Once
@@ -30,15 +33,24 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly cluster: ReadonlyMap<NodeId, Endpoint> | null;
   /** Set when joining: the id of the existing cluster, which must already have added this member. */
   readonly joins?: string;
-  /** For an instance that founds a cluster alone: whether one that waits to join cannot read format 12. Default: false. */
+  /**
+   * For an instance that bootstraps a cluster alone: whether another instance that waits to join cannot read format 12.
+   * Default: false.
+   */
   readonly hasOlderFounder?: boolean;
-  /** Whether this member never enables deadlines, so that it grants every lease id that etcd does. Default: false. */
+  /**
+   * Whether this member never enables per-key deadlines, so that it accepts every lease id that etcd does. Default:
+   * false.
+   */
   readonly avoidsDeadlines?: boolean;
   /** Starts a new cluster from this member's data, after the other members are permanently lost. Default: false. */
   readonly forceNewCluster?: boolean;
   /** With `forceNewCluster`: the commands with which the new cluster begins. Default: none. */
   readonly firstCommands?: readonly Uint8Array[];
-  /** Whether the cluster id in the log replaces another one in the directory's identity. Default: `forceNewCluster`. */
+  /**
+   * Whether the cluster id in the log overwrites a different id in the directory's identity. Default:
+   * `forceNewCluster`.
+   */
   readonly replacesClusterId?: boolean;
   /** Where to listen for peers. Set it behind a proxy or NAT. Default: this member's address in the cluster. */
   readonly listen?: Endpoint;
@@ -51,11 +63,11 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly clientTls?: ServerTls | null;
   /** Whether the member stores its addresses in the membership when it starts. If not, call `publish`. Default: true. */
   readonly announces?: boolean;
-  /** Initial members found a cluster together only if they have the same token. Default: none. */
+  /** Initial members form a cluster only if they have the same token. Default: none. */
   readonly clusterToken?: string | undefined;
   /**
-   * Ends the start's check of a large data file, and its wait for the leases that expired while the store was closed.
-   * The start then rejects.
+   * Aborts start-up during the check of a large data file, or during the wait for leases that expired while the store
+   * was closed. The start then rejects.
    */
   readonly signal?: AbortSignal | undefined;
   /** The peer address to advertise. Default: this member's entry in `cluster`, or else `listen`. */
@@ -75,7 +87,10 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly requestLimits?: RequestLimits | undefined;
   /** The memory from which caches and buffers are sized; see `memory/plan.ts`. Default: 2 GiB. */
   readonly memoryBytes?: number | undefined;
-  /** Whether nobody chose `memoryBytes`. Only a container's limit then bounds a watch response. */
+  /**
+   * Whether `memoryBytes` is a default and was not configured. Only a container's memory limit then bounds a watch
+   * response.
+   */
   readonly hasDefaultMemory?: boolean | undefined;
   /** Records this member's inputs for replay, keeping the newest `bytesMax` bytes. Default: no recording. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };

@@ -6,8 +6,8 @@ import { isReplica, replicaName } from '../../sharding/map.ts';
 const LEASE_REPLICA = replicaName(LEASES.group);
 
 /**
- * The events of a member that read keys. The queries of the core and of the lease group are not among them: they renew
- * leases and assign revisions.
+ * Tells the pacer which of a member's events are key reads. Queries to the core and the lease group are excluded,
+ * because they renew leases and assign revisions.
  */
 export const MEMBER_PACING: Omit<Pacing, 'onTimeoutDue'> = {
   isRead(process, { type }) {

@@ -23,8 +23,8 @@ const TRANSFER_TIMEOUT_MS = 1_500;
  */
 const FLUSH_BYTES_MIN = 256 * 1024;
 /**
- * The same limit for a member that has replayed this much at its own start. A short program that is run again and again
- * would otherwise replay all its earlier runs each time.
+ * The lower flush threshold at shutdown for a member that replayed at least this much log at start-up. Otherwise a
+ * short program that runs repeatedly would replay all its earlier runs each time.
  */
 const FLUSH_AFTER_REPLAY_BYTES_MIN = 16 * 1024;
 /**
@@ -61,7 +61,7 @@ export class Replicas {
     });
   }
 
-  /** The core's comes first, because the node creates it at boot. */
+  /** All replicas on this member. The core replica is first, because the node creates it at boot. */
   get all(): Replica[] {
     return this.#all.map(([, replica]) => replica);
   }
@@ -94,7 +94,10 @@ export class Replicas {
     return this.#all.some(([, { learner }]) => findStore(learner.machine)?.compaction.isSweeping);
   }
 
-  /** Asks the shard's replica on this member or else the router, which learns of a new leader only through requests. */
+  /**
+   * Returns the leader of a key's shard according to the local replica, or else to the router, which learns of a new
+   * leader only through requests.
+   */
   shardLeaderOf(key: Uint8Array): NodeId | null {
     const { node, core, lifecycle } = this.#context;
     if (lifecycle.failure !== null || lifecycle.isClosing) return null;
@@ -152,7 +155,7 @@ export class Replicas {
     for (const [name] of unflushed) this.#context.node.deliver(name, { type: 'settle' });
   }
 
-  /** Makes each replica flush, and drop its caches and most of its log. A call during another joins that one. */
+  /** Makes each replica flush, and drop its caches and most of its log. Concurrent calls share one run. */
   trim(): Promise<void> {
     this.#trimmed ??= this.#trim().finally(() => {
       this.#trimmed = null;

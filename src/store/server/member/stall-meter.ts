@@ -13,7 +13,7 @@ export interface Waits {
   readonly logMs: number;
   /** Age of the oldest running flush. */
   readonly flushMs: number;
-  /** The longer of `logMs` and the age of a flush for which writes wait. Any other flush harms nobody. */
+  /** The maximum of `logMs` and the age of any flush that blocks writes. Other flushes delay no client. */
   readonly diskMs: number;
   /** Age of the oldest command that is still being executed. */
   readonly commandMs: number;
@@ -23,7 +23,7 @@ export const NO_WAITS: Waits = { logMs: 0, flushMs: 0, diskMs: 0, commandMs: 0 }
 
 export class StallMeter {
   #nowMs = 0;
-  /** For each tick with new records, the position of the last, unless that is durable. Oldest first. */
+  /** Log positions that are not durable yet: the last position of each tick that had new records, oldest first. */
   #unsynced: { readonly position: number; readonly atMs: number }[] = [];
   readonly #flushes = new TaskAges();
   readonly #commands = new TaskAges();
@@ -55,7 +55,7 @@ export class StallMeter {
 
 type TaskAge = readonly [replica: Replica, ageMs: number];
 
-/** The ages of tasks of which a replica runs one at a time. */
+/** Tracks the age of each replica's current task, such as a flush. A replica runs one such task at a time. */
 class TaskAges {
   #tasks = new Map<Replica, { readonly id: string; readonly ageMs: number }>();
 

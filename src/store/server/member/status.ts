@@ -44,7 +44,10 @@ interface StatusSources {
   readonly reportedDiskOf: (peer: NodeId) => DiskReport | undefined;
 }
 
-/** Returns the core's leader. A member that has cut itself off has none, although its replica needs seconds to notice. */
+/**
+ * Returns the core's leader. Returns null at once if the member has isolated itself, although its replica takes seconds
+ * to notice.
+ */
 export function knownLeader({ node, core }: Pick<MemberContext, 'node' | 'core'>): NodeId | null {
   return node.isCutOff ? null : core.election.leader;
 }

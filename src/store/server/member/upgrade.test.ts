@@ -36,7 +36,7 @@ function leaderOf({ format, peers = {}, isSharded = false, isLeader = true, kind
   return { core, membership, lifecycle, observer, timers, settle };
 }
 
-test('every store rises to format 11 without its absent members, and is never lowered', () => {
+test('every store is raised to format 11 without waiting for absent members, and is never lowered', () => {
   for (const format of [4, 9, 10, 11, 12]) {
     const { settle } = leaderOf({ format, peers: { b: 12, c: 0 } });
     assert.deepEqual(settle(), { format: Math.max(format, 11), timers: 0 });
@@ -51,7 +51,7 @@ test('only a leader raises the format, and it does so as soon as it is elected',
   assert.equal(membership.format, 11);
 });
 
-test('a store that has the format it needs sets no timer, whatever its members announce', () => {
+test('a store that has the format it needs sets no upgrade timer, whatever its members support', () => {
   for (const b of [0, 11, 12]) {
     const { membership, observer, timers } = leaderOf({ format: 11, peers: { b } });
     observer.onCoreEvent({ type: 'caughtUp' });
@@ -59,7 +59,7 @@ test('a store that has the format it needs sets no timer, whatever its members a
   }
 });
 
-test('a store that needs a later format gets it once all members are connected and read it', () => {
+test('a store that needs a newer format gets it once all members are connected and support it', () => {
   const peers = { b: 12, c: 0 };
   const { settle } = leaderOf({ format: 9, peers, isSharded: true });
   assert.deepEqual(settle(), { format: 11, timers: 1 });
@@ -69,7 +69,7 @@ test('a store that needs a later format gets it once all members are connected a
   assert.deepEqual(settle(), { format: 12, timers: 0 });
 });
 
-test('a command or a takeover never raises a store above 11, but the open() that owns it does', () => {
+test('a CLI command or takeover never raises the format above 11, but the owning open() does', () => {
   for (const [kind, format] of [
     [{ type: 'offline' }, 11],
     [{ type: 'shared', occasion: 'command' }, 11],
@@ -82,7 +82,7 @@ test('a command or a takeover never raises a store above 11, but the open() that
   }
 });
 
-test('a store whose need arises later is raised by its leader, or by a later one', () => {
+test('if a store needs a newer format later, the current or a later leader raises it', () => {
   for (const event of ['onTransferEvent', 'onCoreEvent']) {
     const { core, observer, settle } = leaderOf({ format: 11 });
     core.machine.isSharded = true;
@@ -92,7 +92,7 @@ test('a store whose need arises later is raised by its leader, or by a later one
   }
 });
 
-test('a new leader notices sharding that it executes from its backlog, without an event, and then stops checking', () => {
+test('a new leader detects sharding from its log backlog, without an event, and then stops polling', () => {
   for (const isSharded of [true, false]) {
     const { core, observer, settle } = leaderOf({ format: 11 });
     core.leader.term = { recoveredThrough: 5 };
@@ -104,7 +104,7 @@ test('a new leader notices sharding that it executes from its backlog, without a
   }
 });
 
-test('a member that is closing raises nothing', () => {
+test('a closing member does not raise the format', () => {
   const { core, lifecycle, observer, settle } = leaderOf({ format: 9, isLeader: false });
   core.isLeader = true;
   lifecycle.isClosing = true;

@@ -1,6 +1,6 @@
 /** Classifies the refusals of membership changes. On the wire they are only text, in every release. */
 
-/** A leader's refusal with these words is temporary. */
+/** Text by which a leader marks a rejected membership change as retryable. */
 const ASK_AGAIN = 'ask again';
 export const NO_ANSWER = 'no leader answered in time';
 export const UNCONFIRMED_REMOVAL = 'was removed, but too few of the remaining members have confirmed it';

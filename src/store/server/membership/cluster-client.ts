@@ -1,4 +1,7 @@
-/** What a machine needs in order to join a cluster. `embedded/` supplies real sockets, and a simulation its own. */
+/**
+ * The interfaces through which a new member joins a cluster. `embedded/` implements them with real sockets, and
+ * simulations with their own.
+ */
 import type { MemberAddRequest, MemberListRequest } from '../../api/cluster_pb.ts';
 import type { MemberDescription, MemberStatus } from '../../api/member-status.ts';
 import type { Environment } from '../environment.ts';
@@ -8,7 +11,10 @@ export interface MemberList {
   readonly clusterId: bigint;
   /** Empty in the response of an instance that has no data. */
   readonly members: readonly MemberDescription[];
-  /** The newest format that an instance without data reads. 0 from any other, and from release 0.10. */
+  /**
+   * The newest format that the responder supports, if it is an instance without data. Otherwise 0, as also from release
+   * 0.10.
+   */
   readonly readableFormat: number;
 }
 
@@ -40,7 +46,7 @@ export interface JoinRuntime {
   findOutdated?(endpoints: readonly string[]): Promise<string | null>;
 }
 
-/** The member whose data a directory has. */
+/** The identity of the member that owns a data directory. */
 export interface StoredMember {
   readonly node: string;
   /** Empty if the member stopped before its cluster had an id. */

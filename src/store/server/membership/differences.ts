@@ -9,9 +9,9 @@ type Cluster = ReadonlyMap<string, Endpoint>;
 type Listed = Pick<MemberDescription, 'name' | 'peerAddress' | 'instance' | 'predecessor'>;
 
 /**
- * Returns the instance that a member belongs to, or null. Unless the membership records it, that is its namesake, or
- * the instance at its address if it has none. The oldest member may have been named by a single process, and so belong
- * to an instance of any name.
+ * Returns the instance that a member belongs to, or null. Unless the membership records it, that is the instance with
+ * the same base name, or if there is none, the instance at the member's address. The oldest member may have been named
+ * by a single-process store, and so may belong to an instance of any name.
  * @param members  oldest first
  */
 export function instanceOf(member: Listed, members: readonly Listed[], cluster: Cluster): string | null {
@@ -62,7 +62,9 @@ export function describeExtraMembers(members: readonly Listed[], cluster: Cluste
     );
 }
 
-/** Describes those of the `unreachable` instances that have no member. One that is reachable is about to join. */
+/**
+ * Describes the `unreachable` instances that have no member. A reachable instance without a member is about to join.
+ */
 export function describeMissingMembers(
   members: readonly Listed[],
   cluster: Cluster,

@@ -1,10 +1,10 @@
 /**
- * The one rule for a server or an instance without data. It joins a cluster that any other member has, and founds one
- * only once all others have said that they have none. A majority is not enough, because a member that has not answered
- * may be the one with the data.
+ * The bootstrap rule for a server or instance without data: it joins a cluster if any other member has one, and founds
+ * a new cluster only once all others have reported that they have none. A majority is not enough, because the member
+ * that has not responded may have the data.
  */
 
-/** What another member has said about its cluster. */
+/** Another member's response: it has a cluster id, has no cluster id, or has not responded. */
 export type ClusterAnswer = 'hasId' | 'hasNone' | 'silent';
 
 export type FoundingStep =

@@ -24,16 +24,16 @@ async function close({ predecessor = 'c', down = [] as string[], replicas = ['a'
   return { isSafe, seconds: Math.floor(nowMs / 1_000) };
 }
 
-test('a close waits briefly if the others have a quorum', async () => {
+test('closing waits only briefly for a handover if the other members have a quorum', async () => {
   assert.deepEqual(await close({}), { isSafe: true, seconds: 5 });
 });
 
-test('a close does not wait for a successor that is down, or for a pair that runs', async () => {
+test("closing does not wait for a successor that is down, or for another member's running pair", async () => {
   assert.deepEqual(await close({ down: ['next'] }), { isSafe: true, seconds: 0 });
   assert.deepEqual(await close({ predecessor: 'b' }), { isSafe: true, seconds: 0 });
 });
 
-test('a close waits for a minute while a quorum needs the member, and then reports that', async () => {
+test('closing waits up to a minute while the quorum needs the member, then reports it unsafe', async () => {
   for (const cause of [
     { down: ['b'] },
     { down: ['a', 'b'], leader: null },

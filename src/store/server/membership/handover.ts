@@ -2,7 +2,7 @@
 import type { RunningMember } from '../member/member.ts';
 import { mayStop, viewFrom } from './may-stop.ts';
 
-/** The leader completes the handover without this member if it must, so a close waits only this long. */
+/** Maximum wait for the handover when closing. If necessary, the leader completes the handover without this member. */
 const HANDOVER_MS_MAX = 5_000;
 /** Replaces `HANDOVER_MS_MAX` while the store would lose a quorum without this member. */
 const NEEDED_HANDOVER_MS_MAX = 60_000;

@@ -82,7 +82,8 @@ async function listWithPeerAddresses(client: ClusterClient, through: readonly st
 }
 
 /**
- * A joining member has no membership, and so cannot tell in a handshake that the cluster may still have members of 0.5.
+ * Checks that the cluster is recent enough to join. The handshake cannot do that, because a joining member has no
+ * membership that would show whether members of 0.5 may remain.
  * @throws JoinError
  */
 async function requireRecentCluster(through: readonly string[], runtime: JoinRuntime): Promise<void> {
@@ -90,7 +91,10 @@ async function requireRecentCluster(through: readonly string[], runtime: JoinRun
   if (outdated !== null) throw new JoinError(`cannot join through ${through.join(', ')}: ${outdated}`);
 }
 
-/** A cluster that has just been founded may get its id only with its first membership change. */
+/**
+ * Lists the members, and throws if the cluster has no id. A newly bootstrapped cluster may get its id only with its
+ * first membership change.
+ */
 async function listWithClusterId(client: ClusterClient, through: readonly string[]): Promise<MemberList> {
   const list = await client.list();
   if (list.clusterId !== 0n) return list;

@@ -2,7 +2,7 @@ import { describeStall, stallOf } from '../../api/calls/member-warnings.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import type { JoinRuntime } from './cluster-client.ts';
 
-/** Fetches the status of the leader that `known` names. Throws if that member does not lead. */
+/** Fetches the status of the member that `known` reports as the leader. Throws if that member is not the leader. */
 export async function leaderStatus(known: MemberStatus, runtime: JoinRuntime): Promise<MemberStatus> {
   if (known.leader === known.name) return known;
   const address = known.members.find(({ name }) => name === known.leader)?.clientAddress;

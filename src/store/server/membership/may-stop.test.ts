@@ -17,14 +17,14 @@ test('without a deploy, every member may stop, even the last', () => {
   assert.equal(decide('a', { silent: 'bc' }).type, 'stop');
 });
 
-test('a predecessor asks for a handover, and is needed if too many others are paired', () => {
+test('a predecessor requests a handover, and is needed for quorum if too many others have successors', () => {
   const request = { type: 'handOver', node: 'A' };
   assert.partialDeepStrictEqual(decide('a', { paired: 'a' }), { isNeeded: false, request });
   assert.partialDeepStrictEqual(decide('a', { paired: 'ab' }), { isNeeded: true, request });
   assert.partialDeepStrictEqual(decide('a', { paired: 'ab', voters: 'abcde' }), { isNeeded: false, request });
 });
 
-test('a silent successor lets its predecessor stop only if no quorum needs it', () => {
+test('with an unresponsive successor, the predecessor may stop only if no quorum needs it', () => {
   assert.equal(decide('a', { paired: 'a', silent: 'A' }).type, 'stop');
   for (const view of [
     { paired: 'abc', silent: 'ABC' },
@@ -34,23 +34,23 @@ test('a silent successor lets its predecessor stop only if no quorum needs it', 
     assert.partialDeepStrictEqual(decide('a', view), { isNeeded: true, request: null });
 });
 
-test('a member whose disk is stalled is no spare', () => {
+test('a member whose disk is stalled does not count towards the remaining quorum', () => {
   assert.equal(decide('a', { paired: 'a', stalled: 'b' }).isNeeded, true);
   assert.equal(decide('a', { paired: 'a', stalled: 'a' }).isNeeded, false);
 });
 
-test('a member without a successor needs a barrier, and a successor may be rolled back', () => {
+test('a member without a successor needs a barrier to stop, but a successor may stop at once', () => {
   assert.equal(decide('c', { paired: 'a' }).request.type, 'barrier');
   assert.equal(decide('A', { paired: 'abc' }).type, 'stop');
 });
 
-test('a shard needs a replica that it is moving away from', () => {
+test("a replica that is being moved away still counts towards its shard's quorum", () => {
   const groups = [{ replicas: [...'adeA'], move: { from: [...'ade'], to: [...'Ade'] } }];
   assert.equal(decide('a', { paired: 'a', groups }).isNeeded, false);
   assert.equal(decide('a', { paired: 'a', groups, silent: 'd' }).isNeeded, true);
 });
 
-test('a silent predecessor is an unfinished handover', () => {
+test('an unresponsive predecessor is reported as an unfinished handover', () => {
   assert.equal(decide('b', { paired: 'ab' }).unfinished, null);
   assert.match(decide('b', { paired: 'ab', silent: 'a' }).unfinished, /a is not responding/);
 });

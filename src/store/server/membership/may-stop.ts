@@ -1,10 +1,12 @@
 /**
- * Decides whether a member may stop. `close` asks for its own member, and a successor's `open` for its predecessor.
+ * Decides whether a member may stop during a deploy. `close` checks its own member, and a successor's `open` checks its
+ * predecessor.
  *
  * - Every predecessor that has a successor counts as leaving, because a deploy may be closing all of them together.
- * - Silence may forbid a stop, and never permits one while a quorum needs the member: a silent successor may have been
- *   rolled back, or may only be slow.
- * - Without pairs no deploy is in progress, and every member may stop, so that a whole store can shut down.
+ * - An unresponsive member may block a stop, and never permits one while a quorum needs the stopping member: an
+ *   unresponsive successor may have been rolled back, or may only be slow.
+ * - Without predecessor-successor pairs no deploy is in progress, and every member may stop, so that a whole store can
+ *   shut down.
  */
 import type { NodeId } from '../../../kernel/address.ts';
 import { isMember, type Membership, type MembershipChange } from '../../../replication/membership/membership.ts';
@@ -21,7 +23,7 @@ export interface MembershipView {
   readonly groups: readonly Pick<Placement, 'replicas' | 'move'>[];
   readonly leader: NodeId | null;
   readonly reachabilityOf: (node: NodeId) => Reachability;
-  /** The members whose disks are stalled. They answer, but cannot vote. */
+  /** The members whose disks are stalled. They respond, but cannot vote. */
   readonly stalled: readonly NodeId[];
 }
 
@@ -29,11 +31,14 @@ export type StopDecision =
   | { readonly type: 'stop' }
   | {
       readonly type: 'wait';
-      /** Whether some group would lack a quorum without this member and the others that are leaving or silent. */
+      /** Whether some group would lack a quorum without this member and the others that are leaving or unresponsive. */
       readonly isNeeded: boolean;
       /** Describes a handover or join that is due or in progress. Null if there is none. */
       readonly unfinished: string | null;
-      /** What the member must ask of the leader, or null. If a barrier succeeds, the member may stop. */
+      /**
+       * The membership change that the member must request from the leader, or null. If a barrier succeeds, the member
+       * may stop.
+       */
       readonly request: MembershipChange | null;
     };
 
@@ -41,7 +46,7 @@ const STOP: StopDecision = { type: 'stop' };
 
 export function mayStop(node: NodeId, view: MembershipView): StopDecision {
   const { membership, leader, reachabilityOf } = view;
-  // A leader that has removed itself must lead until the others know of that.
+  // A leader that has removed itself must keep leading until the other members have learned of the removal.
   if (!isMember(membership, node))
     return leader === node ? { type: 'wait', isNeeded: true, unfinished: null, request: null } : STOP;
   const pairs = pairsIn(membership);
@@ -59,8 +64,8 @@ export function mayStop(node: NodeId, view: MembershipView): StopDecision {
 }
 
 /**
- * A predecessor gives its vote to its newest running successor. Any other member has the leader confirm that no
- * predecessor has just died.
+ * Returns the change to request before stopping. A predecessor hands its vote to its newest running successor. Any
+ * other member requests a barrier, by which the leader confirms that no predecessor has just died.
  */
 function nextRequest(node: NodeId, awaited: readonly Pair[], running: readonly Pair[]): MembershipChange | null {
   const isOwn = ({ predecessor }: Pair): boolean => predecessor === node;

@@ -53,7 +53,7 @@ type Input = PaxosMessage | ChangeRequest | LeaderFound;
  */
 export class MembershipClient extends Process<Input, 'retry', never, ChangeResult> {
   readonly replica: Address;
-  /** Added to the id of each request that is sent. */
+  /** Offset added to each request id, which differs for each incarnation. */
   readonly idBase: number;
   readonly pending: Map<number, PendingChange> = new Map();
 

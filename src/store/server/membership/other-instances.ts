@@ -49,7 +49,7 @@ export class OtherInstances implements AsyncDisposable {
     );
   }
 
-  /** Returns a linearizable member list of this cluster, or null if no instance gives one. */
+  /** Returns a linearizable member list of this cluster, or null if no instance can provide it. */
   fetchCurrentMembers(clusterId: bigint): Promise<MemberList | null> {
     const lists = Array.from(this.#clients.values(), async (client) => {
       const list = await client.list({ linearizable: true });

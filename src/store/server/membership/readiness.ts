@@ -51,8 +51,9 @@ async function findReasonToWait(
 }
 
 /**
- * The deploy will now close or kill this member's predecessor, so the host that it stopped before must have been
- * replaced. This member may not have noticed that stop yet, so the leader confirms the decision with a barrier.
+ * Returns why the predecessor must not stop yet, or null. The deploy closes or kills the predecessor next, so the host
+ * that it stopped earlier must already be replaced. This member may not have noticed that earlier stop, so the leader
+ * confirms the decision with a barrier.
  */
 async function findReasonToKeep(predecessor: string, member: RunningMember): Promise<string | null> {
   if (!(await member.catchUp())) return CATCHING_UP;
@@ -103,7 +104,7 @@ async function hasJoined(
   if (member.isSharded) return areGroupsRepaired(member);
   if (member.core.learner.membership.successors?.has(member.name)) return true;
   const voters = members.filter(({ learner }) => !learner);
-  // A new cluster grows from its founder, and opens once most instances vote.
+  // A new cluster starts with one voter, and is ready only once a majority of the instances are voters.
   const isGrowing = instance.isNew && !instance.isSuccessor && 2 * voters.length <= instance.cluster.size;
   return voters.some(({ name }) => name === member.name) && !isGrowing;
 }

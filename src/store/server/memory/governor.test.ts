@@ -47,13 +47,13 @@ function setUp() {
   return { timers, state, steps, member, governor, run };
 }
 
-test('a process that has not grown gets no timer and no collection', async () => {
+test('a process whose memory has not grown gets no timer and no forced garbage collection', async () => {
   const { timers, steps, run } = setUp();
   await run(1_000, 1, 2);
   assert.deepEqual([timers.pending, steps], [0, []]);
 });
 
-test('memory is released once when the load ends, even if a little goes on, and then no timer is left', async () => {
+test('memory is released once when the load ends, despite light activity, and no timer remains', async () => {
   const { timers, steps, run } = setUp();
   await run(3 * QUIET_MS, 1, 1);
   assert.deepEqual(steps, []);
@@ -61,7 +61,7 @@ test('memory is released once when the load ends, even if a little goes on, and 
   assert.deepEqual([timers.pending, steps], [0, ['trim', 'shrink']]);
 });
 
-test('the release waits for a slow client to read its large response', async () => {
+test('memory is not released while a slow client is reading a large response', async () => {
   const { steps, member, run } = setUp();
   member.isSendingResponses = true;
   await run(CHECK_MS, 1, 200);
@@ -72,7 +72,7 @@ test('the release waits for a slow client to read its large response', async () 
   assert.deepEqual(steps, ['trim', 'shrink']);
 });
 
-test('garbage is collected before it reaches the limit, and the caches stay', async () => {
+test('garbage is collected before memory reaches the limit, without dropping the caches', async () => {
   const { state, steps, run } = setUp();
   for (let check = 0; check < 26; check += 1) {
     await run(CHECK_MS, 1, 100);
@@ -81,14 +81,14 @@ test('garbage is collected before it reaches the limit, and the caches stay', as
   assert.deepEqual(steps, ['collect', 'collect', 'collect']);
 });
 
-test('live data above the limit drops the caches and warns once, and is not collected again and again', async () => {
+test('live data above the limit drops the caches and warns once, without repeated collections', async () => {
   const { state, steps, run } = setUp();
   state.live = 1_200;
   await run(5_000, 1, 1);
   assert.deepEqual(steps, ['collect', 'trim', 'memoryExceeded']);
 });
 
-test('the memory of buffers is kept while a load reuses it, and returned once when the load needs less', async () => {
+test('freed buffer memory is kept while the load reuses it, and returned once when the load drops', async () => {
   const { state, steps, run } = setUp();
   await run(CHECK_MS, 1, 200);
   for (let cycle = 0; cycle < 20; cycle += 1) {

@@ -16,17 +16,20 @@ import { IdleDetector, QUIET_MS } from './idle-detector.ts';
 export const CHECK_MS = 100;
 /** The process is quiet while its event loop works for less than this share of the time. */
 const QUIET_UTILIZATION = 0.05;
-/** Growth since the last release that is worth another. */
+/** Minimum memory growth since the last release before memory is released again. */
 const GROWTH_BYTES_MIN = 32 * 2 ** 20;
-/** Share of the limit at which garbage is collected. The rest is for what is allocated until the next check. */
+/**
+ * Fraction of the limit at which a garbage collection is forced. The rest is headroom for allocations until the next
+ * check.
+ */
 const PRESSURE_SHARE = 0.75;
-/** Share of the limit above which the member's caches are dropped, if a collection leaves that much. */
+/** Fraction of the limit above which the member's caches are dropped, measured after a garbage collection. */
 const TRIM_SHARE = 0.9;
-/** Growth since the last forced collection that is worth another, as a share of the limit. */
+/** Minimum growth since the last forced garbage collection before the next, as a fraction of the limit. */
 const GARBAGE_SHARE_MIN = 1 / 16;
 /**
- * Share of the time that forced collections may take. They slow the load down, which is the intended backpressure, unless
- * they fail to get below the limit.
+ * Fraction of the time that forced garbage collections may take. Slowing the load down is intended backpressure, but
+ * they get less time if they fail to bring memory below the limit.
  */
 const COLLECTION_TIME_SHARE = { withinLimit: 0.5, overLimit: 0.1 };
 const WARNING_INTERVAL_MS = 600_000;
@@ -49,7 +52,7 @@ export interface ProcessMemory {
   busyMs(): number;
   /** Collects garbage, and returns free memory to the system. */
   collect(): void;
-  /** Like `collect`, but also shrinks the heap and unmaps the pages of the data file, which the next load has to undo. */
+  /** Like `collect`, but also shrinks the heap and unmaps the data file's pages, which slows the next burst of load. */
   shrink(): Promise<void>;
 }
 
@@ -80,9 +83,9 @@ export class MemoryGovernor {
   #collectedBytes = 0;
   #nextCollectionMs = 0;
   #nextWarningMs = 0;
-  /** Most buffer bytes seen since free memory was last returned. */
+  /** Peak size of all buffers since free memory was last returned. */
   #keptBufferBytes = 0;
-  /** Most buffer bytes seen in the current period of `UNUSED_MS`. */
+  /** Peak size of all buffers in the current period of `UNUSED_MS`. */
   #period = { endMs: 0, bufferBytes: 0 };
 
   constructor(options: GovernorOptions) {

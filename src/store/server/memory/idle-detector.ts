@@ -7,7 +7,7 @@ interface IdleOptions {
   readonly environment: Pick<Environment, 'setTimer' | 'realNow'>;
   /** Time between two samples of the load. It must divide `QUIET_MS`. */
   readonly intervalMs: number;
-  /** The most load that a quiet period may have. */
+  /** Maximum total load in a period that counts as quiet. */
   readonly quietLoadMax: number;
   /** Returns the load since the previous sample, in the caller's unit. */
   sampleLoad(): number;
@@ -15,8 +15,8 @@ interface IdleOptions {
 }
 
 /**
- * Detects the end of a load: a period of `QUIET_MS` with at most `quietLoadMax` of it. The detector has a timer only
- * between `watch` and `onIdle`, so an idle process has none.
+ * Detects idleness: a period of `QUIET_MS` with a total load of at most `quietLoadMax`. The timer runs only between
+ * `watch` and `onIdle`, so an idle process has no timer.
  */
 export class IdleDetector {
   readonly #options: IdleOptions;
@@ -46,7 +46,8 @@ export class IdleDetector {
     const { environment, intervalMs } = this.#options;
     if (this.#isClosed) return;
     const armedMs = environment.realNow();
-    // A timer fires late on a busy machine. It may also fire a little early by this clock, which must not cost a sample.
+    // Count the elapsed time, because a timer fires late on a busy machine. Count at least the interval, so that a
+    // slightly early timer does not require an extra sample.
     this.#cancelTimer = environment.setTimer(intervalMs, () =>
       this.#sample(Math.max(intervalMs, environment.realNow() - armedMs)),
     );

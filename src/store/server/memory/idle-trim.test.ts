@@ -21,7 +21,7 @@ function setUp() {
   return { timers, member, idleTrim, period };
 }
 
-test('caches are dropped once after a load, even if probes go on, and then no timer is left', () => {
+test('caches are dropped once after the load ends, despite health probes, and no timer remains', () => {
   const { timers, member, period } = setUp();
   assert.equal(timers.pending, 0);
   for (let periods = 0; periods < 3; periods += 1) period(5_000);

@@ -1,7 +1,9 @@
 import type { Environment } from '../environment.ts';
 import { IdleDetector, QUIET_MS } from './idle-detector.ts';
 
-/** Requests and log writes in a quiet period. Probes, lease renewals and the like do not count as load. */
+/**
+ * Maximum number of requests and log writes in a quiet period, so that probes and lease renewals do not count as load.
+ */
 const QUIET_EVENTS_MAX = 300;
 /** Caches are worth dropping after this many events, or with this much log in memory. */
 const TRIM_EVENTS_MIN = 1_000;
@@ -13,7 +15,10 @@ export interface Trimmable {
   trim(): Promise<void>;
 }
 
-/** Drops a member's caches once its load has ended. It counts events, because the process may also run an application. */
+/**
+ * Drops a member's caches once it is idle. Load is measured in events and not in CPU time, because the process may also
+ * run an application.
+ */
 export class IdleTrim {
   readonly #member: Trimmable;
   readonly #detector: IdleDetector;

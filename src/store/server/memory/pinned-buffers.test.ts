@@ -29,7 +29,7 @@ function liveBufferBytes(): number {
   return process.memoryUsage().arrayBuffers;
 }
 
-/** Does to every shared pool what large responses do. */
+/** Allocates from every shared buffer pool, as large responses do. */
 function fillPools(): void {
   for (let n = 0; n < 4; n += 1) {
     Buffer.from(PutRequest.encode(put(bytes('k'), LARGE)));

@@ -9,12 +9,12 @@ import { planMemory } from './plan.ts';
 
 const MIB = 2 ** 20;
 
-test('the default setting gives a replica its default limits, but smaller flushes', () => {
+test('the default memory setting gives a replica its default limits, except for smaller flushes', () => {
   const defaults = { ...DEFAULT_LIMITS, ...DEFAULT_STORE_LIMITS };
   assert.deepEqual({ ...defaults, ...planMemory().core }, { ...defaults, flushBytes: 8 * MIB });
 });
 
-test("the setting bounds a member's log, and a trim drops it without losing a write", async () => {
+test('the memory setting bounds the in-memory log, and trimming it loses no write', async () => {
   await using served = await serveMember({ memoryBytes: 64 * MIB });
   const { member } = served;
   const value = new Uint8Array(MIB / 4).fill(7);

@@ -9,21 +9,24 @@ import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../../machine/limits.ts'
  * replicated state, so each member may have its own setting.
  */
 export interface MemoryPlan {
-  /** The log, the unflushed writes and the index cache of the core's replica. */
+  /** Limits for the log, the unflushed writes and the index cache of the core replica. */
   readonly core: ReplicaMemory;
-  /** The same for each replica of a shard. */
+  /** The same limits as in `core`, for each shard replica. */
   readonly group: ReplicaMemory;
-  /** Large responses that are being built or sent. Further ones wait. */
+  /** Budget for large responses that are being built or sent. Further responses wait. */
   readonly responsesBytes: number;
-  /** A single response. A larger one is refused, unless the store is sharded and its machine has enough memory. */
+  /**
+   * Maximum size of one response. A larger response is rejected, unless the store is sharded and its machine has enough
+   * memory.
+   */
   readonly responseBytesMax: number;
-  /** The calls of all gRPC and HTTP connections of a port. */
+  /** Budget for the calls of all gRPC and HTTP connections of a port. */
   readonly httpBytes: number;
-  /** The buffers of all native connections of a port. */
+  /** Budget for the buffers of all native connections of a port. */
   readonly nativeBytes: number;
-  /** The requests that wait in the router of a sharded store. */
+  /** Budget for the requests that wait in the router of a sharded store. */
   readonly routerBytes: number;
-  /** The send queue of each peer. */
+  /** Maximum size of each peer's send queue. */
   readonly peerQueueBytes: number;
 }
 
@@ -37,7 +40,7 @@ const PEER_QUEUE_BYTES_MIN = 16 * 2 ** 20;
  * nodes of the key index more often.
  */
 const FLUSH_BYTES_MAX = 8 * 2 ** 20;
-/** A node hosts many groups, so each gets this part of the core's shares for the log. */
+/** Fraction of the core's log limits that each shard replica gets, because a node hosts many groups. */
 const GROUP_SHARE = 1 / 4;
 
 export function planMemory(bytes: number = MEMORY_BYTES_DEFAULT): MemoryPlan {
@@ -67,12 +70,15 @@ export function planMemory(bytes: number = MEMORY_BYTES_DEFAULT): MemoryPlan {
 
 /** gRPC's length prefix has 32 bits. */
 const MESSAGE_BYTES_MAX = 2 ** 32 - 2 ** 20;
-/** What a member needs beside one large response, in addition to an eighth of its setting for logs and caches. */
+/**
+ * Baseline memory that a member needs besides one large response, in addition to an eighth of its setting for logs and
+ * caches.
+ */
 const PROCESS_BYTES = 80 * 2 ** 20;
 
 /**
- * Returns the limit on a watch response that may not be split. Unlike a reader, its client cannot ask for pages, so a
- * setting that is only the default does not bound it.
+ * Returns the size limit of a watch response that cannot be fragmented. Unlike a range read it cannot be paginated, so
+ * the memory setting limits it only if that was set explicitly.
  */
 export function watchResponseBytesMax(bytes: number | undefined, isDefault: boolean = bytes === undefined): number {
   const setting = isDefault || bytes === undefined ? 0.75 * containerMemoryBytes() : bytes;

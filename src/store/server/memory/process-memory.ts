@@ -71,7 +71,7 @@ export class NodeProcessMemory implements ProcessMemory {
     trimMalloc();
   }
 
-  /** Requests and heartbeats are handled between the steps. */
+  /** Shrinks the heap and returns free memory, in steps between which requests and heartbeats are handled. */
   async shrink(): Promise<void> {
     this.#runCollector();
     await nextTurn();
@@ -82,7 +82,10 @@ export class NodeProcessMemory implements ProcessMemory {
     await releaseDataFilePages();
   }
 
-  /** V8 frees dead buffers on another thread. The next collection, even a minor one, first waits for that. */
+  /**
+   * Waits until V8 has freed dead buffers, which it does on another thread. Any further collection, even a minor one,
+   * first waits for that.
+   */
   #finishCollection(shrinksHeap: boolean): void {
     const shrinks = shrinksHeap && getHeapStatistics().used_heap_size <= SHRUNK_HEAP_BYTES_MAX;
     this.#runCollector(shrinks ? SHRINKING_COLLECTION : { type: 'minor' });

@@ -6,7 +6,7 @@ import { LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 import { CRONS } from './cron-metrics.ts';
 import { Sampler } from './sampler.ts';
 
-test('a collection reads a limited number of crons', async () => {
+test('a metrics collection reads a bounded number of crons', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   for (let first = 0; first < 1_100; first += 100) {

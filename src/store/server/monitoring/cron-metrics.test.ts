@@ -60,7 +60,7 @@ for (const partitions of [0, 2]) {
   });
 }
 
-test('a cron is overdue if nothing runs it, or a run outlasts the next due time, and names can be hidden', async () => {
+test('a cron is overdue without a worker or when a run outlasts the next due time, and names can be hidden', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   await storeCron(store, 'stopped', { dueDaysAgo: 0.5 });

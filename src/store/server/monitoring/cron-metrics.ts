@@ -23,7 +23,10 @@ import {
   tryEach,
 } from './sampler.ts';
 
-/** A cron has one schedule, and a few during a deploy. Their keys sort before those of triggered runs. */
+/**
+ * Maximum number of schedules read per cron. A cron normally has one, and a few during a deploy. Their keys sort before
+ * the keys of triggered runs.
+ */
 const SCHEDULES_MAX = 16;
 const ACTIVE_JOBS_MAX = 128;
 const WORKERS_MAX = 1_000;
@@ -117,8 +120,8 @@ function toCronKey({ key, value, createRevision, lease }: KeyValue): CronKey {
 }
 
 /**
- * A run that has started makes its cron overdue only once it outlasts the next due time. Without a live worker, nothing
- * will finish that run, so it counts as not started.
+ * Returns how overdue a cron is. A run in progress makes it overdue only once the run outlasts the next due time.
+ * Without a live worker, that run will never finish, so it counts as not started.
  */
 function overdueMs({ schedules, dedications }: CronState<CronKey>, nowMs: number): number {
   const nextRunsMs = schedules.flatMap(({ id, dueMs, hasStarted }) =>

@@ -7,7 +7,10 @@ import { type SampledMember, Sampler } from './sampler.ts';
 /** Returns the metrics that come from the store's keys. It never rejects. */
 export type DataMetrics = (showsNames: () => boolean) => Promise<Family[]>;
 
-/** Queues and crons have separate limits, so that many queues hide no cron. */
+/**
+ * Creates the source of queue and cron metrics. The two have separate limits, so that many queues cannot crowd out the
+ * crons.
+ */
 export function dataMetrics(member: SampledMember, namespaces: readonly string[]): DataMetrics {
   const queueSampler = new Sampler(new QueueCollector(), member, namespaces);
   const cronSampler = new Sampler(CRONS, member, namespaces);

@@ -15,7 +15,7 @@ function checker(): (times: number, ...findings: Finding[]) => string[] {
   };
 }
 
-test('a finding is logged once, in one line, and only if it lasts', () => {
+test('a finding is logged once, on one line, and only if it persists', () => {
   const check = checker();
   assert.deepEqual([...check(CHECKS_TO_LOG - 1, C_IS_DOWN), ...check(1), ...check(CHECKS_TO_LOG - 1, C_IS_DOWN)], []);
   assert.deepEqual(check(1, C_IS_DOWN), ['error finding: no response from c. Run: this. Then wait. Or not.']);
@@ -28,7 +28,7 @@ test('a finding about another member is logged too', () => {
   assert.equal(check(CHECKS_TO_LOG, { ...C_IS_DOWN, members: ['b'] }).length, 1);
 });
 
-test('the log says when its problems have ended, and then reports their return', () => {
+test('the log reports when all problems have cleared, and again when they return', () => {
   const check = checker();
   const lowDisk = note('lowDisk', 'the disk is low', 'Free some space.');
   assert.equal(check(CHECKS_TO_LOG, C_IS_DOWN, lowDisk).length, 2);
@@ -39,7 +39,7 @@ test('the log says when its problems have ended, and then reports their return',
   assert.match(check(CHECKS_TO_LOG, lowDisk).join(), /^warn finding: the disk is low/);
 });
 
-test('the log does not say that its problems have ended while another waits to be logged', () => {
+test('the log does not report that problems have cleared while another is still pending', () => {
   const check = checker();
   check(CHECKS_TO_LOG, C_IS_DOWN);
   check(CHECKS_TO_FORGET.problem - 1);

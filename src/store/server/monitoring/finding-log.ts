@@ -1,7 +1,9 @@
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { Finding } from '../../health/finding.ts';
 
-/** A finding is logged once this many checks in a row have found it, so that an election or a restart logs none. */
+/**
+ * A finding is logged only after this many consecutive checks report it, so that an election or a restart logs nothing.
+ */
 export const CHECKS_TO_LOG = 10;
 /** A finding is logged again only after this many checks without it, so that a figure near its threshold logs once. */
 export const CHECKS_TO_FORGET: Readonly<Record<Finding['level'], number>> = { problem: 60, note: 3_600 };
@@ -31,8 +33,8 @@ export class FindingLog {
   }
 
   /**
-   * Whether to fetch the state of the shards, which a member knows only on demand: once before a finding is logged, and
-   * then every minute until the problems have ended. Each member of a cluster does so, and asks the same leader.
+   * Whether to refresh the shards' state, which a member fetches only on demand: once before a finding is logged, and
+   * then every minute while problems persist. Refreshes are rare because every member queries the same leader.
    */
   get isRefreshDue(): boolean {
     if (this.#pending.values().some((checks) => checks === CHECKS_TO_REFRESH.pending)) return true;
@@ -65,7 +67,7 @@ export class FindingLog {
     const wasCorrupt = this.#hasLogged(isCorruption);
     for (const [id, logged] of this.#logged) {
       logged.checksWithout = current.has(id) ? 0 : logged.checksWithout + 1;
-      // An alarm does not flap, and its end has a line of its own.
+      // Forget a CORRUPT alarm at once: it does not flap, and its clearing is logged separately.
       const checksMax = isCorruption(logged.finding) ? 1 : CHECKS_TO_FORGET[logged.finding.level];
       if (logged.checksWithout >= checksMax) this.#logged.delete(id);
     }

@@ -13,7 +13,7 @@ import { scrape } from './scrape.fixture.ts';
 const WARNING = /has 80,000 of at most 100,000 leases.*one long-lived client, or shorter TTLs/s;
 
 for (const isSharded of [false, true]) {
-  test(`the log, status, doctor and the page warn of the leases of a ${isSharded ? 'sharded' : 'single-group'} store`, async (t) => {
+  test(`the log, status, doctor and the page warn about too many leases in a ${isSharded ? 'sharded' : 'single-group'} store`, async (t) => {
     const lines: string[] = [];
     await using served = await serveMember({
       onLog: (line, fields) => fields?.event === 'nearLeaseLimit' && lines.push(line),
@@ -37,7 +37,7 @@ for (const isSharded of [false, true]) {
   });
 }
 
-test('an embedded store warns of its leases while it runs, and each short program after that', async (t) => {
+test('an embedded store warns about too many leases, as does each short-lived program that opens it later', async (t) => {
   const warnings = collectWarnings(t);
   const directory = temporaryDirectory(t);
   const takeWarning = () => warnings.splice(0).find(({ code }) => code === 'nearLeaseLimit')?.message;

@@ -15,7 +15,7 @@ test('the log warns once while the leases hover around 80% of their limit, and a
   ]);
 });
 
-test('many leases are a note, and a problem at the limit, also beside a member that reports none', () => {
+test('a high lease count is a note, and a problem at the limit, even if one member reports no leases', () => {
   const found = [79_999, 80_000, 99_999, 100_000].map((leases) =>
     Array.from(checkLeases({ statuses: [{}, { leases }] }), ({ level, code }) => `${level} ${code}`).join(),
   );

@@ -3,7 +3,7 @@ import { eventually } from '../../../../test/support/until.ts';
 import { enableSharding, serveMember } from '../served.fixture.ts';
 import { CHECKS_TO_LOG } from './finding-log.ts';
 
-test('the log notices that a problem of the shards has ended, although nobody asks for the status', async (t) => {
+test('the log reports that a shard problem has cleared, even without status requests', async (t) => {
   const events = [];
   await using served = await serveMember({ onLog: (_, fields) => events.push(fields?.code ?? fields?.event) });
   const { member, monitor } = served;

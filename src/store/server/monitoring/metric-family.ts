@@ -6,7 +6,10 @@ export type Labels = Readonly<Record<string, string>>;
 export type Series<Value = number> = readonly [labels: Labels, value: Value];
 type Numbers = number | readonly Series[];
 
-/** Invariant: a family has the type `histogram` exactly if its values are `Histogram`s. Its name decides nothing. */
+/**
+ * A Prometheus metric family. Invariant: its type is `histogram` exactly if its values are `Histogram`s. The type is
+ * never inferred from the name.
+ */
 export type Family =
   | readonly [name: string, help: string, values: Numbers, type: 'counter' | 'gauge']
   | readonly [name: string, help: string, values: readonly Series<Histogram>[], type: 'histogram'];

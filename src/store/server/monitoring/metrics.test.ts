@@ -8,7 +8,7 @@ import { put } from '../../machine/requests.ts';
 import { LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 import { renderMetrics } from './metrics.ts';
 
-test('a label value cannot end its quotes, begin another series or carry a control character', async () => {
+test('label values are escaped, so they cannot inject quotes, series or control characters', async () => {
   await using served = await serveMember();
   const { member, monitor } = served;
   monitor.calls.forPath('/service/a\\"} 1\nforged{b="\u001b[2J');
@@ -26,7 +26,7 @@ function shareInUse({ member, monitor }) {
   return bytes('in_use_in_bytes') / bytes('in_bytes');
 }
 
-test('the size in use leaves out just what a defragmentation would free, also after a restart', async () => {
+test('the size in use excludes exactly what a defragmentation would free, also after a restart', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'coterie-metrics-'));
   {
     await using served = await serveMember({ directory: directory.path });

@@ -25,9 +25,10 @@ async function shows(url: string, ...wanted: readonly RegExp[]): Promise<void> {
   await until(look, () => `${wanted.filter((each) => !each.test(text))} in ${text}`);
 }
 
-test('native calls and those over gRPC are counted alike, with their statuses and bytes', async () => {
+test('native and gRPC calls are counted alike, with their statuses and bytes', async () => {
   await using served = await serveMember();
-  await served.member.applyRetention(); // or a timer logs the setting of a new store at any later time
+  // otherwise a timer logs the new store's retention setting at an unpredictable time
+  await served.member.applyRetention();
   await using native = connect(served.address);
   await using grpc = new BackedStore(connectBackend([served.address], {}));
   for (const store of [grpc, native]) {
@@ -76,7 +77,7 @@ test("a sharded store has the metrics of etcd's dashboard, and counts the propos
   for (const name of MIXIN_METRICS.trim().split(/\s+/)) assert.ok(text.includes(`# TYPE ${name} `), name);
 });
 
-test("an instance of a service shows its own calls and its disk's times on its one port", async (t) => {
+test('a service instance exports its own calls and disk latencies on its single port', async (t) => {
   const directory = temporaryDirectory(t);
   const a = `127.0.0.1:${await freePorts(1)}`;
   await using store = await open(directory, { name: 'a', cluster: { a } });
@@ -89,7 +90,7 @@ test("an instance of a service shows its own calls and its disk's times on its o
   );
 });
 
-test('page and metrics follow a cluster while it loses its leader, and then its quorum', async (t) => {
+test('the page and metrics track a cluster as it loses its leader, and then its quorum', async (t) => {
   const all = await serveMembers(['a', 'b', 'c']);
   t.after(() => Promise.all(all.map((each) => each[Symbol.asyncDispose]())));
   const leader = await until(
@@ -134,14 +135,14 @@ test('page and metrics follow a cluster while it loses its leader, and then its 
   await shows(`${here.address}/livez`, /^ok/);
 });
 
-test('a name is text on the page, whatever it holds', async () => {
+test('names are HTML-escaped on the page', async () => {
   await using served = await serveMember({ name: '<img>', clientAddress: '<img>' });
   const page = await (await fetch(`http://${served.address}`)).text();
   assert.match(page, /&lt;img>/);
   assert.doesNotMatch(page, /<img/);
 });
 
-test('once authentication is on the log says so, the page is for users, and probes are for all', {
+test('enabling authentication is logged, and the page then requires a user while probes stay public', {
   skip: isEtcdMissing,
 }, async () => {
   const events: unknown[] = [];

@@ -10,8 +10,8 @@ type Named = InNamespace & { readonly name: string };
 type Group<Item> = readonly [Labels, readonly Item[]];
 
 /**
- * Returns the items of each series. `showsNames` is false if the caller may not read keys, of which a name is a part.
- * One series then covers all items of all namespaces.
+ * Groups items into series. `showsNames` is false if the caller may not read keys, which contain the names. One
+ * unlabelled series then covers all items of all namespaces.
  */
 export function seriesGroups<Item extends Named>(
   label: Label,

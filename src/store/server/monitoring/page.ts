@@ -39,7 +39,7 @@ main > dl dd { white-space: normal; }
 .election { display: flex; flex-wrap: wrap; gap: 0 16px; justify-content: space-between; align-items: baseline; }
 ${LIVE_STYLE}${CLUSTER_STYLE}${SHARDS_STYLE}${NAVIGATION_STYLE}`;
 
-/** The overview looks as it does in a mounted console. */
+/** Styles that make the overview look the same as in a mounted console. */
 const OVERVIEW_STYLE = `${TABLE_STYLE}
 h1 { margin-bottom: 12px; }
 h2 { margin-top: 28px; }
@@ -128,7 +128,10 @@ function activityOf({ samples, sources }: Monitor): Activity {
   };
 }
 
-/** The drawing holds only numbers, which `html` would write with thousands separators. */
+/**
+ * Draws a member's timeline. It bypasses the `html` tag, which would add thousands separators. That is safe because the
+ * drawing holds only numbers.
+ */
 function lane(name: string, samples: readonly Sample[], peak: number): Html {
   const states = samples.map(({ members }) => members.get(name));
   const parts = states.map(

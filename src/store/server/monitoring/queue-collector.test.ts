@@ -41,7 +41,7 @@ async function failJob(store: Pick<Store, 'queue'>, name: string): Promise<void>
   await assert.rejects(queue.result(await queue.add(0)), { code: 'jobFailed' });
 }
 
-test('4,100 finished queues hide no queue with jobs, also not one of a namespace', async () => {
+test('4,100 finished queues do not crowd a queue with jobs out of the metrics, even in a namespace', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   await leaveFinishedQueues(store, 4_100);
@@ -60,7 +60,7 @@ test('4,100 finished queues hide no queue with jobs, also not one of a namespace
   assert.deepEqual([after.names, after.totals, after.isComplete], [names, 2, true]);
 });
 
-test('4,000 finished queues leave the metrics complete, and count in the totals without names', async () => {
+test('with 4,000 finished queues the metrics are complete, and the unlabelled totals include them', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   await leaveFinishedQueues(store, 3_990);
@@ -73,7 +73,7 @@ test('4,000 finished queues leave the metrics complete, and count in the totals 
   assert.equal(sample.totals.filter(({ namespace }) => namespace === 't1/').length, 10);
 });
 
-test('queues with jobs come before those that are paused, or have just finished a job', async () => {
+test('queues with jobs are reported before queues that are paused or have only results', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   for (let first = 0; first < 1_020; first += 30) {
@@ -90,11 +90,11 @@ test('queues with jobs come before those that are paused, or have just finished 
 });
 
 for (const partitions of [0, 3]) {
-  test(`a scan that is too long for one collection goes on in the next, with ${partitions} partitions`, async () => {
+  test(`a scan too long for one collection resumes in the next, with ${partitions} partitions`, async () => {
     await using served = await serveMember();
     if (partitions > 0) await enableSharding([served], partitions);
     await using store = connect(served.address, LONG_TIMEOUT);
-    // Each of these has more keys than a page, and those that show its jobs come last.
+    // Each of these queues has more keys than fit in a page, and the keys that indicate its jobs come last.
     for (const name of ['a', 'b', 'c', 'd', 'e']) {
       await store.queue(name).addMany(Array.from({ length: 150 }, () => ({ value: 0, group: 'g' })));
     }

@@ -10,10 +10,16 @@ import {
   tryEach,
 } from './sampler.ts';
 
-/** Half of a collection's reads. The others are left for the queues that were found. */
+/**
+ * Maximum number of reads for finding queues: half of a collection's budget. The rest is for reading the queues that
+ * were found.
+ */
 const SCAN_READS_MAX = 2_000;
 const QUEUES_PER_BATCH = 64;
-/** This is fewer ranges than a read of one queue has, so it fits into the same limit on a transaction's operations. */
+/**
+ * Number of queue totals per read. Reading one queue takes more ranges than this, so both fit the same limit on a
+ * transaction's operations.
+ */
 const TOTALS_PER_READ = 16;
 const IN_USE: readonly QueueUse[] = ['hasJobs', 'idle', 'hasResults'];
 
@@ -28,7 +34,7 @@ interface ScannedNamespace extends NamespaceReader {
 
 export class QueueCollector implements Collector<FoundQueues> {
   readonly #scanReadsMax: number;
-  /** By namespace. */
+  /** The scan of each namespace, by its prefix. */
   readonly #scans = new Map<string, QueueScan>();
 
   constructor(scanReadsMax: number = SCAN_READS_MAX) {
@@ -53,7 +59,10 @@ export class QueueCollector implements Collector<FoundQueues> {
     return scan;
   }
 
-  /** The namespaces take turns, so that a large one delays no other. Returns whether each has had a whole pass. */
+  /**
+   * Scans the namespaces round-robin, so that a large namespace delays no other. Returns whether each has completed a
+   * full pass.
+   */
   async #scan(namespaces: readonly ScannedNamespace[]): Promise<boolean> {
     let isWhole = !namespaces.some(({ scan }) => scan.isMidPass);
     let unfinished = namespaces;
@@ -67,7 +76,7 @@ export class QueueCollector implements Collector<FoundQueues> {
   }
 }
 
-/** Returns whether it has read them all. */
+/** Reads the queues that are in use into `found`. Returns whether all of them were read. */
 async function readQueuesInUse(namespaces: readonly ScannedNamespace[], found: FoundQueues): Promise<boolean> {
   const queues = IN_USE.flatMap((use) =>
     namespaces.flatMap(({ scan, ...reader }) => scan.names(use).map((name) => ({ ...reader, name }))),
@@ -81,7 +90,7 @@ async function readQueuesInUse(namespaces: readonly ScannedNamespace[], found: F
   return isRead && queues.length <= NAMES_MAX;
 }
 
-/** Returns whether it has read them all. */
+/** Reads the totals of finished queues into `found`. Returns whether all of them were read. */
 async function readFinishedQueues(namespaces: readonly ScannedNamespace[], found: FoundQueues): Promise<boolean> {
   const batches: (NamespaceReader & { readonly names: readonly string[] })[] = [];
   let count = 0;

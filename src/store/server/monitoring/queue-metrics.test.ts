@@ -93,7 +93,7 @@ test('/metrics shows the queues of the listed namespaces, and keeps equal names 
     await assert.rejects(open(':memory:', { monitoredNamespaces } as never), /monitoredNamespaces (must|has|may)/);
 });
 
-test('a namespace that cannot be read hides no other, and without names the queues of all are summed', async () => {
+test('an unreadable namespace does not hide the others, and with names hidden all queues are summed', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   const namespaces = Array.from({ length: 20 }, (_, at) => `t${at}/`);
@@ -120,7 +120,7 @@ test('a namespace that cannot be read hides no other, and without names the queu
   assert.match(anonymous, /\[\{"state":"waiting"\},19\]/);
 });
 
-test('a collection costs the same for any number of jobs, and is bounded and reused for many queues', async () => {
+test('a metrics collection costs the same for any number of jobs, and is bounded and cached for many queues', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   let reads = 0;

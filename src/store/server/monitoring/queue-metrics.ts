@@ -36,7 +36,8 @@ export function queueMetrics({ queues, totals, isComplete }: Sample<FoundQueues>
     gauge(
       'coterie_queue_oldest_due_seconds',
       'How many seconds the oldest due job has waited for a worker, or 0 if no job is due or the queue is paused.',
-      // A rule could not leave paused queues out itself, because with authentication one series covers all queues.
+      // Report 0 for a paused queue. An alert rule could not exclude it, because with authentication one series covers
+      // all queues.
       each(({ oldestDueMs, isPaused }) => (isPaused ? 0 : (oldestDueMs ?? 0) / 1_000), max),
     ),
     gauge(

@@ -9,7 +9,10 @@ import { RangeRequest } from '../../api/kv_pb.ts';
 import { JobState, nameIn, namePrefix, QueueKeys } from '../../api/queue-keys.ts';
 import { NAMES_MAX, type ReadKeys } from './sampler.ts';
 
-/** From most to least important. An `idle` queue has no jobs, but has workers or a pause. A `finished` one has only totals. */
+/**
+ * Queue categories, from most to least important. An `idle` queue has no jobs, but has workers or is paused. A
+ * `finished` queue has only totals.
+ */
 const USES = ['hasJobs', 'idle', 'hasResults', 'finished'] as const;
 export type QueueUse = (typeof USES)[number];
 
@@ -20,7 +23,7 @@ const PAGE_KEYS = 64;
 const ALL_QUEUES = keysBelow('queue/');
 const decoder = new TextDecoder();
 
-/** The prefixes, relative to a queue's own, that show each use. The first that a queue has decides. */
+/** The key prefixes, relative to a queue's prefix, that indicate each category. The first match decides. */
 const MARKERS = markersOf(new QueueKeys(''));
 
 type NamesByUse = Record<QueueUse, Set<string>>;
@@ -28,21 +31,27 @@ type NamesByUse = Record<QueueUse, Set<string>>;
 export class QueueScan {
   #previous = noNames();
   #current = noNames();
-  /** Where the next page starts, and the queue whose keys the last page has cut off. Null between passes. */
+  /** The start of the next page, and the queue whose keys continue past the last page. Null between passes. */
   #position: { readonly key: Uint8Array; readonly cutName: string | null } | null = null;
 
   get isMidPass(): boolean {
     return this.#position !== null;
   }
 
-  /** A queue whose use has changed since the previous pass has the more important of the two. */
+  /**
+   * Returns the queues in a category. A queue whose category has changed since the previous pass is listed under the
+   * more important one.
+   */
   names(use: QueueUse): string[] {
     const known = (each: QueueUse): Set<string> => new Set([...this.#previous[each], ...this.#current[each]]);
     const moreImportant = USES.slice(0, USES.indexOf(use)).map(known);
     return [...known(use)].filter((name) => !moreImportant.some((names) => names.has(name)));
   }
 
-  /** Makes one read. A failure restarts the pass, so that a shard that stays down hides no new queue before its keys. */
+  /**
+   * Reads the next page. A failure restarts the pass, so that a shard that stays down does not hide new queues whose
+   * keys sort before it.
+   */
   async advance(read: ReadKeys): Promise<void> {
     const { key, cutName } = this.#position ?? { key: ALL_QUEUES.key, cutName: null };
     this.#position = null;
@@ -62,7 +71,7 @@ export class QueueScan {
     else this.#position = { key: keyAfterName('queue', last.key), cutName: nextCutName };
   }
 
-  /** Keeps one name more than is reported, which shows that there are too many. */
+  /** Records a queue's category. Keeps one name more than the limit, so that an overflow can be detected. */
   #record(name: string, keys: readonly string[]): void {
     const { length } = namePrefix('queue', name);
     const use = MARKERS.find(({ prefix }) => keys.some((key) => key.startsWith(prefix, length)))?.use;
@@ -75,7 +84,7 @@ function markersOf(keys: QueueKeys): { readonly use: QueueUse; readonly prefix: 
   const prefixes = {
     hasJobs: JobState.flatMap((state) => keys.stateRanges(state).map(({ prefix }) => prefix)),
     idle: [keys.worker(), keys.paused, keys.pausedGroup()],
-    // A completed job whose id was chosen keeps a blank body.
+    // A completed job with a custom id leaves an empty body key.
     hasResults: [keys.outcome(''), keys.body('')],
     finished: [keys.totals],
   };

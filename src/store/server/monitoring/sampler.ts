@@ -9,7 +9,7 @@ import { isRefused } from '../../api/refusal.ts';
 import type { Member } from '../api.ts';
 
 export interface InNamespace {
-  /** The prefix of the namespace of a queue or cron, or '' if it is in none. */
+  /** The namespace prefix of a queue or cron, or '' outside any namespace. */
   readonly namespace: string;
 }
 
@@ -29,15 +29,16 @@ export interface NamespaceReader extends InNamespace {
 export interface Collector<Found> {
   empty(): Found;
   /**
-   * Appends to `found`, so that a failure keeps what was read. Returns whether it has left nothing out.
-   * @param namespaces  the first has the keys outside namespaces, which listing a namespace must not displace
+   * Appends to `found`, so that partial results survive a failure. Returns whether the result is complete.
+   * @param namespaces  the first entry covers the keys outside any namespace, which the listed namespaces must not
+   * crowd out
    */
   collect(namespaces: readonly NamespaceReader[], found: Found): Promise<boolean>;
 }
 
 export type SampledMember = Pick<Member, 'call' | 'catchUp' | 'hasLeader' | 'isSharded' | 'environment'>;
 
-/** Both limits apply to all namespaces together. */
+/** Limits on the names and reads of one collection, across all namespaces. */
 export const NAMES_MAX = 1_000;
 const READS_MAX = 4_000;
 export const NAMESPACES_PER_BATCH = 8;
@@ -58,7 +59,7 @@ export class Sampler<Found extends object> {
   #collecting: Promise<Sample<Found>> | null = null;
   #last: { readonly sample: Sample<Found>; readonly atMs: number; readonly reads: number };
 
-  /** @param namespaces  distinct prefixes that are read too */
+  /** @param namespaces  distinct prefixes of the namespaces to read, in addition to the keys outside any namespace */
   constructor(collector: Collector<Found>, member: SampledMember, namespaces: readonly string[] = []) {
     this.#collector = collector;
     this.#member = member;
@@ -130,7 +131,9 @@ export async function tryEach<Item>(
   return !results.includes(false);
 }
 
-/** The ranges of a queue or cron are never open-ended, so both bounds only need the prefix. */
+/**
+ * Scopes reads to a namespace. The ranges of a queue or cron are never open-ended, so prefixing both bounds is enough.
+ */
 function inNamespace(read: ReadKeys, prefix: Uint8Array): ReadKeys {
   const prefixed = (key: Uint8Array): Uint8Array => (key.length === 0 ? key : concatBytes([prefix, key]));
   return async (ranges) => {

@@ -14,7 +14,7 @@ const LAST_BACKUP = 'coterie_backup_last_served_timestamp_seconds';
 const OVER_QUOTA = 'coterie_store_full{cause="quota"}';
 
 for (const partitions of [0, 2]) {
-  test(`writes are refused when the counted bytes pass the quota, in a store with ${partitions} partitions`, async () => {
+  test(`writes are rejected once the quota-used metric exceeds the quota, with ${partitions} partitions`, async () => {
     await using served = await serveMember({ quotaBytes: 100_000 });
     if (partitions > 0) await enableSharding([served], partitions);
     await using store = connect(served.address, LONG_TIMEOUT);
@@ -30,7 +30,7 @@ for (const partitions of [0, 2]) {
   });
 }
 
-test('the store is full once its majority needs a member that is low on space', async (t) => {
+test('the store-full metric is set once a quorum depends on a member that is low on disk space', async (t) => {
   await using served = await serveMember();
   const { member, monitor } = served;
   const isFull = (fields = {}) =>

@@ -22,9 +22,9 @@ import { DONE, failed, type Pending, pending, type StepState } from './messages.
 const POLL_MS = 10;
 /** While the data file is copied, a record is logged at this interval, to distinguish a long copy from a hung disk. */
 const PROBE_MS = 500;
-/** A copy is discarded if a backup begins meanwhile. */
+/** Maximum number of attempts to copy the data file. A copy is discarded if a backup begins meanwhile. */
 const COPIES_MAX = 5;
-/** A cleaning stops once its coordinator has not asked for this long. */
+/** A cleaning is abandoned once its coordinator has not polled for this long. */
 const ABANDONED_MS = 60_000;
 
 const REPLACING_LOG = pending('it was replacing its write-ahead log');
@@ -36,7 +36,7 @@ export interface CleaningParts extends ReplicaParts {
   readonly onLog: Log | undefined;
 }
 
-/** A replica, and a slot after all those that may hold erased data. */
+/** A replica, and a slot beyond every slot that may hold purged data. */
 interface Target {
   readonly replica: Replica;
   readonly slot: Slot;
@@ -81,10 +81,12 @@ export class Cleaning {
 
   async #run(revision: number): Promise<void> {
     const { node, replicas } = this.#parts;
-    await this.#until(() => this.#local.findUnswept(revision)); // a restart may have undone a part of the sweep
+    // a restart may have undone part of the deletion of compacted history
+    await this.#until(() => this.#local.findUnswept(revision));
     const swept = replicas.all;
     for (const replica of swept) await this.#scrub(replica, revision);
-    // The flush of a new slot includes the index. A vote of a deposed leader may lie beyond the chosen slots.
+    // Flush through a new slot, so that the flush includes the index. Start from the log's end, because a vote for a
+    // deposed leader may lie beyond the chosen slots.
     const targets = swept.map((replica) => ({ replica, slot: slotAfter(replica.acceptor.log.last) }));
     await this.#untilAll(targets, (target) => this.#flush(target));
     const eraser = node.eraser ?? null;
@@ -92,7 +94,8 @@ export class Cleaning {
     await this.#untilAll(targets, (target) => this.#truncate(target));
     if (eraser === null) return;
     await this.#replaceLog(eraser, targets);
-    if (this.#parts.isRecording) await replicas.trim(); // the new file begins with their state
+    // the new recording file starts with the replicas' state, so drop their caches first
+    if (this.#parts.isRecording) await replicas.trim();
     this.#throwIfStopped();
     eraser.restartRecording();
   }
@@ -164,7 +167,10 @@ export class Cleaning {
     });
   }
 
-  /** Includes the replicas that have started since the flush. Returns once the checkpoints are durable. */
+  /**
+   * Checkpoints every replica, including those that have started since the flush. Returns once the checkpoints are
+   * durable.
+   */
   async #checkpoint(targets: readonly Target[]): Promise<void> {
     const { node, replicas, environment } = this.#parts;
     const slots = new Map(targets.map(({ replica, slot }) => [replica, slot]));
@@ -182,7 +188,10 @@ export class Cleaning {
     return this.#until(() => (node.logPositions.durable < written ? REPLACING_LOG : null));
   }
 
-  /** A replica that has left this member needs no cleaning, because its records and rows are deleted. */
+  /**
+   * Whether the replica still runs on this member. A replica that has left needs no cleaning, because its records and
+   * rows are deleted.
+   */
   #runs(replica: Replica): boolean {
     const { node } = this.#parts;
     const name = replicaName(groupOf(replica));

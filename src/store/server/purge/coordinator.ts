@@ -48,7 +48,7 @@ interface Layout {
   readonly map: StoreMap;
 }
 
-/** Ends a purge before all members were tried. */
+/** Aborts a purge early, before all members have been tried. */
 class StepError extends Error {
   readonly failures: readonly PurgeFailure[];
 
@@ -96,7 +96,7 @@ export class PurgeCoordinator {
       if (state.restore !== undefined || state.recovery !== undefined)
         throw this.#failOwn('a restore or a disaster recovery has not finished');
       if (keyspace.stats().revision >= next) return;
-      // Neither writes a key, so watches see nothing, and a full store accepts them.
+      // Neither way of advancing the revision writes a key, so watches see nothing, and a full store accepts both.
       if (isSharded) return logNoop(member, LEASES.group);
       node.deliver(REPLICA, { type: 'skipRevision', revision: next });
       throw notExecuted('the leader has not advanced the revision');
@@ -106,7 +106,10 @@ export class PurgeCoordinator {
       throw this.#failOwn(`the compaction was refused: ${response.message}`);
   }
 
-  /** Returns a layout in which all members have swept. A split or a move meanwhile may have copied old rows. */
+  /**
+   * Waits until all members have deleted the compacted history, and returns the cluster layout. Repeats after a split
+   * or move, which may have copied old rows.
+   */
   async #sweep(): Promise<Layout> {
     for (;;) {
       const before = await this.#withLeader(async () => this.#layout);
@@ -130,7 +133,10 @@ export class PurgeCoordinator {
     };
   }
 
-  /** The members of a simulation have no files, and no channel to each other. */
+  /**
+   * The current members and shard map. In a simulation only the local member is listed, because members have no files
+   * and no purge channel.
+   */
   get #layout(): Layout {
     const { node, core } = this.#parts;
     const members = node.sendAsGuest === undefined ? [] : everyone(core.learner.membership);
@@ -208,14 +214,17 @@ function findNewcomers(before: Layout, after: Layout): PurgeFailure[] {
     const earlier = before.map.groups.get(group);
     if (earlier === undefined || earlier.version === version) continue;
     const added = replicas.filter((member) => !earlier.replicas.includes(member));
-    // Without a new member, one may have left and returned.
+    // If no replica was added, one may have left and returned, so report all of the group's replicas.
     for (const member of added.length > 0 ? added : replicas) reasons.set(member, `group ${group} moved meanwhile`);
   }
   for (const member of after.members) if (!before.members.includes(member)) reasons.set(member, 'it joined meanwhile');
   return Array.from(reasons, ([member, reason]) => ({ member, reason }));
 }
 
-/** The settings keep the first boundaries, also after a merge has removed them. */
+/**
+ * Returns all shard boundary keys, including the initial boundaries, which remain in the settings even after a merge
+ * removes them.
+ */
 function boundariesIn({ shards, splits, settings }: StoreMap): string[] {
   const all = [...shards, ...splits.flatMap(({ heirs }) => heirs)].map(({ from }) => from);
   return [...all, ...(settings?.bounds ?? [])].filter((key) => key !== '');

@@ -22,7 +22,7 @@ export function describeGroup(group: GroupId): string {
   return group === CORE ? 'its replica' : `its replica of group ${group}`;
 }
 
-/** Reports the first of several waits, and the progress of all. Returns null if there is none. */
+/** Combines pending states into the first activity and the progress of all. Returns null if nothing is pending. */
 export function combine(waits: readonly (Pending | null)[]): Pending | null {
   const all = waits.filter((wait) => wait !== null);
   return all[0] === undefined ? null : pending(all[0].activity, all.map(({ progress }) => progress).join());
@@ -38,7 +38,7 @@ export class LocalReplicas {
     this.#parts = parts;
   }
 
-  /** Makes a group's log grow, even if the group is idle. The caller polls, and so repeats a no-op that has failed. */
+  /** Logs a no-op, so that even an idle group's log grows. The caller polls, which retries a failed no-op. */
   wake(group: GroupId): void {
     if (this.#woken.has(group)) return;
     this.#woken.add(group);
@@ -70,7 +70,7 @@ export class LocalReplicas {
       const wait = this.#checkGroup(machine, revision);
       if (wait !== null) return wait;
     } else if (this.#parts.core.machine.isSharded) {
-      return null; // it has handed off and deleted all its rows
+      return null; // the core has handed off its keys to the shards, and deleted all its rows
     }
     if (compaction.hasSweptBelow(revision + 1)) return null;
     return pending(`${name} was deleting the history`, compaction.cursor);
@@ -82,7 +82,7 @@ export class LocalReplicas {
       this.wake(shard.group);
       return pending(`${name} was waiting for the compaction`, state.revision);
     }
-    // A prepared transaction has its whole request, and a waiting one its keys.
+    // A prepared transaction still holds its whole request, and a transaction waiting for locks holds its keys.
     const isOld = participant.waiting.values().some(({ age }) => age < revision + 1);
     if (isOld || participant.lowestPrepared <= revision) return pending(`${name} had an unfinished transaction`);
     return compaction.revision > revision ? null : pending(`${name} kept its history for a backup or a long read`);

@@ -1,8 +1,11 @@
-/** What a purge's coordinator asks the members. The messages are sent as they are, so their fields cannot be renamed. */
+/**
+ * The messages between a purge's coordinator and the members. Their field names are the wire format, and cannot be
+ * renamed.
+ */
 import { count, oneOf, record, text, union } from '../../../kernel/data/schema.ts';
 import type { Message } from '../../../kernel/process.ts';
 
-/** The name under which the messages are sent and received. No process has it. */
+/** The address name for purge messages. It belongs to no process. */
 export const PURGE = 'purge';
 
 /** `coordinator.ts` describes the steps. */
@@ -19,9 +22,9 @@ export interface Step {
 /** A member's step is not done yet. */
 export interface Pending {
   readonly type: 'pending';
-  /** Completes "no progress while …". */
+  /** Message fragment that follows "no progress while …". */
   readonly activity: string;
-  /** Changes as long as the step makes progress. */
+  /** A marker that changes whenever the step makes progress. */
   readonly progress: string;
 }
 

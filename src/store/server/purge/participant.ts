@@ -3,7 +3,7 @@ import { Cleaning, type CleaningParts } from './cleaning.ts';
 import { LocalReplicas } from './local-replicas.ts';
 import { DONE, failed, pending, type Step, type StepState } from './messages.ts';
 
-/** How long a member remembers how its part of a purge has ended. */
+/** How long a member retains the outcome of its part of a purge. */
 const OUTCOME_TTL_MS = 60_000;
 
 export interface ParticipantParts extends CleaningParts {
@@ -15,7 +15,7 @@ export interface ParticipantParts extends CleaningParts {
 export class PurgeParticipant {
   readonly #parts: ParticipantParts;
   readonly #local: LocalReplicas;
-  /** By the id of the purge. */
+  /** The cleanings, by purge id. */
   readonly #cleanings = new Map<string, Cleaning>();
   #running: Cleaning | null = null;
 
@@ -53,7 +53,10 @@ export class PurgeParticipant {
     return null;
   }
 
-  /** Waits for the cleaning of another purge, which may have begun too early for this one. */
+  /**
+   * Starts or polls this purge's cleaning. First waits for another purge's cleaning, which may have started too early
+   * to cover this purge.
+   */
   #clean(id: string, revision: number): StepState {
     const own = this.#cleanings.get(id);
     if (own !== undefined) return own.poll();

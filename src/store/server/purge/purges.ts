@@ -14,7 +14,7 @@ type Parts = ParticipantParts & Omit<CoordinatorParts, 'ask'>;
 export class Purges {
   readonly #parts: Parts;
   readonly #participant: PurgeParticipant;
-  /** By request id. */
+  /** Reply callbacks, by request id. */
   readonly #onReply = new Map<string, (state: StepState) => void>();
 
   constructor(parts: Parts) {

@@ -25,7 +25,7 @@ async function startCluster(t) {
   return { cluster, leader, followers, steps: recordSteps(cluster) };
 }
 
-/** Runs jobs until the steps of ten in a row were all taken at the member. */
+/** Runs jobs until ten in a row were dispatched entirely by the given member. */
 function runJobsUntilAt(store, steps, member) {
   return eventually(async () => {
     steps.length = 0;
@@ -49,7 +49,7 @@ test("the workers of many clients share the leader's dispatcher, which has one s
   assert.equal(watches.calls.filter(isOfWorkers).length, 1);
 });
 
-test('the dispatcher follows the leadership, unless the client may use only one member', async (t) => {
+test('the dispatcher moves with the leadership, unless the client is pinned to one member', async (t) => {
   const { leader, followers, steps } = await startCluster(t);
   const store = connectTo(t, leader);
   const worker = store.queue('mail').work(echo);
@@ -99,7 +99,7 @@ test('each job runs once if the member with the dispatcher stops', async (t) => 
   assert(workers.every(({ signal }) => !signal.aborted) && steps.at(-1) !== leader.member.name);
 });
 
-test('a worker leaves a leader whose dispatcher gets no answers', async (t) => {
+test("a worker moves away from a leader whose dispatcher's requests all fail", async (t) => {
   const { leader, steps } = await startCluster(t);
   const store = connectTo(t, leader);
   store.queue('mail').work(echo, { onError: () => {} });
@@ -110,7 +110,7 @@ test('a worker leaves a leader whose dispatcher gets no answers', async (t) => {
   await runJob(store);
 });
 
-test('namespaces have their own dispatchers, and share no lease for the TTLs of their outcomes', async (t) => {
+test('each namespace has its own dispatchers, and its own leases for the TTLs of job results', async (t) => {
   const served = await serveMember();
   t.after(served[Symbol.asyncDispose]);
   await enableSharding([served], ['m']);
@@ -128,7 +128,7 @@ test('namespaces have their own dispatchers, and share no lease for the TTLs of 
   assert.deepEqual([leases.size, steps.length > 0], [views.length, true]);
 });
 
-test('jobs and results of the maximum size pass, also if they do not fit into a frame', async (t) => {
+test('jobs and results of the maximum size are delivered, even if they exceed one frame', async (t) => {
   const served = await serveMember({ requestLimits: requestLimitsOf(16 * 2 ** 20) });
   t.after(served[Symbol.asyncDispose]);
   const queue = connectTo(t, served).queue('mail', { attempts: 1 });

@@ -19,7 +19,10 @@ import { attachWorker } from '../../recipes/queue/dispatch/dispatchers.ts';
 import type { Member } from '../api.ts';
 import { watchResponses } from '../keyspace/watch-parts.ts';
 
-/** Maximum number of namespaces that keep their store without a worker. A worker that reconnects then needs no new leases for TTLs. */
+/**
+ * Maximum number of namespaces whose store stays cached without a worker. A worker that reconnects then needs no new
+ * leases for TTLs.
+ */
 const UNUSED_STORES_MAX = 100;
 
 interface NamespaceStore {
@@ -29,7 +32,7 @@ interface NamespaceStore {
 
 const hosts = new WeakMap<Member, QueueHost>();
 
-/** All listeners of a member, and its own program, share its dispatchers. */
+/** Returns the member's only `QueueHost`, so that all its listeners and its own program share the dispatchers. */
 export function queueHostOf(member: Member, clock: Clock): QueueHost {
   const host = hosts.get(member) ?? new QueueHost(member, clock);
   hosts.set(member, host);
@@ -39,7 +42,10 @@ export function queueHostOf(member: Member, clock: Clock): QueueHost {
 export class QueueHost {
   readonly #member: Member;
   readonly #clock: Clock;
-  /** By namespace, as a byte string. They share nothing, because a lease for TTLs must not span tenants. */
+  /**
+   * The store of each namespace, keyed by the namespace as a byte string. They share nothing, because a lease for TTLs
+   * must not span tenants.
+   */
   readonly #stores = new Map<string, NamespaceStore>();
   /** The namespaces without a worker, oldest first. */
   readonly #unused = new Set<string>();
@@ -49,7 +55,9 @@ export class QueueHost {
     this.#clock = clock;
   }
 
-  /** Close the returned stream exactly once, also after it has ended. */
+  /**
+   * Attaches a worker to its queue's dispatcher. Close the returned stream exactly once, even if it has already ended.
+   */
   attach(queue: QueueAddress, hello: WorkerHello, link: WorkerLink): QueueStream {
     const namespace = toByteString(queue.namespace);
     const used = this.#stores.get(namespace) ?? { store: this.#createStore(queue.namespace), workers: 0 };
@@ -79,7 +87,7 @@ export class QueueHost {
 
   #createStore(namespace: Uint8Array): BackedKeyValueStore {
     const member = this.#member;
-    // In an overload, the dispatchers of each namespace take their turn like one client.
+    // Under overload, each namespace's dispatchers count as one client for fair scheduling.
     const client = member.isShared ? OWN_PROCESS : `queues of ${toByteString(namespace)}`;
     const backend: Backend = {
       clock: this.#clock,
@@ -103,7 +111,9 @@ export function requiredAccess({ namespace, prefix }: QueueAddress): DeleteReque
   return DeleteRequest.of({ key, end: prefixEnd(key), previous: true });
 }
 
-/** Returns the key whose leader is the best place for the queue's dispatcher. Every claim compares it. */
+/**
+ * Returns the queue's pause key. Every job claim compares it, so the dispatcher runs best on the leader of this key.
+ */
 export function pauseKey({ namespace, prefix }: QueueAddress): Uint8Array {
   return concatBytes([namespace, toKey(new QueueKeys(prefix).paused)]);
 }

@@ -32,7 +32,10 @@ import { serveShards } from './shards.ts';
 import { serveWatch } from './watch.ts';
 
 export interface Services {
-  /** etcd's methods and Coterie's own, behind the interceptors for metrics, founding, `hasleader` and authentication. */
+  /**
+   * etcd's methods and Coterie's own, behind the interceptors for metrics, cluster bootstrap, `hasleader` and
+   * authentication.
+   */
   readonly methods: MethodTable;
   /** The native protocol, or null if it is not served. */
   readonly native: NativeAcceptor | null;
@@ -54,7 +57,7 @@ export interface ServiceOptions extends MaintenanceOptions {
   readonly calls?: CallCounts | undefined;
   /** How new passwords are hashed, where possible. Default: `'scrypt'`. */
   readonly passwordScheme?: PasswordScheme | undefined;
-  /** Runs the dispatchers for the workers of native clients. Default: those run their own. */
+  /** Runs the queue dispatchers for native clients' workers. Default: each worker's process runs its own dispatcher. */
   readonly queues?: QueueHost;
 }
 
@@ -94,7 +97,8 @@ export function createServices(
   const stopLocks = serveLock(registry, member);
   const stopElections = serveElection(registry, member);
   const health = new HealthService(registry, member);
-  // A dispatcher on this member would write for many users at once, and past the audit log.
+  // No dispatchers while writes are audited: a dispatcher writes for many users at once, and would bypass the audit
+  // log.
   const native = new NativeService(member, authenticator, calls, calls.auditsWrites ? null : (queues ?? null));
   const stopLeaderChecks = endCallsWithoutLeader(member, registry);
   return {

@@ -1,14 +1,14 @@
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import type { ClientConnection, Member } from '../api.ts';
 
-/** How long the member works on one attempt. The client retries until it gets a reply. */
+/** Timeout of one attempt on the member. The client retries until it gets a reply. */
 export const ATTEMPT_TIMEOUT_MS = 1_500;
 
 type Command = Extract<PaxosMessage, { type: 'request' }>['command'];
 
 /**
- * Sends a command to the replica once, from an address of its own. Returns the response, null after a timeout, or
- * `notSent` if the member does not accept clients' sessions.
+ * Sends a command to the replica once, from a temporary client address. Returns the response, null after a timeout, or
+ * `notSent` if the member does not accept client sessions.
  */
 export async function attemptCommand(
   member: Pick<Member, 'connectClient' | 'environment'>,

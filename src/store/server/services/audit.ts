@@ -7,14 +7,20 @@ export type AuditLevel = 'off' | 'admin' | 'writes';
 
 const WRITES = /\/(Put|DeleteRange|Txn|[Ii]ncrement|LeaseGrant|LeaseRevoke|Lock|Unlock|Campaign|Proclaim|Resign)$/;
 
-/** Administrative methods are logins, alarms, and those that need the root role, except for those that are polled. */
+/**
+ * Whether calls of a method are audited. The `admin` level covers logins, alarms, and methods that need the root role,
+ * except for those that clients poll.
+ */
 export function isAudited(path: string, level: AuditLevel): boolean {
   if (level === 'off' || path === '/coterie.Shards/Show' || path === '/coterie.Purge/Poll') return false;
   if (WRITES.test(path)) return level === 'writes';
   return /\/(Authenticate|Alarm)$/.test(path) || ['root', 'confirmedRoot'].includes(accessRule(path));
 }
 
-/** An allowlist, so that no value, password or token is logged, even of a message that is added later. */
+/**
+ * The fields that may be logged. An allowlist ensures that no value, password or token is logged, even for message
+ * types added later.
+ */
 const FIELDS = new Set([
   ...['type', 'key', 'end', 'lease', 'success', 'failure', 'succeeded', 'deleted', 'revision', 'id', 'ttlSeconds'],
   ...['name', 'user', 'role', 'permission', 'leader', 'member', 'target', 'action', 'alarm', 'json'],

@@ -12,7 +12,7 @@ import type { InFlightCall, InFlightCalls } from './in-flight-calls.ts';
  */
 export class BidiStream<Request, Response> implements InFlightCall {
   onRequest: (request: Request) => void = () => undefined;
-  /** The client has sent its last request. It may still be waiting for responses. */
+  /** Called when the client half-closes the stream. It may still be waiting for responses. */
   onEnd: () => void = () => undefined;
   /** Called when the client has caught up and the handler may write again (`needsDrain` has become false). */
   onDrain: () => void = () => undefined;

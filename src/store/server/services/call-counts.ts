@@ -34,7 +34,9 @@ const METHODS: Partial<Record<StoreRequest['type'], { readonly path: string }>> 
 
 const SLOW_REQUEST_MS = 300;
 const LARGE_REQUEST_BYTES = 2 ** 20;
-/** These calls last as long as their client wants, or wait for another client, so they are never slow or large. */
+/**
+ * Methods that last as long as their client wants, or wait for another client. They are never logged as slow or large.
+ */
 const LONG_LIVED = /\/(Watch|LeaseKeepAlive|Observe|Lock|Campaign)$/;
 
 /** The series of `etcd_server_request_duration_seconds` for one type of request, by the label `success`. */
@@ -242,7 +244,8 @@ export class PendingNativeCalls {
     if (earlier !== undefined) {
       earlier.isRetried = true;
       if (earlier.session === session && isDeepStrictEqual(earlier.audited, call.audited)) return;
-      this.fail(earlier.session, number, status.CANCELLED); // a reused number must not hide a write from the audit log
+      // end the earlier call, so that a reused sequence number cannot hide a write from the audit log
+      this.fail(earlier.session, number, status.CANCELLED);
     }
     if (this.#kind === 'writes') this.#all.pendingNativeWrites += 1;
     this.#pending = renewed(this.#pending, counts.started).set(number, call);

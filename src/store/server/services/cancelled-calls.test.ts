@@ -36,7 +36,7 @@ const LOGINS: Record<string, (address: string, signal: AbortSignal) => Promise<u
 };
 
 for (const [transport, logIn] of Object.entries(LOGINS))
-  test(`a queued login through ${transport} is not hashed once its caller has gone`, async (t) => {
+  test(`a queued login through ${transport} is not hashed after its caller cancels`, async (t) => {
     await using served = await serveMember();
     await enableAuth(new MemoryClient(methodsOf(t, served.member)));
     const unblocked = Promise.withResolvers<void>();

@@ -48,7 +48,10 @@ class CoordinationError extends Error {
   }
 }
 
-/** Its `cause` came after the caller's key was written, so the call has had an effect, whatever that error says. */
+/**
+ * Wraps an error that occurred after the caller's key was written. The call has had an effect, even if the `cause` says
+ * "not executed".
+ */
 class EnqueuedError extends Error {}
 
 type CoordinationRegistrar = <Request, Response extends ResponseHeader>(
@@ -116,7 +119,7 @@ export async function acquireEntry(
     throw new CoordinationError('mutex: session is expired');
   } catch (error) {
     const cleanUp = caller.signal.aborted ? deleteEntry(member, entry, { ...caller, signal: NEVER_ABORTED }) : null;
-    await cleanUp?.catch(() => {}); // the key then expires with its lease
+    await cleanUp?.catch(() => {}); // if the delete fails, the key expires with its lease
     throw new EnqueuedError('the wait has failed', { cause: error });
   }
 }
@@ -132,7 +135,10 @@ export function deleteEntry(member: Member, entry: WaitQueueEntry, caller: CallC
   return queueStore(member, caller).commit(TxnRequest.of({ compares: [entryExists(entry)], success }));
 }
 
-/** A waiter's key is named after its lease, but a deadline cannot be renewed, and its id can change. */
+/**
+ * Rejects a lease id that is really a key's TTL deadline. A waiter's key is named after its lease, but a deadline
+ * cannot be renewed, and its id can change.
+ */
 async function refuseDeadline(member: Member, lease: bigint, caller: CallContext): Promise<void> {
   const query = async (request: LeaseTimeToLiveRequest) => {
     const response = await member.call(request, caller);

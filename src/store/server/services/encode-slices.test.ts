@@ -12,7 +12,7 @@ const keyValues = (count: number): KeyValue[] =>
     }),
   );
 
-test('a response in pieces is the same message, and is short of its keys and values afterwards', () => {
+test("encoding in slices yields the same message, and empties the response's key-values", () => {
   const range = () => RangeResponse.of({ revision: 7, kvs: keyValues(2_000), more: true, count: 9_999 });
   const deletion = { type: 'delete', revision: 8, deleted: 300, previous: keyValues(300) } as const;
   const put = { type: 'put', revision: 8, previous: keyValues(1)[0] ?? null } as const;
@@ -31,7 +31,7 @@ test('a response in pieces is the same message, and is short of its keys and val
   }
 });
 
-test('a transaction of many responses is long, although none of them is', () => {
+test('a transaction with many small responses counts as long', () => {
   const get = RangeResponse.of({ kvs: [KeyValue.of({ value: new Uint8Array(100_000) })] });
   const withGets = (count: number) => TxnResponse.of({ responses: Array(count).fill(get) });
   assert.deepEqual([get, withGets(2), withGets(20)].map(isLong), [false, false, true]);

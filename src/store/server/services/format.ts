@@ -17,7 +17,7 @@ export function serveFormat(registry: ServiceRegistry, member: Member): void {
       const type = refusalCode(why) === 'rejected' ? 'rejected' : 'unknown';
       return new Failure(status.FAILED_PRECONDITION, `coterie: ${why}`, { type, why });
     }
-    // The leader answers this query once it has enabled deadlines, if it can.
+    // The leader responds to this query only after it has enabled per-key deadlines, if it can enable them.
     const response = await member.call(LeaseTimeToLiveRequest.of({ id: CLOCK_ID }), { signal, isForCore: true });
     return { format: FORMAT, hasDeadlines: !isRefused(response) && response.clock?.takesTtls === true };
   });

@@ -38,7 +38,7 @@ export class HeaderCache {
   }
 }
 
-/** Postpones the calls that arrive just before a new cluster has its id, so that their headers have it. */
+/** Delays calls that arrive just before a new cluster has its id, so that their response headers include the id. */
 export function foundingInterceptor(member: Member): Interceptor {
   return (_path, next) => (call) => {
     if (!member.isFounding) return next(call);

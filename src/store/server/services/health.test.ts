@@ -24,7 +24,7 @@ function watch(client: TestClient, service: string): ClientReadableStream<Health
   return client.grpc.makeServerStreamRequest(path, (bytes: Buffer) => bytes, response.decode, body);
 }
 
-test('an instance does not serve until it has opened, with or without a member', async (t) => {
+test('an instance reports NOT_SERVING until it has opened, with or without a member', async (t) => {
   const { member, client } = await start(t);
   member.isOpening = true;
   const placeholder = await servePlaceholder({ host: '127.0.0.1', port: 0 });
@@ -34,7 +34,7 @@ test('an instance does not serve until it has opened, with or without a member',
     assert.deepEqual(await each.call(healthService.check, HealthRequest.of()), { status: 'notServing' });
 });
 
-test('a member serves while it knows a leader', async (t) => {
+test('a member reports SERVING while it knows a leader', async (t) => {
   const { member, client } = await start(t);
   const check = (service: string) => client.call(healthService.check, HealthRequest.of({ service }));
   assert.deepEqual(await check(''), { status: 'serving' });
@@ -44,7 +44,7 @@ test('a member serves while it knows a leader', async (t) => {
   await assert.rejects(check('nobody.Knows'), { code: status.NOT_FOUND, details: /unknown service "nobody.Knows"/ });
 });
 
-test('a watcher hears how the member stands, of every change, and of its end', async (t) => {
+test('a health watcher gets the current status, every change, and the shutdown', async (t) => {
   const { member, server, client } = await start(t);
   const statuses: ServingStatus[] = [];
   const stream = watch(client, '');

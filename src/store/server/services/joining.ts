@@ -21,7 +21,7 @@ export function appearsAsLearner({ learner, isJoining }: MemberDescription, stat
 
 /**
  * Waits a bounded time for the promotion of the joining members that are running. Call it before a request that may
- * need their vote, such as the removal of the member that they succeed.
+ * need their votes, such as the removal of a member that they replace.
  */
 export async function waitForPromotions(member: Member): Promise<void> {
   const isPending = ({ isJoining, reachability }: MemberDescription): boolean =>

@@ -34,7 +34,7 @@ async function start(t: TestContext, layout: (typeof LAYOUTS)[number], memoryByt
   t.after(() => served[Symbol.asyncDispose]());
   if (layout === 'sharded') await enableSharding([served], ['m']);
   for (const key of KEYS) await member.call(put(bytes(key), VALUE), LONG_TIMEOUT);
-  // Stalls are checked only when a test says so.
+  // Stall checks run only when a test triggers them.
   const stallChecks = new Set<() => void>();
   const { setTimer } = member.environment;
   t.mock.method(member.environment, 'setTimer', (ms, then) => {
@@ -60,7 +60,7 @@ async function start(t: TestContext, layout: (typeof LAYOUTS)[number], memoryByt
 }
 
 for (const layout of LAYOUTS) {
-  test(`${layout}: fragments are built one at a time, and nothing comes between them`, async (t) => {
+  test(`${layout}: fragments are built one at a time, with no other response between them`, async (t) => {
     const { member, watch, deleteAll, budget } = await start(t, layout, 8 * MIB);
     const stream = await watch({ fragment: true });
     const revision = await deleteAll();
@@ -97,7 +97,7 @@ for (const layout of LAYOUTS) {
     assert.equal(budget.bytes, 0);
   });
 
-  test(`${layout}: slow watchers of a huge revision hold up neither a large read nor a smaller revision`, async (t) => {
+  test(`${layout}: slow watchers of a huge revision block neither a large read nor a smaller revision`, async (t) => {
     const { member, watch, deleteAll, budget } = await start(t, layout, 64 * MIB);
     const smaller = await deleteAll();
     for (const key of KEYS) await member.call(put(bytes(key), Buffer.alloc(300_000)), LONG_TIMEOUT);
@@ -110,7 +110,7 @@ for (const layout of LAYOUTS) {
     assert.deepEqual(keysOf(await healthy.read()), KEYS.slice(0, 18));
   });
 
-  test(`${layout}: the event loop turns between the parts of a revision`, async (t) => {
+  test(`${layout}: the event loop runs between the parts of a large revision`, async (t) => {
     const { member, watch, deleteAll } = await start(t, layout);
     const startRevision = await deleteAll();
     const turns = t.mock.method(member.environment, 'yieldToEventLoop').mock;
@@ -137,7 +137,7 @@ for (const layout of LAYOUTS) {
 }
 
 for (const fragment of [false, true])
-  test(`a compaction takes nothing from a synced watch whose revision fits the budget (fragment: ${fragment})`, async (t) => {
+  test(`a synced watch loses no events to a compaction if the revision fits the budget (fragment: ${fragment})`, async (t) => {
     const { member, watch, deleteAll, budget } = await start(t, 'single-group', 64 * MIB);
     const stream = await watch({ fragment });
     const readWatch = member.watches.readWatch.bind(member.watches);
@@ -166,7 +166,7 @@ test('a watch with previous values stays synced through a revision of over a tho
   assert.equal(watch.buffer?.length, 1_000 + KEYS.length);
 });
 
-test('a read passes an oversized revision only while both fit into memory', async () => {
+test('a read runs beside an oversized revision only while both fit in memory', async () => {
   const slicer = new TimeSlicer({ bytesMax: 10, taskBytesMax: 40, memoryTimeoutMs: 1, environment: realEnvironment });
   slicer.reserveForWatch('oversized', () => {}).resize(40);
   function* allocate(bytes: number) {
@@ -220,7 +220,7 @@ test('the Node client delivers each change once if it reconnects between two fra
   assert(reads.callCount() > 18);
 });
 
-test('the gateway sends a large response as one HTTP chunk, and goes on after it', async (t) => {
+test('the gateway sends a large watch response as one HTTP chunk, and the stream continues', async (t) => {
   const { member, port, deleteAll } = await start(t, 'single-group');
   const request = { key: btoa('l'), range_end: btoa('n'), prev_kv: true, start_revision: await deleteAll() };
   await member.call(put(ALL.key, bytes('end')), LONG_TIMEOUT);

@@ -15,7 +15,10 @@ import type { HeaderCache } from './header.ts';
 
 /** Memory reserved for a part until it has been read, and the size limit of a fragment with several events. */
 const PART_BYTES = 2 ** 20;
-/** A stall is found within twice this time, which is before a read that waits for memory fails. */
+/**
+ * Interval of the stall check. A stalled stream is detected within twice this time, before a read that waits for memory
+ * times out.
+ */
 const STALL_CHECK_MS = 4_000;
 const FILLED_SHARE_MIN = 0.95;
 
@@ -51,7 +54,10 @@ export class LargeRevisions {
     return watchResponseBytesMax(this.#member.memoryBytes, this.#member.hasDefaultMemory);
   }
 
-  /** Returns false if the watch must wait for memory before its next read. It is then woken. */
+  /**
+   * Reserves memory for a watch's next read. Returns false if the watch must wait, and wakes it once memory is
+   * available.
+   */
   reserve(id: bigint, watch: Watch): boolean {
     const draft = this.#drafts.get(id);
     if (draft === undefined) return true;
@@ -60,7 +66,8 @@ export class LargeRevisions {
     if (draft.memory.use === 'revision' && slicer.useOfRevision(draft.bytes) === 'oversized') {
       draft.memory.release();
       draft.memory = slicer.reserveForWatch('oversized', watch.wake);
-      // Any number of watches may wait in this queue, so they hold nothing, and start over when it is their turn.
+      // Any number of watches may be queued, so a waiting watch drops its partial response, and restarts the revision
+      // when it gets memory.
       if (!draft.memory.mayGrow()) [draft.chunks.length, draft.bytes, watch.nextSub] = [0, 0, 0];
     }
     this.#noteProgress();
@@ -69,7 +76,7 @@ export class LargeRevisions {
     return true;
   }
 
-  /** Handles a part that belongs to a large revision. Returns `ordinary` for any other, which the caller must send. */
+  /** Handles a part of a large revision. Returns `ordinary` for any other part, which the caller must send itself. */
   onPart(
     id: bigint,
     watch: Watch,
@@ -167,7 +174,7 @@ export class LargeRevisions {
     });
   }
 
-  /** Without progress, a stream waits for its client, for memory, or for a shard. */
+  /** Whether this stalled stream blocks other work. It may be waiting for its client, for memory, or for a shard. */
   #holdsUpOthers(): boolean {
     const { hasWaiters } = this.#member.watches.responseSlicer;
     if (this.#call.needsDrain) return hasWaiters;
@@ -180,7 +187,10 @@ function totalBytes(events: readonly Event[]): number {
   return events.reduce((sum, event) => sum + eventBytes(event), 0);
 }
 
-/** The estimate can be several times too high for short keys. The result is then copied to a buffer of its size. */
+/**
+ * Encodes events into a buffer of the estimated size. For short keys the estimate can be several times too high, and
+ * the result is then copied to a smaller buffer.
+ */
 function encodeEvents(events: readonly Event[]): Uint8Array {
   const encoded = withExpectedSize(totalBytes(events), () => WatchResponse.encodePart({ events }));
   return encoded.length > FILLED_SHARE_MIN * encoded.buffer.byteLength ? encoded : encoded.slice();

@@ -30,7 +30,7 @@ function openStream(t: TestContext) {
   return { next: async () => (await stream.read())?.id, release: blocked.resolve, expire };
 }
 
-test('a renewal that is briefly delayed keeps its place among the responses', async (t) => {
+test('a briefly delayed renewal keeps its position in the response order', async (t) => {
   const { next, release, expire } = openStream(t);
   await expire();
   release();

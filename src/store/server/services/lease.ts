@@ -19,7 +19,10 @@ const PENDING_MAX = 200_000;
 const PENDING_PER_STREAM_ALLOWED = 16;
 /** Maximum batch of concurrent renewals per stream. Renewals in one batch that need a log write can share it. */
 const CONCURRENT_MAX = 256;
-/** How long a renewal waits for those before it. Twice this time must be well below the minimum TTL. */
+/**
+ * How long a renewal waits for earlier renewals, to keep responses in order. Twice this time must be well below the
+ * minimum TTL.
+ */
 const ORDER_WAIT_MS = 250;
 const TOO_MANY = new Failure(status.RESOURCE_EXHAUSTED, 'etcdserver: too many requests');
 
@@ -34,8 +37,9 @@ export function serveLease(registry: ServiceRegistry, member: Member, authentica
 }
 
 /**
- * A client renews all its leases over one stream. Renewals run in batches, and responses keep the order of requests,
- * except that a blocked renewal is overtaken. One is blocked, for example, while its lease's revocation is in doubt.
+ * Serves LeaseKeepAlive. A client renews all its leases over one stream. Renewals run in batches, and responses keep
+ * the order of requests, except that later renewals overtake a blocked one. A renewal blocks, for example, while its
+ * lease's revocation is in doubt.
  */
 function serveKeepAlive(registry: ServiceRegistry, member: Member, authenticator: Authenticator): void {
   const headerCache = new HeaderCache(member);

@@ -12,7 +12,7 @@ import { MemoryClient } from '../transport/memory.fixture.ts';
 import { ETCD_API_VERSION } from './maintenance.ts';
 import { startServices } from './services.fixture.ts';
 
-test('Hash does not depend on where a wait for the disk has ended a page', async (t) => {
+test('Hash does not depend on page boundaries caused by disk waits', async (t) => {
   const { member, client } = await startServices(t);
   const sizes = [...Array(PAGE_ROWS + 10).fill(1), ...Array(5).fill(PAGE_BYTES / 2)];
   await Promise.all(sizes.map((size, index) => member.call(put(bytes(`key ${index}`), new Uint8Array(size)))));
@@ -37,7 +37,7 @@ test('Hash does not depend on where a wait for the disk has ended a page', async
   assert.equal((await client.request(hash, hash.request.of()).read())?.hash, expected);
 });
 
-test('Status answers within its deadline, and etcd tools at once, while the history is being sampled', async (t) => {
+test("during history sampling, Status responds within its deadline, and at once to etcd's tools", async (t) => {
   const { member, methods, client } = await startServices(t);
   const sample = t.mock.method(member, 'estimateHistory', () => new Promise<void>(() => {})).mock;
   const { status } = maintenanceService;

@@ -40,7 +40,9 @@ import { isOwnClient } from './user-agent.ts';
  * features. Coterie's own version is in the field `coterieVersion` of the Status response.
  */
 export const ETCD_API_VERSION = '3.7.0';
-/** The version of the schema of etcd's snapshots. etcd refuses one that is newer than itself. */
+/**
+ * The etcd storage schema version that a member reports. etcd rejects a snapshot whose version is newer than its own.
+ */
 export const ETCD_STORAGE_VERSION = '3.6.0';
 
 const DISKS_ARE_FULL = new Failure(
@@ -72,16 +74,17 @@ export type SnapshotWriter = (member: Member, caller: Pick<Caller, 'headers' | '
 export interface MaintenanceOptions {
   /** Default: every caller of Snapshot gets a backup in Coterie's format. */
   readonly writeSnapshot?: SnapshotWriter | undefined;
-  /** Whether Status gives other clients than Coterie's own a size that is comparable with the quota. Default: false. */
+  /** Whether Status reports to etcd's clients a database size that is comparable with the quota. Default: false. */
   readonly reportsQuotaSize?: boolean | undefined;
 }
 
-/** The rest of a caller's time is left for the response to reach it. */
+/** Fraction of the caller's timeout that the history estimate may use. The rest is for delivering the response. */
 const ESTIMATE_SHARE_OF_TIMEOUT = 2 / 3;
 
 /**
- * Tools take a member that does not answer Status in time for dead. On a cold store, the sample of the history can take
- * longer than that, and the response then has the last estimate. etcd's tools do not know the field.
+ * Refreshes the history estimate within the caller's timeout, because tools treat a slow Status as a dead member. If
+ * sampling a cold store takes longer, the response has the previous estimate. Skipped for etcd's tools, which do not
+ * know the field.
  */
 async function waitForHistoryEstimate(member: Member, { headers, timeoutMs }: Caller): Promise<void> {
   if (!isOwnClient(headers)) return;
@@ -101,8 +104,8 @@ export function serveMaintenance(
     await Promise.all([member.refresh(), waitForHistoryEstimate(member, caller)]);
     const status = member.status();
     const embedded = caller.origin.principal === TRUSTED ? embeddedStatus(status) : null;
-    // etcd's tools compare `dbSize` with the quota, which does not count the files' overhead. They take its difference
-    // from the size in use for what a defragmentation frees.
+    // etcd's tools compare `dbSize` with the quota, which does not count file overhead. They also read `dbSize` minus
+    // the size in use as the space that a defragmentation frees.
     const isForEtcdTool = reportsQuotaSize && !isOwnClient(caller.headers);
     const totalBytes = isForEtcdTool ? status.storageBytesInUse + member.reusableBytes : status.storageBytes;
     return { ...statusResponse(status, totalBytes, member.diskSpace), embedded };
@@ -193,7 +196,10 @@ async function handleAlarm(
   return isRefused(response) ? refusalFailure(response) : [{ member: id, alarm }];
 }
 
-/** The alarm of full disks clears by itself. The request to disarm it usually comes right after a compaction. */
+/**
+ * Waits for a NOSPACE alarm caused by full disks to clear by itself. A request to disarm it usually comes right after a
+ * compaction.
+ */
 async function waitForDisks(member: Member, signal: Caller['signal']): Promise<Alarm[] | Failure> {
   const hasSpace = (): boolean => {
     const { alarms = [], isFull } = member.status();

@@ -5,12 +5,12 @@ import type { Member } from '../api.ts';
 import { refusalFailure } from './failure.ts';
 import type { ServiceRegistry } from './registry.ts';
 
-/** How long the outcome of a purge waits for its client's next poll. */
+/** How long the outcome of a purge is retained for its client's next poll. */
 const OUTCOME_TTL_MS = 60_000;
 
 /** Serves Coterie's Purge service, which `store.purge()` calls. A purge goes on if its client leaves. */
 export function servePurge(registry: ServiceRegistry, member: Member): void {
-  /** By the client's id. The promise has settled if `hasEnded` is set. */
+  /** The purges, by the id that the client chose. `hasEnded` is set once `outcome` has settled. */
   const purges = new Map<string, { readonly outcome: Promise<PurgeOutcome>; hasEnded: boolean }>();
   registry.unary(purgeService.start, ({ id, revision }) => {
     if (id === '' || revision < 0) return refusalFailure(refuse('malformedRequest'));

@@ -44,7 +44,7 @@ async function partsOf(stream: AsyncIterable<Buffer> | Iterable<Buffer>): Promis
   return parts;
 }
 
-test('a range comes in parts at one revision, though others write; only the last has a header, and the count', async (t) => {
+test('a range streams in parts at one revision despite writes, and only the last has the header and count', async (t) => {
   const { member, stream } = await start(t, 700);
   const parts: RangeResponse[] = [];
   for await (const bytes of stream()) {
@@ -62,7 +62,7 @@ test('a range comes in parts at one revision, though others write; only the last
   assert.deepEqual(keys, keys.toSorted());
 });
 
-test('a limit cuts the parts as it cuts a range', async (t) => {
+test('a limit truncates a streamed range as it does a plain range', async (t) => {
   const { stream } = await start(t, 40);
   const parts = await partsOf(stream({ limit: 20 }));
   const [last] = parts.slice(-1);
@@ -72,7 +72,7 @@ test('a limit cuts the parts as it cuts a range', async (t) => {
   assert.deepEqual([counted?.count, counted?.kvs, more], [40, [], []]);
 });
 
-test('what etcd refuses to stream is refused in its words, as is what no range can read', async (t) => {
+test("unstreamable and invalid ranges are rejected with etcd's error texts", async (t) => {
   const { stream } = await start(t, 1);
   const refused = (fields: Partial<RangeRequest>, code: status, details: string): Promise<void> =>
     assert.rejects(partsOf(stream(fields)), { code, details });
@@ -83,7 +83,7 @@ test('what etcd refuses to stream is refused in its words, as is what no range c
   await refused({ revision: 9 }, status.OUT_OF_RANGE, future);
 });
 
-test('large values come in parts that a client takes with its default limit', async (t) => {
+test("large values are streamed in parts below a client's default message size limit", async (t) => {
   const { member, stream } = await start(t, 0);
   for (const key of 'abcde') await member.call(PutRequest.of({ key: Buffer.from(key), value: Buffer.alloc(1e6) }));
   assert.equal((await partsOf(stream())).flatMap(({ kvs }) => kvs).length, 5);

@@ -14,7 +14,10 @@ const FILTERED = new Failure(status.UNIMPLEMENTED, 'RangeStream does not support
 /** Target size of one response. gRPC clients reject messages above 4 MiB by default. */
 const PART_BYTES = 1024 * 1024;
 const PART_KEYS = 256;
-/** A range that is estimated to be at most this large is read in one request, which is cheaper than a hold. */
+/**
+ * A range that is estimated to be at most this large is read in one request, which is cheaper than placing a compaction
+ * hold.
+ */
 const ONE_READ_BYTES = 4 * 1024 * 1024;
 /** Estimated memory of a key in addition to its bytes. */
 const KEY_OVERHEAD_BYTES = 128;
@@ -46,7 +49,10 @@ export function rangeStreamHandler(member: Member): ServerStreamHandler<RangeReq
   };
 }
 
-/** Reads a range at one revision. Unless the request names that revision, no compaction overtakes the read. */
+/**
+ * Reads a range at one revision. Unless the request specifies the revision, a concurrent compaction cannot make the
+ * read fail.
+ */
 async function* readSnapshot(
   member: Member,
   whole: RangeRequest,

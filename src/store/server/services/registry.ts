@@ -27,7 +27,7 @@ export interface Caller {
   readonly headers: ReadonlyMap<string, string>;
   /** Identifies the client's connection. */
   readonly connection: object;
-  /** A name for `connection`, by which the member serves its clients in turn. */
+  /** A name for `connection`, under which the member schedules its clients fairly. */
   readonly client: string;
   /** Aborts when the client cancels or disconnects, when its deadline passes, and when shutdown stops waiting. */
   readonly signal: CallSignal;

@@ -123,7 +123,7 @@ test("a worker's claim and completion of a job are audited", async (t) => {
   assert.match(log, /"type":"put","key":"queue\/mail\/completed\/welcome"/);
 });
 
-test('a transaction that adds is audited and measured as a Txn on every transport', async (t) => {
+test('a transaction that uses tx.add is audited and measured as a Txn on every transport', async (t) => {
   const { address, url, lines } = await serve(t, 'writes');
   for (const backend of [connectNatively, connectBackend]) {
     await using store = new BackedStore(backend([address], { timeoutMs: 60_000 }));
@@ -137,7 +137,7 @@ test('a transaction that adds is audited and measured as a Txn on every transpor
   assert.match(markup, /^etcd_server_request_duration_seconds_count{success="true",type="Txn"} 2$/m);
 });
 
-test('administrative requests and their refusals name the user, and no password or token', async (t) => {
+test('admin requests and their rejections are logged with the user, but no password or token', async (t) => {
   const { post, next } = await serve(t, 'admin');
   await post('cluster/member/add', { peerURLs: ['ftp://alice:SECRET@127.0.0.1'] });
   assert.deepEqual((await next()).request.peerUrls, ['ftp://127.0.0.1']);
@@ -239,7 +239,7 @@ test('a transaction with a very large response is audited with the branch that i
   assert.partialDeepStrictEqual((await next()).response, { succeeded: true, revision: 4 });
 });
 
-test('a full branch of a transaction does not hide the other', () => {
+test('the audit log shows both branches of a transaction, even if each has the maximum size', () => {
   const request = txn([], Array(128).fill(range(Buffer.from('a'))), Array(128).fill(put(KEY, SECRET)));
   assert.equal(JSON.stringify(redact(request)).match(/greeting/g)?.length, 128);
 });
@@ -267,7 +267,7 @@ test('slow requests are logged at a bounded rate, and the others are counted', (
   assert.doesNotMatch(JSON.stringify(lines), /SECRET/);
 });
 
-test('a write is refused only if it cannot have had an effect', () => {
+test('a write is audited as refused only if it cannot have had an effect', () => {
   const { lines, run, calls } = meter('writes');
   const outcomes = () => lines.splice(0).map(({ outcome }) => outcome);
   for (const failure of [NO_LEADER, timedOut(''), CANCELLED]) run(kvService.put.path, put(KEY, SECRET), 1, failure);
@@ -279,7 +279,7 @@ test('a write is refused only if it cannot have had an effect', () => {
   assert.deepEqual(outcomes(), ['refused', 'unknown', 'unknown']);
 });
 
-test('a native write with the number of a pending one is audited too', () => {
+test("a native write that reuses a pending write's sequence number is audited too", () => {
   const { lines, calls } = meter('writes');
   const native = new PendingNativeCalls(calls, 'writes', MEMORY_ORIGIN);
   for (const [session, key] of [
@@ -292,7 +292,7 @@ test('a native write with the number of a pending one is audited too', () => {
   assert.deepEqual([lines.length, calls.pendingNativeWrites], [3, 0]);
 });
 
-test('keys are escaped and truncated, and a transaction lists a bounded number', () => {
+test('logged keys are escaped and truncated, and a transaction logs a bounded number of them', () => {
   assert.equal(redact(Buffer.from('a\n\x1b%\xff', 'latin1')), 'a%0a%1b%25%ff');
   assert.equal(redact(Buffer.alloc(10_000, 'k')), `${'k'.repeat(128)}…`);
   const inner = txn([], Array(200).fill(put(KEY, SECRET)), []);

@@ -22,7 +22,9 @@ const STATUS_NAMES = Object.keys(status);
 /** The statuses with which a request is refused before it has had an effect. */
 const REFUSALS = ['INVALID_ARGUMENT', 'NOT_FOUND', 'FAILED_PRECONDITION', 'RESOURCE_EXHAUSTED', 'UNIMPLEMENTED'];
 
-/** Writes the lines about single requests. Error texts are left out, because they can quote a request. */
+/**
+ * Logs individual requests: slow, large and audited ones. Error texts are left out, because they can quote a request.
+ */
 export class RequestLog {
   readonly #onLog: Log;
   /** A token bucket for each warning, kept as the time at which it is full again. */

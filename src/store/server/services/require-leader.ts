@@ -28,7 +28,10 @@ const WATCH_GRACE_MS = 1_000;
 const TIMEOUT_CHECKS = 5;
 const TIMED_OUT = timedOut('the member has no leader; check that a majority of the members is running and connected');
 
-/** A call's default timeout. The first calls that have waited for the member's return have failed by then. */
+/**
+ * How long a member may be isolated before it rejects calls at once. This is a call's default timeout, so the first
+ * waiting calls have failed by then.
+ */
 const CUT_OFF_MS_MAX = 5_000;
 
 interface OpenCalls {
@@ -52,8 +55,8 @@ export function requireLeaderInterceptor(
 }
 
 /**
- * Returns the failure for a call that needs a leader, if the member has cut itself off for longer than a passing stall.
- * Otherwise a client or proxy that spreads its calls over all members would wait here in vain, again and again.
+ * Returns the failure for a call that needs a leader, if a disk stall has isolated the member for more than a short
+ * time. Otherwise a client or proxy that balances its calls over all members would keep timing out here.
  */
 export function refusalWhileCutOff({ name, cutOffMs, heldUpMs }: Member): Failure | null {
   if (cutOffMs < CUT_OFF_MS_MAX) return null;

@@ -12,7 +12,7 @@ async function serveStandalone() {
   return served;
 }
 
-test("a member without a peer port lists its client URL for etcd's clients, and no peer address for ours", async () => {
+test("a member without a peer port lists its client URL as the peer URL, but only for etcd's clients", async () => {
   await using served = await serveStandalone();
   const { body } = await post(served.address, '/v3/cluster/member/list');
   assert.deepEqual(body.members[0].peerURLs, [`http://${served.address}`]);
@@ -20,14 +20,14 @@ test("a member without a peer port lists its client URL for etcd's clients, and 
   assert.equal((await store.status()).members[0].peerAddress, '');
 });
 
-test('a member without a peer port accepts a new member, for which it can then be restarted with one', async () => {
+test('a member without a peer port accepts MemberAdd, and can then be restarted with a peer port', async () => {
   await using served = await serveStandalone();
   const [port] = await freePorts(1);
   const { body } = await post(served.address, '/v3/cluster/member/add', { peerURLs: [`http://127.0.0.1:${port}`] });
   assert.equal(body.members.length, 2);
 });
 
-test('an empty store reports both sizes, because tools divide by them', async () => {
+test('an empty store reports non-zero total and in-use sizes, because tools divide by them', async () => {
   await using served = await serveStandalone();
   const { body } = await post(served.address, '/v3/maintenance/status');
   assert.ok(Number(body.dbSizeInUse) > 0 && Number(body.dbSize) >= Number(body.dbSizeInUse), JSON.stringify(body));

@@ -20,7 +20,7 @@ function refusal(cancelReason: string): Partial<WatchResponse> {
 
 for (const layout of LAYOUTS) {
   describe(`a watch stream of a ${layout} store`, () => {
-    it('goes on after the client half-closes it', async (t) => {
+    it('a watch stream keeps delivering events after the client half-closes it', async (t) => {
       const { client, member } = await startServices(t, layout);
       const stream = client.request(watch, CREATE);
       assert.equal((await stream.read())?.created, true);
@@ -102,7 +102,7 @@ for (const layout of LAYOUTS) {
       }
     });
 
-    it('refuses new watches once its token has expired, and keeps the open ones', async (t) => {
+    it('after its token expires, a stream rejects new watches but keeps the open ones', async (t) => {
       const { client, methods, member } = await startServices(t, layout);
       const stream = new MemoryClient(methods, { token: await enableAuth(client) }).open(watch);
       stream.send(CREATE);

@@ -67,7 +67,10 @@ export class WatchStream implements WatchStreamState {
   readonly #ready = new Set<bigint>();
   /** Ids of the watches with `progressNotify` that have had no events since the last interval or their creation. */
   readonly #idle = new Set<bigint>();
-  /** The caller when a watch was last created. Its open watches outlive the token, but not the user's permissions. */
+  /**
+   * The principal that last created a watch. Its open watches survive the token's expiry, but not the loss of its
+   * permissions.
+   */
   #principal: string = UNAUTHENTICATED;
   #nextId = 0n;
   #isWriting = false;
@@ -162,7 +165,8 @@ export class WatchStream implements WatchStreamState {
     this.#engine.onOpened(id);
     this.highestSentRevision = Math.max(this.highestSentRevision, revision);
     this.watches.set(id, watch);
-    // As in etcd, the first notification comes within one interval. A proxy may cut the stream before the second.
+    // As in etcd, send the first notification within one interval. A proxy may close an idle stream before the second
+    // interval.
     if (request.progressNotify) this.#idle.add(id);
     this.#budget.remaining -= 1;
     this.#call.hold(watchBytes(request));

@@ -29,7 +29,7 @@ async function start(t: TestContext) {
   return { member, server, stream };
 }
 
-test('a caller that does not read for a while loses nothing', async (t) => {
+test('a watcher that pauses reading loses no events', async (t) => {
   const { member, stream } = await start(t);
   stream.write(WatchCreate.of(EVERY));
   await once(stream, 'data');
@@ -46,7 +46,7 @@ test('a caller that does not read for a while loses nothing', async (t) => {
   }
 });
 
-test('a revision that is large comes in fragments to a caller that takes them', async (t) => {
+test('a large revision is sent in fragments to a client that accepts them', async (t) => {
   const { member, stream } = await start(t);
   const puts = ['a', 'b', 'c'].map((key) => put(Buffer.from(key), Buffer.alloc(700_000)));
   for (const one of puts) await member.call(one);
@@ -69,7 +69,7 @@ test('a revision that is large comes in fragments to a caller that takes them', 
   ]);
 });
 
-test('a member that is closed ends watches at once, and their callers go elsewhere', async (t) => {
+test('closing a member ends its watches at once, so that clients can fail over', async (t) => {
   const { server, stream } = await start(t);
   stream.write(WatchCreate.of(EVERY));
   await once(stream, 'data');

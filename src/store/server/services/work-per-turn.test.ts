@@ -29,11 +29,11 @@ async function assertSpread(sink) {
   }
 }
 
-test('queued lease renewals are answered over many turns', async (t) => {
+test('queued lease renewals are answered over many event-loop turns', async (t) => {
   await assertSpread(flood(t, new FakeMember(), leaseService.leaseKeepAlive, LeaseKeepAliveRequest.of({ id: 7n })));
 });
 
-test('the watches that one write wakes are answered over many turns', async (t) => {
+test('the watches that one write wakes are served over many event-loop turns', async (t) => {
   const member = new FakeMember();
   t.mock.method(member.watches, 'readWatch', async () => ({ type: 'compacted', compactRevision: 1 }));
   const sink = flood(t, member, watchService.watch, WatchCreate.of({ key: KEY }));

@@ -50,7 +50,10 @@ export type HeaderList = readonly (readonly [name: string, value: string])[];
 
 export const CANCELLED: Failure = new Failure(status.CANCELLED, 'coterie: the caller cancelled the call');
 
-/** What the metrics and the request log know of a call. A `Call` is its own record, which saves an allocation. */
+/**
+ * The data about a call that the metrics and the request log need. A `Call` is its own record, which saves an
+ * allocation.
+ */
 export class CallRecord {
   readonly origin: Origin;
   /** The caller, set by the auth interceptor. Anonymous until then. */
@@ -62,7 +65,7 @@ export class CallRecord {
   sentBytes = 0;
   /** Whether the request is known to change nothing. */
   isRead = false;
-  /** What the audit log shows of the messages, or null. */
+  /** The redacted request and response for the audit log, or null. */
   audited: { request: unknown; response?: unknown } | null = null;
 
   constructor(origin: Origin) {
@@ -103,7 +106,7 @@ export interface Call extends CallRecord {
   readonly timeoutMs: number | undefined;
   /** True while too many response bytes are unsent. The handler should stop writing until `onDrain`. */
   readonly needsDrain: boolean;
-  /** A counter that grows as long as the client takes responses. */
+  /** A counter that increases whenever the client consumes response data. */
   readonly sendProgress: number;
   /** Runs before each response message. A failure that it returns ends the call, and the message is not sent. */
   beforeWrite: (() => Failure | null) | null;
@@ -113,7 +116,7 @@ export interface Call extends CallRecord {
    * record's header can be prepended without a copy.
    */
   onMessage: (message: Uint8Array) => void;
-  /** The client has sent its last message. */
+  /** Called when the client half-closes the call: it has sent its last message. */
   onEnd: () => void;
   onDrain: () => void;
   /** The call is finished: the status was sent, the client cancelled, or the connection was lost. */

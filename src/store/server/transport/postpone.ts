@@ -2,7 +2,7 @@ import { Fifo } from '../../../kernel/fifo.ts';
 import type { Call } from './call.ts';
 import { CALL_BYTES } from './limits.ts';
 
-/** After this many buffered requests of one call, the member serves its other clients. */
+/** After delivering this many buffered requests of one call, the member yields to its other clients. */
 const REQUESTS_PER_TURN = 512;
 
 /** Implements `Call.postpone`. The buffered messages count against the connection's memory budget. */
@@ -11,7 +11,7 @@ export class PostponedRequests {
   readonly #isOpen: () => boolean;
   readonly #defer: (callback: () => void) => void;
   readonly #buffered = new Fifo<Uint8Array | 'end'>();
-  /** The handler's callbacks while those of this class replace them, and otherwise null. */
+  /** The handler's own callbacks, saved while this class buffers requests. Otherwise null. */
   #handler: Pick<Call, 'onMessage' | 'onEnd'> | null = null;
   /** Number of postponements that have not been resumed. */
   #pauses = 0;

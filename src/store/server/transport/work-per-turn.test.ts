@@ -114,7 +114,7 @@ test('an HTTP/1 body in tiny chunks is read over many turns, also after its resp
   }
 });
 
-test('the JSON responses that a slow client has left are sent over many turns', async (t) => {
+test('JSON responses queued for a slow client are sent over many event-loop turns', async (t) => {
   const { socket } = new RawCaller();
   t.after(() => socket.destroy());
   let sent = 0;

@@ -19,7 +19,7 @@ function refuseAsRemoved(clusterId: string) {
   return (socket: Socket) => socket.end(frameOf(encodeGreeting({ ...refusal, clusterId })));
 }
 
-test('a start does not wait for peers that answer or refuse the connection', async (t) => {
+test('start-up is not delayed by peers that respond or refuse the connection', async (t) => {
   const { start } = await stoppedCluster(t);
   const deadline = AbortSignal.timeout(PATIENCE_MS);
   t.mock.timers.enable({ apis: ['setTimeout'] }); // so the wait for a silent peer would never end
@@ -65,7 +65,7 @@ describe('starting members', { concurrency: true }, () => {
     assert(events.includes('notListening'), events.join());
   });
 
-  test('a lost member that is running when the survivor returns cuts itself off', async (t) => {
+  test('a lost member that is still running isolates itself when the survivor returns', async (t) => {
     const { root, start } = await stoppedCluster(t);
     await forceNewCluster(join(root, 'c'), {});
     const failed = Promise.withResolvers<never>();
@@ -75,7 +75,7 @@ describe('starting members', { concurrency: true }, () => {
     assert(existsSync(join(root, 'a', 'removed.json')));
   });
 
-  test('members take no part in an election while a peer may still refuse them, and start without its answer', async (t) => {
+  test('members join no election while a peer may still reject them, but start if it never responds', async (t) => {
     const { start, listenAs } = await stoppedCluster(t);
     await listenAs('a', () => {});
     const events: unknown[] = [];
@@ -90,7 +90,7 @@ describe('starting members', { concurrency: true }, () => {
     assert(events.indexOf('leading') > events.lastIndexOf('started'), events.join());
   });
 
-  test('a refusal counts only if it names the own cluster, and only until that peer accepts the member again', async (t) => {
+  test('a stored rejection applies only to the same cluster, and only until that peer accepts the member', async (t) => {
     const { root, clusterId, start, listenAs } = await stoppedCluster(t);
     const refuseAsA = (id: string) => listenAs('a', refuseAsRemoved(id));
     for (const other of ['f00', '']) {
@@ -108,7 +108,7 @@ describe('starting members', { concurrency: true }, () => {
     assert(!existsSync(join(root, 'c', 'removed.json')));
   });
 
-  test("a member remembers a refusal that arrives before its log has told it the cluster's id", async (t) => {
+  test('a member persists a rejection that arrives before it has learned the cluster id', async (t) => {
     const { root, clusterId, start, listenAs } = await stoppedCluster(t);
     const stop = await listenAs('a', refuseAsRemoved(clusterId));
     const joining = { directory: join(root, 'empty'), joins: clusterId };
@@ -117,7 +117,7 @@ describe('starting members', { concurrency: true }, () => {
     await assert.rejects(start('c', joining), REMOVED);
   });
 
-  test('another cluster that has removed a member of the same name does not stop this one', async (t) => {
+  test('a member keeps running although another cluster has removed a member of the same name', async (t) => {
     const [own, other] = await Promise.all([stoppedCluster(t), stoppedCluster(t)]);
     await forceNewCluster(join(other.root, 'a'), {});
     await other.start('a', { cluster: own.cluster });
@@ -125,7 +125,7 @@ describe('starting members', { concurrency: true }, () => {
     await write(b);
   });
 
-  test("a member whose log does not yet show its cluster's id stops only for a majority of foreign peers", async (t) => {
+  test('a member whose log lacks the cluster id stops only if most peers belong to another cluster', async (t) => {
     const { root, clusterId, start, listenAs } = await stoppedCluster(t);
     const directory = join(root, 'empty');
     // A crash leaves this state if it comes before the log has recorded that the first slot is chosen.

@@ -44,7 +44,7 @@ export class Admission {
   #refusals: EarlierRefusals = NO_REFUSALS;
   /** Keyed by name and address. */
   readonly #foreignPeers = new Map<string, ForeignPeer>();
-  /** Null until the member is refused. Resolves when the refusal is stored and the member has failed. */
+  /** Null until the member is rejected. Resolves once the rejection is persisted and the member has failed. */
   #stopping: Promise<void> | null = null;
 
   /** @param member  a member that has neither listened nor dialed yet */
@@ -71,11 +71,13 @@ export class Admission {
   }
 
   /**
-   * Must end before the member listens, because its stored address may lead to itself.
+   * Probes for a running member with the same identity. Must finish before this member listens, or a probe of its
+   * stored address could reach this member itself.
    * @throws DuplicateMemberError
    */
   async probeForOriginal(): Promise<void> {
-    // A group's only voter commits its new address while it probes, which would hide the stored one.
+    // Capture the membership now: a sole voter commits its new address during the probes, which would hide the stored
+    // address.
     const { membership } = this.#remembered;
     await this.#loadRefusals();
     const found = new Map<NodeId, Presence>();
@@ -87,8 +89,8 @@ export class Admission {
   }
 
   /**
-   * Dials all peers, and handles no message from them until they have had the chance to refuse the member. Members that
-   * a disaster recovery has removed could otherwise form a quorum among themselves.
+   * Dials all peers, and handles no message from them until they have had the chance to reject this member. Members
+   * that a disaster recovery has removed could otherwise form a quorum among themselves.
    * @throws the errors of errors.ts
    */
   async askPeers(): Promise<void> {
@@ -105,7 +107,9 @@ export class Admission {
     await this.#throwIfStopped();
   }
 
-  /** For offline tools, which need no admission. The directory still gets the cluster id that the log shows. */
+  /**
+   * Skips admission and stays disconnected, for offline tools. The directory still records the cluster id from the log.
+   */
   stayOffline(): void {
     this.#member.node.isolate();
     this.#member.connectPeers();
@@ -139,10 +143,13 @@ export class Admission {
     };
   }
 
-  /** @param isAccepted  whether a peer has accepted the member. A copy has then taken its original's place */
+  /**
+   * @param isAccepted  whether a peer has accepted the member. If it runs on a copied directory, it has then replaced
+   * the original
+   */
   async #forgetRefusals(isAccepted: boolean): Promise<void> {
     const { duplicate, lostData, removed } = this.#refusals;
-    // All at once, so that no deletion follows the saving of a refusal that arrives meanwhile.
+    // Start all deletions at once, so that none can remove a rejection that arrives and is saved meanwhile.
     await Promise.all([
       lostData !== null && this.#files.lostData.delete(),
       removed !== null && this.#files.removed.delete(),
@@ -150,7 +157,7 @@ export class Admission {
     ]);
   }
 
-  /** Asks `admit`, and stops the member if that is the decision. */
+  /** Calls `admit`, and stops the member if that is the decision. */
   #decide(evidence: Evidence, remembered: Remembered = this.#remembered): Decision {
     const decision = admit(this.#own, evidence, remembered);
     if (decision.type === 'stop') this.#onStop(decision);
@@ -196,7 +203,9 @@ export class Admission {
     this.#decide({ type: 'foreignPeers', found: [...this.#foreignPeers.values()] });
   }
 
-  /** Cuts the member off at once, because its owner may take any time to close it. Only the first refusal counts. */
+  /**
+   * Isolates the member immediately, because its owner may be slow to close it. Only the first rejection is recorded.
+   */
   #stop(error: Error, remember: () => Promise<void> = async () => {}): void {
     this.#member.node.isolate();
     this.#stopping ??= remember().then(() => this.#member.lifecycle.fail(error));

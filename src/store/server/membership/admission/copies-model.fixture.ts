@@ -31,7 +31,7 @@ import {
 
 const CLUSTER = { cluster: 'a,b,c', clusterId: 'c1' };
 const NAMES = ['a', 'b', 'c'] as const;
-/** In place of 64, so that two starts push an incarnation into the archive. */
+/** Scaled down from 64, so that two starts push an incarnation into the archive. */
 const INCARNATIONS_MAX = 2;
 
 type Name = (typeof NAMES)[number];
@@ -62,7 +62,7 @@ export const WAYS_TO_START = {
 
 export type WayToStart = keyof typeof WAYS_TO_START;
 
-/** What a mutant may replace: the decisions, and two things that the host does. */
+/** The parts that a mutation test may replace: the admission decisions, and two behaviours of the host. */
 export interface Implementation {
   readonly admit: typeof admit;
   readonly logsClosingBatch: boolean;
@@ -88,16 +88,19 @@ interface Directory {
   refusals: EarlierRefusals;
 }
 
-/** What has really happened to a node. Only properties read this. */
+/** Ghost state: what has really happened to a node. Only the checked properties read it. */
 interface Facts {
   wasRefused: boolean;
   /** The members with which it has lost its connection since it started. */
   sawLeave: Record<Name, boolean>;
-  /** An original is also unreachable at an address that the copy does not have. */
+  /**
+   * State of the original when this copy first started. It also counts as unreachable if the copy does not know its
+   * address.
+   */
   originalAtFirstStart: 'running' | 'unreachable' | 'down' | null;
-  /** Whether its original has written, restarted or closed since the copy was taken. */
+  /** Whether the original member has written, restarted or closed since this copy was taken. */
   isOutdated: boolean;
-  /** The members that have heard from its original since then. */
+  /** The members that have received a message from the original since this copy was taken. */
   readonly witnesses: Record<Name, boolean>;
 }
 
@@ -195,7 +198,10 @@ class Transition {
       this.#contact(node, isIsolated ? [] : dialledBy(node, this.#state, this.#way));
   }
 
-  /** Returns whether the node may go on. It does not listen yet, so no probe finds the node itself. */
+  /**
+   * Runs the duplicate-member probes, and returns whether the node may proceed. It does not listen yet, so no probe
+   * finds the node itself.
+   */
   #probeForOriginal(node: Node, isIsolated: boolean): boolean {
     const reachable = isIsolated ? [] : this.#state.nodes.filter((other) => other !== node);
     const found = new Map<string, Presence>();
@@ -207,7 +213,7 @@ class Transition {
     }
   }
 
-  /** A caller confirms its handshakes only if it is not refused. */
+  /** Performs a caller's handshakes with its peers. The caller confirms them only if it is not rejected. */
   #contact(caller: Node, peers: readonly Node[]): void {
     const answers = peers.map((peer) => this.#handshake(caller, peer));
     const accepting = peers.filter((_, index) => answers[index]?.type === 'accept');

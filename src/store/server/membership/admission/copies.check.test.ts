@@ -86,7 +86,7 @@ const SCENARIOS = {
 } satisfies Record<string, { events: Event[]; wide: Event[] }>;
 
 for (const [name, { events, wide }] of Object.entries(SCENARIOS)) {
-  test(`only a copy that cannot be distinguished from a move joins, for ${name}`, (t) => {
+  test(`a copied directory joins only if it is indistinguishable from a move, for ${name}`, (t) => {
     const goals = { aCopyJoins: joins(() => true) };
     t.diagnostic(`${assertHolds({ events: IS_WIDE ? [...events, ...wide] : events }, { goals })} states`);
   });
@@ -95,13 +95,13 @@ for (const [name, { events, wide }] of Object.entries(SCENARIOS)) {
 const FEW_EVENTS: Event[] = ['copy a', 'write a b', 'close a', 'kill a', 'start a', "start a'", "start a'"];
 
 for (const way of WAYS) {
-  test(`under ${way}, a copy does not evict an original that it can reach`, () => {
+  test(`under ${way}, a copied directory does not evict an original member that it can reach`, () => {
     const all = IS_WIDE ? Object.values(SCENARIOS).map(({ events }) => events) : [FEW_EVENTS];
     for (const events of all) assertHolds({ events, way }, { goals: { aCopyJoins: joins(() => true) } });
   });
 }
 
-/** The fault of 0.6: only a member with a list of the cluster's addresses probed for its original. */
+/** The bug in 0.6: only a member with a list of the cluster's addresses probed for its original. */
 function probeOnlyWithAList(own, peer, remembered) {
   const { kind, cluster, joins } = own.options;
   const hasList = kind?.type === 'instance' || (cluster !== null && joins === undefined);
@@ -174,12 +174,12 @@ const REMAINING: Record<string, Event[]> = {
 };
 
 for (const [name, events] of Object.entries(REMAINING)) {
-  test(`${name} is taken for a move`, () => {
+  test(`known limit: ${name} is accepted as a moved member`, () => {
     assertHolds({ events, isOrdered: true }, { goals: { aCopyJoins: joins(() => true) } });
   });
 }
 
-test('without a list of addresses, a copy that could not reach its running original evicts it', () => {
+test('known limit: without an address list, a copy that could not reach its running original evicts it', () => {
   const events: Event[] = ['copy a', "startIsolated a'"];
   assertHolds({ events, isOrdered: true, way: 'serve --peer' }, { goals: { aCopyJoins: joins(() => true) } });
 });
@@ -232,7 +232,7 @@ for (const way of WAYS) {
   });
 }
 
-test('members that stop and move in any order are connected in the end', () => {
+test('members that stop and move in any order are eventually connected', () => {
   const connected = never((state) => isComplete(state) && isSplit(state));
   assertHolds({ events: forAll('close', 'move') }, { invariants: { connected }, goals: { isComplete } });
 });

@@ -1,5 +1,5 @@
 // Slow: the quick run omits this file.
-/** What a supervisor's restarts make of a copied data directory. */
+/** Checks that a copied data directory stays rejected while a supervisor keeps restarting it. */
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -15,10 +15,13 @@ import type { HostedMember } from '../../member/start-member.ts';
 import { Admission } from './admission.ts';
 import { newAddresses, PATIENT, stoppedCluster, write } from './stopped-cluster.fixture.ts';
 
-/** More than a handshake's history holds. */
+/** More restarts than the incarnation history in a handshake holds. */
 const RESTARTS = IS_WIDE ? 300 : 70;
 const LOST_DATA = { code: 'lostData' };
-/** The peer cannot judge so old an incarnation, and the member has found the loss in its own archive. */
+/**
+ * The error when the incarnation is too old for the peer to check, and the member finds the data loss in its own
+ * archive.
+ */
 const OWN_LOSS = { ...LOST_DATA, message: /this node, "c", has lost data/ };
 const DUPLICATE = { code: 'duplicateMember', message: /remove the file ".*duplicate\.json"/ };
 
@@ -67,7 +70,7 @@ function untilRefused(start: () => Promise<HostedMember>) {
 
 describe('copied directories', { concurrency: true }, () => {
   for (const [command, optionsAt] of Object.entries(WITHOUT_A_LIST)) {
-    test(`under ${command}, a copy is refused beside its original and afterwards, and the original can move`, async (t) => {
+    test(`under ${command}, a copy is rejected while its original runs and afterwards, and the original can move`, async (t) => {
       const { root, cluster, clusterId, start } = await stoppedCluster(t);
       const [elsewhere, next] = (await newAddresses()).values();
       const copy = { directory: copyOf(root, 'c'), ...optionsAt(elsewhere, clusterId) };
@@ -80,7 +83,7 @@ describe('copied directories', { concurrency: true }, () => {
     });
   }
 
-  test('a copy that is given no peer address is not advised to take another one', async (t) => {
+  test('the error for a copy without a peer address does not suggest --peer', async (t) => {
     const { root, start } = await stoppedCluster(t);
     const directory = copyOf(root, 'c');
     await start('c');
@@ -89,7 +92,7 @@ describe('copied directories', { concurrency: true }, () => {
     assert.doesNotMatch(message, /--peer/);
   });
 
-  test("with a pod's options and TLS, a copy is refused, and a restart passes a silent stored address", async (t) => {
+  test('in a pod with TLS, a copy is rejected, and a restart ignores an unresponsive stored address', async (t) => {
     const { root, cluster, clusterId, start, listenAs } = await stoppedCluster(t);
     const tls = await createTls(root);
     const listen = (await newAddresses()).get('c');
@@ -126,14 +129,14 @@ describe('copied directories', { concurrency: true }, () => {
     await assert.rejects(admission.probeForOriginal(), DUPLICATE);
   });
 
-  test("a member that has moved does not take a new cluster's namesake for its original", async (t) => {
+  test("a moved member does not mistake a new cluster's member of the same name for its original", async (t) => {
     const { root, start } = await stoppedCluster(t);
     await start('c', { directory: join(root, 'of-a-new-cluster') });
     const listen = (await newAddresses()).get('c');
     await assert.doesNotReject(start('c', { cluster: null, listen }));
   });
 
-  test('an old copy stays refused through a restart loop, also once its only witness is down', async (t) => {
+  test('a stale copy stays rejected across restarts, even once the only peer that detected it is down', async (t) => {
     const { root, start } = await stoppedCluster(t);
     const directory = copyOf(root, 'c');
     const [b, c] = await Promise.all([start('b'), start('c')]);
@@ -147,7 +150,7 @@ describe('copied directories', { concurrency: true }, () => {
     for (let restart = 0; restart < RESTARTS; restart += 1) await assert.rejects(start('c', { directory }), LOST_DATA);
     await b.close();
     await assert.rejects(start('c', { directory }), { ...LOST_DATA, message: /at an earlier start/ });
-    // The refused starts have left no trace at a, which accepted them.
+    // Member a accepted the rejected starts, but must not have recorded them.
     await start('c');
     await write(a);
   });
@@ -183,7 +186,7 @@ describe('copied directories', { concurrency: true }, () => {
     await write(await start('c', { tls }));
   });
 
-  test('an old copy learns of its loss from a call-back if its witness has restarted many times too', async (t) => {
+  test("a stale copy detects its data loss from a peer's call-back, if both have restarted many times", async (t) => {
     const { root, start } = await stoppedCluster(t);
     const directory = copyOf(root, 'c');
     const members = await Promise.all([start('a'), start('c')]);
@@ -223,7 +226,7 @@ describe('copied directories', { concurrency: true }, () => {
     assert.equal(refusal.code, 'duplicateMember');
   });
 
-  test('a close outdates the copies of an idle member', async (t) => {
+  test('closing an idle member makes earlier copies of its directory stale', async (t) => {
     async function startCopyAfterClose() {
       const { root, start } = await stoppedCluster(t);
       const members = await Promise.all([start('a'), start('b'), start('c')]);
@@ -242,7 +245,7 @@ describe('copied directories', { concurrency: true }, () => {
     assert.equal((await until(startCopyAfterClose, () => 'no copy is refused')).code, LOST_DATA.code);
   });
 
-  test('copies of a majority, at addresses of their own, do not take in an original', async (t) => {
+  test('copies of a majority at other addresses cannot connect to an original member', async (t) => {
     const { root, start } = await stoppedCluster(t);
     const cluster = await newAddresses();
     const [copy] = await Promise.all([...'ab'].map((name) => start(name, { directory: copyOf(root, name), cluster })));
@@ -267,7 +270,7 @@ describe('copied directories', { concurrency: true }, () => {
     assert.match(failure.message, /has lost data/);
   });
 
-  test('all addresses change, one member at a time', async (t) => {
+  test('members can change all their addresses, one member at a time', async (t) => {
     const { start } = await stoppedCluster(t);
     const cluster = await newAddresses();
     const members = await Promise.all([start('a'), start('b'), start('c')]);

@@ -31,7 +31,7 @@ async function assertWaitFor(awaited: readonly string[], members: readonly Hoste
 }
 
 describe('members with an empty log', { concurrency: true }, () => {
-  test('found a cluster only with the last member, also after a restart or another loss of the disk', async (t) => {
+  test('empty members bootstrap a cluster only once all are up, even after a restart or disk loss', async (t) => {
     const { root, start } = await newCluster(t);
     const [a, b] = await Promise.all([start('a', FAST), start('b', FAST)]);
     await assertWaitFor(['c'], [a, b]);
@@ -42,7 +42,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     await write(await start('c'));
   });
 
-  test('are refused by the member that has the data', async (t) => {
+  test('empty members are rejected by the member that has the data', async (t) => {
     const { root, start } = await stoppedCluster(t);
     const failures: Error[] = [];
     const onFailed = (error: Error) => failures.push(error);
@@ -57,7 +57,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     assert.equal(survivor.lifecycle.failure, null);
   });
 
-  test('leave no trace, so the original directories can be put back one at a time', async (t) => {
+  test('waiting empty members record no peers, so original directories can be restored one at a time', async (t) => {
     const { root, start } = await stoppedCluster(t);
     const startEmpty = (name: string) => start(name, { ...FAST, directory: join(root, `empty-${name}`) });
     const [a, b] = await Promise.all([startEmpty('a'), startEmpty('b')]);
@@ -70,7 +70,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     await write(original);
   });
 
-  test('still wait after a promise', async (t) => {
+  test('an empty member still waits for its peers after making a Paxos promise', async (t) => {
     const { start } = await newCluster(t);
     for (const name of 'ab') {
       const member = await start(name);
@@ -82,7 +82,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     await assertWaitFor(['c'], await Promise.all([start('a', FAST), start('b', FAST)]));
   });
 
-  test('do not wait after a vote for the first slot, and keep its cluster id', async (t) => {
+  test('a member that has voted in the first slot does not wait, and keeps that cluster id', async (t) => {
     const { start } = await newCluster(t);
     for (const name of 'ab') {
       const member = await start(name);
@@ -100,7 +100,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     assert.equal(a.status().clusterId, 0xf00n);
   });
 
-  test('vote without the last member once a peer has the id, even if it had none at the handshake', async (t) => {
+  test('an empty member votes once a peer has the cluster id, even if learned after the handshake', async (t) => {
     const { start } = await newCluster(t, 'abcde');
     const a = await start('a');
     await Promise.all([start('b', AS_ETCD), start('c', AS_ETCD)]);
@@ -111,7 +111,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     await write(a);
   });
 
-  test('join a majority that has founded the store, after a crash that followed the handshake', async (t) => {
+  test('an empty member that crashed after its handshake joins the majority that formed the cluster', async (t) => {
     const { start } = await newCluster(t);
     const [a, b] = await Promise.all([start('a'), start('b')]);
     const c = await start('c');
@@ -122,7 +122,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     await write(await start('c'));
   });
 
-  test('found no second cluster beside a peer that has the id, and has never met them', async (t) => {
+  test('empty members form no second cluster beside a peer that has an id but never met them', async (t) => {
     const { root, clusterId, start } = await stoppedCluster(t);
     await rm(join(root, 'c', 'peers.json'));
     const c = await start('c');
@@ -137,7 +137,7 @@ describe('members with an empty log', { concurrency: true }, () => {
       assert.equal((await eventually(() => member.status().clusterId)).toString(16), clusterId);
   });
 
-  test('found a cluster although two of them reach each other only through the third', async (t) => {
+  test('empty members bootstrap a cluster although two are connected only through the third', async (t) => {
     const { cluster, start } = await newCluster(t);
     const [unused = 0] = await freePorts(1);
     const without = (name: string) => ({ cluster: new Map(cluster).set(name, { host: '127.0.0.1', port: unused }) });
@@ -145,7 +145,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     await write(a);
   });
 
-  test('need only a majority under the rules of etcd', async (t) => {
+  test("with etcd's flags, a majority of empty members is enough to bootstrap", async (t) => {
     const { start } = await newCluster(t);
     const [a] = await Promise.all([start('a', AS_ETCD), start('b', AS_ETCD)]);
     await write(a);

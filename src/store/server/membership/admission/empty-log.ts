@@ -36,13 +36,16 @@ export class EmptyLogGate implements PeerGate {
     this.#answers = new Map(this.#peers.keys().map((name) => [name, 'silent']));
   }
 
-  /** The peers without whose answer the member does not vote. */
+  /** The peers that must respond before this member may vote. */
   get awaited(): readonly NodeId[] {
     const step = this.#isLogEmpty ? decideFounding(this.#answers) : null;
     return step?.type === 'wait' ? step.awaited : [];
   }
 
-  /** Two members that wait would otherwise refuse each other's original directory, if an operator puts it back. */
+  /**
+   * Whether to record the peers' incarnations. False while waiting: two waiting members would otherwise reject each
+   * other's original directory, if an operator restores it.
+   */
   get remembersPeers(): boolean {
     return this.awaited.length === 0;
   }
@@ -53,13 +56,14 @@ export class EmptyLogGate implements PeerGate {
 
   delivers(from: NodeId, to: string, { type }: Message): boolean {
     if (!this.#isLogEmpty || to !== REPLICA) return true;
-    // A peer may have got the id after its handshake. It then answers each pre-vote by announcing its chosen slots.
+    // A peer may have learned the cluster id after its handshake. It then responds to each pre-vote with a `learn`
+    // message.
     if (type === 'learn') this.#answers.set(from, 'hasId');
     const step = decideFounding(this.#answers);
     return step.type === 'found' || (step.type === 'join' && type !== 'preVoteGranted');
   }
 
-  /** Logs whom the member waits for, until the wait ends or the member stops. */
+  /** Logs the peers that the member is waiting for, until the wait ends or the member stops. */
   async reportWait(): Promise<void> {
     const { environment, lifecycle, onLog } = this.#member;
     const reporter = new WaitReporter(environment, (reason) =>

@@ -13,10 +13,13 @@ export class LostDataError extends Error {
   readonly code = 'lostData';
   /** Client address of the peer, through which a replacement can join. Empty if the peer serves no clients. */
   readonly joinAddress: string;
-  /** The end of the message: how to lift a refusal of an earlier start, and what to do without a quorum. */
+  /**
+   * The last part of the error message: how to clear a rejection from an earlier start, and what to do without a
+   * quorum.
+   */
   readonly note: string;
 
-  /** @param file  the file that remembers the refusal, if it happened at an earlier start */
+  /** @param file  the file that records the rejection, if it happened at an earlier start */
   constructor(core: CoreReplica, { by, reason, door }: Omit<Refusal, 'verdict'>, file: string | null = null) {
     const earlier =
       file === null
@@ -83,7 +86,7 @@ export class RemovedAsCorruptError extends Error {
   }
 }
 
-/** A refusal and the log report a removal without saying what it means for the data. This adds that. */
+/** Replaces a plain `RemovedError` with an error that also says whether the member's data may still be needed. */
 export function explainRemoval(error: Error, core: CoreReplica, directory: string | null): Error {
   return error instanceof RemovedError ? removalError(core, directory) : error;
 }
@@ -139,7 +142,7 @@ export class DuplicateMemberError extends Error {
   override readonly name = 'DuplicateMemberError';
   readonly code = 'duplicateMember';
 
-  /** @param file  the file that remembers this refusal */
+  /** @param file  the file that records this rejection */
   constructor(member: string, evidence: string, file: string | null) {
     super(
       `member "${member}" ${evidence}, so this data directory is a copy and must not be started. ` +

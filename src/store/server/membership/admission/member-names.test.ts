@@ -7,7 +7,7 @@ import { stoppedCluster, write } from './stopped-cluster.fixture.ts';
 
 const { memberAdd, memberRemove } = clusterService;
 
-test('once the membership has forgotten removals, a name gets a suffix only if it may have been used', async (t) => {
+test('once the list of removed members is truncated, only a possibly used name gets a suffix', async (t) => {
   const { member, client } = await startServices(t);
   member.node.isolate();
   member.node.startsOf = (name) => (name === 'met' ? 1 : 0);
@@ -27,7 +27,7 @@ test('once the membership has forgotten removals, a name gets a suffix only if i
   assert.equal(await addAndRemove('new-host'), 'new-host', 'a script removes the member by the name that it gave');
 });
 
-test('a member remembers the names that it has met across a restart', async (t) => {
+test('a member remembers the names of peers it has connected to, across a restart', async (t) => {
   const { start } = await stoppedCluster(t);
   const members = await Promise.all([start('a'), start('b')]);
   await write(members[0]);

@@ -3,8 +3,9 @@ import { REMOVED_MAX } from '../../../../replication/membership/membership.ts';
 import type { Member } from '../../api.ts';
 
 /**
- * Returns `wanted`, with a suffix if it may have been used. Scripts address a server by the name that they gave it, so
- * a server gets a suffix only on evidence. An instance asks for the same name on every host.
+ * Returns `wanted`, with a suffix if that name may have been used before. Scripts address a server by the name that
+ * they gave it, so a server gets a suffix only if the name is known to be used. An instance requests the same name on
+ * every host.
  * @param wanted  empty for any name
  */
 export function chooseName(wanted: string, isInstance: boolean, member: Pick<Member, 'status' | 'hasMet'>): string {

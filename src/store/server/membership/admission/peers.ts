@@ -22,7 +22,7 @@ export class Peers {
   readonly #configured: ReadonlyMap<NodeId, Endpoint>;
   readonly #instances: ReadonlyMap<string, Endpoint> | undefined;
   readonly #storedAtStart: Membership['addresses'];
-  /** While true, the node gets no peers. A member must first check that it is not a copy. */
+  /** While true, the node is given no peers, so that the member can first check that it is not a duplicate. */
   #isHeld: boolean;
   /** Addresses to try for each peer. Recently removed members stay, because they may not have learned of their removal yet. */
   readonly #addresses = new Map<NodeId, readonly Endpoint[]>();

@@ -13,9 +13,9 @@ import type { Duplicate, PeerRefusal } from './admit.ts';
 interface RefusalKind<Refusal> {
   readonly file: string;
   readonly schema: Schema<Refusal>;
-  /** Completes "this member …". */
+  /** Message fragment that follows "this member …". */
   readonly meaning: string;
-  /** Completes "Delete the file only if …". */
+  /** Message fragment that follows "Delete the file only if …". */
   readonly condition: string;
 }
 
@@ -43,8 +43,9 @@ export const DUPLICATE: RefusalKind<Duplicate> = {
 };
 
 /**
- * Remembers why a member was refused. A supervisor restarts the member until one start finds the evidence missing,
- * because the peer or the original that had it is down. Each kind is a file of its own, which earlier releases ignore.
+ * Persists why a member was rejected. Otherwise a supervisor would restart the member until a start succeeds because
+ * the rejecting peer, or the original member, is down. Each kind of rejection has its own file, which earlier releases
+ * ignore.
  */
 export class RefusalFile<Refusal extends { readonly clusterId: string }> {
   /** The file's path in messages. Null for a member without a data directory. */
@@ -76,7 +77,7 @@ export class RefusalFile<Refusal extends { readonly clusterId: string }> {
   }
 
   /**
-   * Returns the stored refusal, or null. Deletes one that dates from before the member founded a new cluster.
+   * Returns the stored rejection, or null. Deletes a rejection from before the member formed a new cluster.
    * @throws DirectoryError if the file is damaged
    */
   async load(clusterId: string): Promise<Refusal | null> {

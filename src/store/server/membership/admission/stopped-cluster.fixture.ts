@@ -52,7 +52,7 @@ export async function stoppedCluster(t: TestContext) {
   );
   const clusterId = members[0]?.core.learner.membership.cluster ?? '';
   await Promise.all(members.map((member) => member.close()));
-  /** Takes the place of a member until the returned function is called. */
+  /** Listens at a member's address in its place, until the returned function is called. */
   const listenAs = async (name: string, onConnection: (socket: Socket) => void) => {
     const server = createServer((socket) => onConnection(socket.on('error', () => {}).resume()));
     await once(server.listen(cluster.get(name)), 'listening');

@@ -10,10 +10,10 @@ import { enableAuth, methodsOf } from '../services.fixture.ts';
 import { Authenticator } from './authenticator.ts';
 
 // A joining member replays the log, so it can hold keys before it learns that authentication is enabled.
-test('a member that joins shows nothing until it knows the users, and is alive', async (t) => {
+test('a joining member serves no data until it has the user list, but passes the liveness probe', async (t) => {
   const [port = 0] = await freePorts(1);
   await using served = await serveMember({ joins: 'abc', cluster: new Map([['a', { host: '127.0.0.1', port }]]) });
-  t.mock.method(served.member, 'catchUp', async () => false); // as it would after five seconds
+  t.mock.method(served.member, 'catchUp', async () => false); // as it would after its five-second timeout
   await using store = connect(served.address, { timeoutMs: 60_000 });
   await assert.rejects(store.get('key', { consistency: 'stale' }), {
     code: 'unavailable',
@@ -23,7 +23,7 @@ test('a member that joins shows nothing until it knows the users, and is alive',
   assert.deepEqual([await statusOf('/'), await statusOf('/livez')], [503, 200]);
 });
 
-test('a member is alive if a snapshot begins to come while it is probed', async (t) => {
+test('the liveness probe passes if a snapshot transfer starts during the probe', async (t) => {
   await using served = await serveMember();
   const { catchUp } = served.member.core;
   t.mock.method(served.member, 'call', async () => {
@@ -34,7 +34,7 @@ test('a member is alive if a snapshot begins to come while it is probed', async 
 });
 
 // After an error about its token, etcd's Go client logs in and sends the write again.
-test('a write that a lagging member has executed is not refused if authentication is enabled just after it', async (t) => {
+test('a write executed through a lagging member still succeeds if authentication is enabled just afterwards', async (t) => {
   await using served = await serveMember();
   const { member } = served;
   const call = member.call.bind(member);
@@ -55,7 +55,7 @@ test('a write that a lagging member has executed is not refused if authenticatio
   assert.match(await put(), /user name is empty/);
 });
 
-test('a token may have the prefix "Bearer " wherever it is sent, once and in that case, as in etcd 3.7', async (t) => {
+test('a token may have one case-sensitive "Bearer " prefix wherever it is sent, as in etcd 3.7', async (t) => {
   await using served = await serveMember();
   const token = await enableAuth(new MemoryClient(methodsOf(t, served.member)));
   const body = JSON.stringify({ key: btoa('key') });

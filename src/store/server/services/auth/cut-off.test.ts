@@ -32,8 +32,8 @@ async function serveWith(password: string | null): Promise<Served> {
   return served;
 }
 
-// A cut-off member has its own users and tokens, and cannot catch up. A store of its own stands in for it.
-describe('a member that is cut off', () => {
+// A partitioned member has stale users and tokens, and cannot catch up. The test simulates it with a separate store.
+describe('a partitioned member', () => {
   const healthy = new Map<string | null, Served>();
   const cutOff = new Map<string | null, Served>();
   const at = (members: Map<string | null, Served>, password: string | null) => members.get(password)?.address ?? '';
@@ -68,7 +68,7 @@ describe('a member that is cut off', () => {
     ['authentication just disabled', 'old', null, root('old')],
     ['authentication just disabled, and no user', 'old', null, LONG_TIMEOUT],
   ] as const) {
-    it(`is passed over with ${what}`, async (t) => {
+    it(`the client fails over from a partitioned member with ${what}`, async (t) => {
       const backend = connectBackend([at(cutOff, outdated), at(healthy, current)], options);
       t.after(() => backend.close());
       await backend.call(put(bytes(what), bytes('v')), undefined);
@@ -77,13 +77,13 @@ describe('a member that is cut off', () => {
     });
   }
 
-  it('does not let in an old password while another member responds', async (t) => {
+  it('a partitioned member does not admit an old password while another member responds', async (t) => {
     const backend = connectBackend([at(cutOff, 'old'), at(healthy, 'new')], root('old'));
     t.after(() => backend.close());
     await assert.rejects(backend.status(undefined), { code: 'wrongPassword' });
   });
 
-  it('still reports its status if it is the only member that responds', async () => {
+  it('a partitioned member still reports its status if no other member responds', async () => {
     for (const [known, given] of [
       ['old', 'old\n'],
       [null, 'old'],
@@ -93,18 +93,18 @@ describe('a member that is cut off', () => {
     }
   });
 
-  it('says that it cannot confirm a wrong password, and asks for a missing one', async () => {
+  it('a partitioned member reports a wrong password as unconfirmed, and a missing one as an error', async () => {
     await using store = connect(at(cutOff, 'old'), root('new'));
     await assert.rejects(store.status(), { code: 'unavailable', message: /no leader.*rejects the password/ });
     await assert.rejects(clusterStatus([at(cutOff, 'old')], {}), { code: 'noUser' });
   });
 
-  it('does not fail the status of the other members', async () => {
+  it('a partitioned member does not make the status of the other members fail', async () => {
     const [member] = await clusterStatus([at(cutOff, 'old'), at(healthy, null)], {});
     assert.equal(member?.address, at(healthy, null));
   });
 
-  it("sends etcd's clients to another member", async () => {
+  it("a partitioned member makes etcd's clients fail over to another member", async () => {
     using client = new TestClient(at(cutOff, 'old'));
     const logIn = (password: string) =>
       client.call(authService.authenticate, Credentials.of({ name: 'root', password }));

@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'node:test';
 import { hashPassword, verifyPassword } from './passwords.ts';
 
-test('a flood of passwords is cut off, and one from elsewhere waits for one of them only', async () => {
+test('a flood of logins from one address is capped, and delays another address by only one hash', async () => {
   const hash = await hashPassword('right', '');
   const order: string[] = [];
   const check = (source: string) => verifyPassword('right', hash, source).then(() => order.push(source));
@@ -15,7 +15,7 @@ test('a flood of passwords is cut off, and one from elsewhere waits for one of t
   assert.deepEqual([await verifyPassword('wrong', hash, ''), await verifyPassword('', '', '')], [false, false]);
 });
 
-test('cancelled checks give up their places in a full queue at once', async () => {
+test('cancelled password checks free their slots in a full queue at once', async () => {
   const hash = await hashPassword('right', '');
   const running = verifyPassword('right', hash, '');
   const callers = Array.from({ length: 255 }, () => new AbortController());
@@ -44,7 +44,7 @@ function recordHashes(t) {
 }
 
 for (const pace of ['at once', 'one after another'])
-  test(`20 correct logins ${pace} do not each wait for another address's outdated password`, async (t) => {
+  test(`20 correct logins ${pace} are not each delayed by another address that retries a wrong password`, async (t) => {
     const hashed = recordHashes(t);
     const hash = await hashPassword('right', '');
     const retries = Array.from({ length: 30 }, () => verifyPassword('outdated', hash, 'stale'));
@@ -60,7 +60,7 @@ for (const pace of ['at once', 'one after another'])
   });
 
 for (const guess of ['from a new address', 'behind a wrong one', 'after a cancelled one'])
-  test(`a correct guess ${guess} waits for its turn`, async (t) => {
+  test(`a correct password ${guess} does not skip the hash queue`, async (t) => {
     const hashed = recordHashes(t);
     const hash = await hashPassword('right', '');
     await verifyPassword('right', hash, 'shared');
@@ -73,10 +73,11 @@ for (const guess of ['from a new address', 'behind a wrong one', 'after a cancel
       await assert.rejects(cancelled, { name: 'AbortError' });
     }
     assert(await verifyPassword('right', hash, guess === 'from a new address' ? 'new' : 'shared'));
-    assert.equal(hashed.length, 1 + 1 + others.length); // the stored hash, the first login, and all that came before
+    // the stored hash, the first login, and all checks queued earlier
+    assert.equal(hashed.length, 1 + 1 + others.length);
   });
 
-test('a full queue refuses a correct password like a wrong one, and a changed password is not accepted', async (t) => {
+test('a full queue rejects correct and wrong passwords alike, and an old password is not accepted from the cache', async (t) => {
   recordHashes(t);
   const hash = await hashPassword('right', '');
   await verifyPassword('right', hash, 'shared');

@@ -41,7 +41,7 @@ function grantToken(hasFixedTokenTtl = false) {
   return { auth, storage, state, renewals, isValidAt };
 }
 
-test('a token is valid for its TTL after any use, and for at most a tenth longer', () => {
+test('a token stays valid for its TTL after each use, and at most 10% longer', () => {
   for (const lastUseMs of [0, 990, 1_000, 1_990, 55_550]) {
     const { renewals, state, isValidAt } = grantToken();
     for (let nowMs = 0; nowMs <= lastUseMs; nowMs += 10) {
@@ -60,7 +60,7 @@ test('a token with a fixed TTL expires although it is used', () => {
   assert.equal(isValidAt(TTL_MS), false);
 });
 
-test('a renewal neither revives nor shortens a token, and only members can ask for it', () => {
+test('a renewal neither revives nor shortens a token, and only members can request one', () => {
   const { auth, storage, isValidAt } = grantToken();
   const renew = (ttlMs: number, principal = TRUSTED) =>
     auth.execute(AuthRequest.of({ action: 'renewToken', hash: 'digest', ttlMs }), { principal, timeMs: 0 }, storage);
@@ -72,7 +72,7 @@ test('a renewal neither revives nor shortens a token, and only members can ask f
   assert.ok(!isValidAt(TTL_MS));
 });
 
-test('a renewal that fails is tried again at a later use', async () => {
+test('a failed token renewal is retried at a later use', async () => {
   const { renewals, state, isValidAt } = grantToken();
   Object.assign(state, { nowMs: 5_000, hasLeader: false });
   renewals.onUse('digest');
@@ -82,7 +82,7 @@ test('a renewal that fails is tried again at a later use', async () => {
   assert.ok(isValidAt(6_000 + TTL_MS));
 });
 
-test('use at one member renews a token at all of them', async (t) => {
+test('using a token at one member renews it at all members', async (t) => {
   const served = await serveMembers(['a', 'b', 'c']);
   t.after(() => Promise.all(served.map((one) => one[Symbol.asyncDispose]())));
   const [a, b, c] = served.map(({ member }) => member);

@@ -13,7 +13,7 @@ import type { Member } from '../../api.ts';
 const TOKEN_TTL_DEFAULT_MS = 300_000;
 const INTERVALS_PER_TTL = 10;
 const INTERVAL_MS_MAX = 30_000;
-/** After a failed renewal, the first use after this delay tries again. */
+/** Delay after a failed renewal before the token's next use retries it. */
 const RETRY_DELAY_MS = 1_000;
 
 interface TokenIssuer extends Pick<Member, 'tokenTtlMs' | 'environment' | 'call'> {
@@ -36,7 +36,10 @@ export class TokenRenewals {
     this.validMs = member.hasFixedTokenTtl ? ttlMs : ttlMs + this.#intervalMs;
   }
 
-  /** Call before a token is granted for `validMs`, so that its first uses need no renewal. */
+  /**
+   * Records a grant or renewal. Call it before a token is granted for `validMs`, so that its first uses need no
+   * renewal.
+   */
   onGrant(digest: string): void {
     const nowMs = this.#member.environment.now();
     for (const [oldest, dueAtMs] of this.#dueAtMs) {

@@ -1,8 +1,8 @@
 const ENTRIES_MAX = 10_000;
 
 /**
- * Remembers recently verified passwords, and the client addresses that sent them. A password is known by its proof, a
- * keyed hash that also covers the stored hash, so a change of the password outdates it. Forgetting only costs time.
+ * Caches recently verified passwords, and the client addresses that sent them. The cache key ("proof") is a keyed hash
+ * of the password and the stored hash, so a password change invalidates it. Eviction only costs time.
  */
 export class VerifiedPasswords {
   readonly #proofs = new Set<string>();

@@ -7,7 +7,7 @@ export const MEMBERS_PATH = '/members';
 
 /** The JSON body at `MEMBERS_PATH`. */
 export interface MembersPage {
-  /** In hexadecimal. */
+  /** The cluster id in hexadecimal. */
   readonly clusterId: string;
   readonly members: readonly {
     readonly id: string;

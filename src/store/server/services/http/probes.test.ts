@@ -16,7 +16,7 @@ async function get(path: string, { address } = listener): Promise<string> {
   return `${response.status} ${await response.text()}`;
 }
 
-test("a member that is well answers probes in etcd's words", async () => {
+test("a healthy member responds to probes with etcd's texts", async () => {
   assert.equal(await get('/health'), '200 {"health":"true","reason":""}');
   assert.equal(await get('/readyz'), '200 ok\n');
   assert.equal(await get('/livez?verbose'), '200 [+]serializable_read ok\nok\n');
@@ -39,7 +39,7 @@ test('an instance is alive, and neither ready nor healthy, until it has opened',
   assert.doesNotMatch(await get('/readyz?verbose'), /open|503/);
 });
 
-test('a stall fails /health after ten seconds, and /readyz only once the member is cut off', async (t) => {
+test('a disk stall fails /health after ten seconds, and /readyz only once the member isolates itself', async (t) => {
   t.after(() => Object.assign(member, { standing: {}, waits: { diskMs: 0, commandMs: 0 } }));
   member.waits = { diskMs: 9_750, commandMs: 9_750 };
   assert.match(await get('/health'), /^200/);
@@ -55,13 +55,13 @@ test('a stall fails /health after ten seconds, and /readyz only once the member 
   for (const path of ['/livez', '/health?serializable=true']) assert.match(await get(path), /^200/);
 });
 
-test('a joining member is not ready before it has learned of itself, even if its reads then succeed', async (t) => {
+test('a joining member is not ready until its own membership lists it, even if its reads succeed', async (t) => {
   t.after(() => (member.standing = {}));
   member.standing = { members: [] };
   assert.match(await get('/readyz'), /^503 .*\[-\]non_learner failed/s);
 });
 
-test('without a leader a member is alive and not ready, and a full one is ready and not healthy', async () => {
+test('a leaderless member is live but not ready, and a full member is ready but not healthy', async () => {
   member.standing = { leader: null };
   assert.equal(await get('/livez'), '200 ok\n');
   assert.match(await get('/readyz'), /^503 .*\[-\]linearizable_read failed: etcdserver: no leader\n/s);
@@ -78,7 +78,7 @@ test('without a leader a member is alive and not ready, and a full one is ready 
   member.instead = null;
 });
 
-test('a shard that cannot take a write fails /health, and no probe that would restart a node or take it out of service', async () => {
+test('an unwritable shard fails /health, but not the liveness or readiness probes', async () => {
   const unwritable = (isFull) => ({ groups: 4, unwritableGroups: [{ group: 3, isFull, nodes: ['d', 'e'] }] });
   for (const [standing, reason] of [
     [{ ...unwritable(true), isFull: true }, 'ALARM NOSPACE: group 3 (d, e low on disk space)'],
@@ -94,14 +94,14 @@ test('a shard that cannot take a write fails /health, and no probe that would re
   member.standing = {};
 });
 
-test('an instance that looks for its cluster is alive and not ready', async (t) => {
+test('an instance that is still discovering its cluster is live but not ready', async (t) => {
   const nobody = await servePlaceholder(at);
   t.after(() => nobody.close());
   assert.equal(await get('/livez', nobody), '200 ok\n');
   assert.match(await get('/readyz', nobody), /^503/);
 });
 
-test('HTTP/2 gets the same answers', async () => {
+test('probes give the same responses over HTTP/2', async () => {
   const session = connectHttp2(`http://${listener.address}`);
   assert.equal(await text(session.request({ ':path': '/livez' })), 'ok\n');
   assert.equal(await text(session.request({ ':path': '/livez', ':method': 'HEAD' })), '');

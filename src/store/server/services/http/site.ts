@@ -21,14 +21,14 @@ export interface Monitoring {
   readonly hasFailed: boolean;
   /**
    * Returns the metrics in Prometheus's text format.
-   * @param showsNames  whether to name queues and crons. It is asked after they have been read
+   * @param showsNames  whether to label series with queue and cron names. Called after those have been read
    */
   renderMetrics(status: MemberStatus, showsNames: () => boolean): Promise<string>;
   /** Returns the first page, with links to the console's other pages if it is served. */
   renderPage(status: MemberStatus, console: MemberConsole | undefined, data: DataProblems): Promise<HttpResponse>;
 }
 
-/** The console's pages that show data. They are client code, so whoever assembles a member supplies them. */
+/** The console's data pages. They are client code, so the code that assembles a member must supply them. */
 export interface MemberConsole {
   /** Whether to serve requests from other machines that have neither a user nor a client certificate. */
   readonly allowsAnonymousRemote: boolean;
@@ -54,7 +54,10 @@ const UNAUTHORIZED = {
   body: 'authentication required: log in with a user name and password, or present a client certificate\n',
   headers: { 'www-authenticate': 'Basic realm="Coterie", charset="UTF-8"' },
 };
-/** The last values would look healthy, so the scrape must fail. */
+/**
+ * The response to a scrape after a fatal error. The scrape must fail, because the last metric values would look
+ * healthy.
+ */
 const STOPPED = { status: 503, body: 'the store has stopped after a fatal error\n' };
 const AUTH_NOT_LOADED = { status: 503, body: "this member is still receiving its data: open another member's page\n" };
 
@@ -90,15 +93,19 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
     const principal = await httpPrincipal(member, request, monitor?.calls);
     if (principal !== null) return serve(principal);
     countRefusal('http', 'unauthenticated');
-    // A challenge would make the browser hold back a page's update behind a password dialog. The page asks instead.
+    // Send no auth challenge for a background update, which the browser would block behind a password dialog. The page
+    // prompts the user instead.
     return request.header('x-requested-with') === 'XMLHttpRequest' ? { ...UNAUTHORIZED, headers: {} } : UNAUTHORIZED;
   };
-  // A page's own GET requests have no `Origin`, so the host is always checked as that of a web page.
+  // Same-origin GET requests have no `Origin` header, so always check the host as for a browser request.
   const checkBrowser = (request: HttpRequest): string | null =>
     checkHost(request.host, true) ?? checkCrossSite(request);
   const isExposed = (principal: string, { origin }: HttpRequest): boolean =>
     principal === UNAUTHENTICATED && !isLoopback(origin.address) && !console?.allowsAnonymousRemote;
-  /** The cluster page has more visitors than the console, so its data needs the console's own checks. */
+  /**
+   * Finds the queue and cron problems for the cluster page. That page is more widely accessible than the console, so
+   * the console's access checks are applied here.
+   */
   const findProblems = async (principal: string, request: HttpRequest): Promise<DataProblems> => {
     if (console === undefined) return notChecked('the console is off');
     if (checkBrowser(request) !== null)

@@ -56,7 +56,8 @@ export class NativeLogin {
     if (found === null) return this.#connection.close(); // the client keeps its token, and connects again
     this.#connection.send(['verdict', typeof found === 'string' ? null : countAuthRefusal('native', found).code]);
     if (typeof found !== 'string') {
-      // A healthy client's token may have expired during its last connection, and the client then gets a new one.
+      // Do not log an invalid token as a failed login: a healthy client's token may simply have expired, and the client
+      // then gets a new one.
       if (found.code !== 'invalidToken')
         this.#calls.forPath(authService.authenticate.path).reject(this.#origin.address, found);
       return this.#connection.close();

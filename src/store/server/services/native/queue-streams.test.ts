@@ -36,11 +36,11 @@ async function start(t) {
   return { served, change, permit, revoke: (prefix) => permit(prefix, 'readWrite', 'revokePermission') };
 }
 
-/** Opens a stream for a worker of the queue `mail` that the test plays, and collects the dispatcher's messages. */
+/** Opens a stream as a fake worker of the queue `mail`, and collects the dispatcher's messages. */
 async function openStream(store, registrar = store, name = 'w') {
   const lease = await registrar.lease(600);
   const { revision } = await registrar.put(`queue/mail/workers/${name}`, '', { lease });
-  await store.get('any').catch(() => {}); // connects
+  await store.get('any').catch(() => {}); // establishes the connection
   const heard = [];
   const stream = store.openQueue(MAIL.prefix, { ...HELLO, name, revision }, (message) => {
     heard.push(message);
@@ -112,7 +112,7 @@ test('an idle stream ends once its user has lost the permission, and only that w
   );
 });
 
-test('a refusal that the leader has not confirmed stops no worker', async (t) => {
+test('a permission error that the leader has not confirmed does not stop a worker', async (t) => {
   const { served, change } = await start(t);
   await change('enable');
   const [ann, root] = [ANN, ROOT].map((user) => connectTo(t, served, user));
@@ -163,7 +163,7 @@ async function startWithoutDispatchers(t) {
   return { ...started, listener, links };
 }
 
-test('a dispatcher learns of a revocation at once, and the stream ends even if the dispatcher never asks', async (t) => {
+test('a dispatcher sees revoked permissions at once, and the stream ends even if it never checks', async (t) => {
   const { served, change, permit, revoke, links } = await startWithoutDispatchers(t);
   await permit('queue/mail/');
   await change('enable');
@@ -175,7 +175,7 @@ test('a dispatcher learns of a revocation at once, and the stream ends even if t
   assert.deepEqual([(await end()).error.code, links.size], ['permissionDenied', 0]);
 });
 
-test('a step that commits after a revocation does not show its jobs to the user', async (t) => {
+test('jobs claimed after a permission is revoked are not sent to that user', async (t) => {
   const { served, change, permit, revoke, links } = await startWithoutDispatchers(t);
   await permit('queue/mail/');
   await change('enable');
@@ -186,7 +186,7 @@ test('a step that commits after a revocation does not show its jobs to the user'
   assert.deepEqual(heard, [await end()]);
 });
 
-test("a connection's streams hold a bounded number of bytes in hellos and unanswered completions", async (t) => {
+test("a connection's memory for worker hellos and unacknowledged completions is bounded", async (t) => {
   const { listener, links } = await startWithoutDispatchers(t);
   const client = new RawClient(listener.accept);
   const large = 'x'.repeat(2 ** 20);

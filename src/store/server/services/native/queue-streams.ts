@@ -16,7 +16,10 @@ import type { NativeLink } from '../../transport/native/link.ts';
 import { countAuthRefusal } from '../auth/authenticator.ts';
 import type { NativeLogin } from './login.ts';
 
-/** Limit on the hellos and the unanswered completions of one connection, which pile up while the store is full. */
+/**
+ * Limit on the memory of one connection's worker hellos and unacknowledged job completions, which pile up while the
+ * store is full.
+ */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 /** The memory that a decoded completion takes besides its text. */
 const COMPLETION_OVERHEAD_BYTES = 128;
@@ -25,13 +28,13 @@ interface Stream {
   readonly id: number;
   readonly access: StoreRequest;
   readonly pauseKey: Uint8Array;
-  /** Its part of the connection's held bytes. */
+  /** This stream's share of the bytes that count against `HELD_BYTES_MAX`. */
   heldBytes: number;
-  /** The size of each unanswered completion, oldest first. */
+  /** The size of each unacknowledged job completion, oldest first. */
   readonly completionSizes: number[];
   /** Null unless the worker is attached to its dispatcher. */
   attached: QueueStream | null;
-  /** The leader of the queue's shard, as the client last heard it. */
+  /** The leader of the queue's shard, as last reported to the client. */
   shardLeader: string | null;
 }
 
@@ -52,7 +55,7 @@ export class QueueStreams {
 
   /** @throws Error  if no correct client would send the message */
   onMessage(message: ToQueue): void {
-    // It is absent if it has ended while the message was on its way.
+    // The stream is missing if it ended while the message was in flight.
     const stream = this.#streams.get(message[1]);
     switch (message[0]) {
       case 'openQueue':
@@ -68,7 +71,10 @@ export class QueueStreams {
     }
   }
 
-  /** An idle stream has no step before which its permissions would be checked. */
+  /**
+   * Rechecks permissions and reports shard leader changes. An idle stream would otherwise never have its permissions
+   * checked.
+   */
   onSecond(): void {
     for (const stream of this.#streams.values()) {
       if (stream.attached === null) continue;
@@ -77,7 +83,7 @@ export class QueueStreams {
     }
   }
 
-  /** The client ends its side of the streams when the connection closes. */
+  /** Removes all streams without notifying the client, which ends its side when the connection closes. */
   close(): void {
     for (const stream of this.#streams.values()) this.#remove(stream);
   }
@@ -113,12 +119,13 @@ export class QueueStreams {
     for (let index = 0; index < count; index += 1) stream.completionSizes.push(size);
     this.#hold(stream, count * size);
     if (this.#heldBytes <= HELD_BYTES_MAX) stream.attached?.send(message);
-    else this.#end(stream, null); // the worker writes its completions itself
+    else this.#end(stream, null); // over the limit: the worker falls back to writing its completions itself
   }
 
   #onDispatcher(stream: Stream, message: ToWorker): void {
     if (stream.attached === null) return;
-    // A step that began before a revocation may have claimed a job that was added after it.
+    // Recheck permissions: a dispatcher step that began before they were revoked may have claimed a job that was added
+    // afterwards.
     if (this.#refusal(stream) !== null) return void this.#refuse(stream);
     if (message.type === 'end') return this.#end(stream, message.error);
     if (message.type === 'step')
@@ -135,7 +142,10 @@ export class QueueStreams {
     return this.#login.authorize(access);
   }
 
-  /** A refusal stops the worker, and this member's copy of the users may lag. So it is confirmed before it is sent. */
+  /**
+   * Ends a stream for lack of permission. That stops the worker, and this member's user list may be stale, so it
+   * catches up and checks again first.
+   */
   async #refuse(stream: Stream): Promise<void> {
     detach(stream);
     const isUpToDate = await this.#member.catchUp();
@@ -161,7 +171,7 @@ export class QueueStreams {
   #send(stream: Stream, message: ToWorker | ShardLeader): void {
     const bytes = encodeToWorker(message);
     if (bytes.length <= QUEUE_MESSAGE_BYTES_MAX) this.#connection.send(['toWorker', stream.id, bytes]);
-    else this.#end(stream, null); // the worker reads its claims, and so gets its jobs over gRPC
+    else this.#end(stream, null); // too large: the worker falls back to reading its claimed jobs over gRPC
   }
 
   #remove(stream: Stream): void {

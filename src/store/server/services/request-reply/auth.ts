@@ -7,7 +7,7 @@ import type { Member } from '../../api.ts';
 import { accessRule } from '../auth/rules.ts';
 import type { CallCounts } from '../call-counts.ts';
 
-/** The store request as which each write is counted and logged. */
+/** The type of store request under which each write method is counted and logged. */
 const WRITES = new Map<string, StoreRequest['type']>([
   ['coterie.KeyValue/Put', 'put'],
   ['coterie.KeyValue/Remove', 'delete'],

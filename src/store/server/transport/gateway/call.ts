@@ -12,7 +12,10 @@ import { ResponseWriter } from './response-writer.ts';
 import type { Route } from './schema.ts';
 
 const METADATA_PREFIX = 'grpc-metadata-';
-/** A call is dropped if its client sends nothing of its only request, or reads nothing after its end, for this long. */
+/**
+ * A call is dropped after this long without progress in receiving its single request, or in sending its response after
+ * the call has ended.
+ */
 const STALL_TIMEOUT_MS = 60_000;
 /** Parsing this many bytes of JSON counts as the work of one HTTP/2 frame. */
 const JSON_BYTES_PER_FRAME = 256;
@@ -52,7 +55,8 @@ export class JsonCall extends CallRecord implements Call {
   #handlerBytes = 0;
 
   constructor(exchange: Exchange, route: Route, messageBytesMax: number) {
-    // As in etcd, a client certificate names no user here. A browser presents its certificate without being asked.
+    // As in etcd, a client certificate does not authenticate a user on the gateway, because a browser presents its
+    // certificate automatically.
     super({ ...exchange.origin, principal: UNAUTHENTICATED });
     this.#messageBytesMax = messageBytesMax;
     this.#splitter = new JsonSplitter(2 * messageBytesMax); // base64 is a third larger than its bytes
@@ -177,7 +181,8 @@ export class JsonCall extends CallRecord implements Call {
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       if (!this.#hasRequest || error.code === 'tooLarge') return this.#refuse(error.toFailure(), error.code);
-      // As in etcd, this is a half-close: earlier requests are still answered, and their watches go on.
+      // As in etcd, treat a malformed request as a half-close: earlier requests are still answered, and their watches
+      // keep running.
       countRefusal('http', error.code);
       this.#lateFailure = error.toFailure();
       this.onEnd();
@@ -217,7 +222,7 @@ export class JsonCall extends CallRecord implements Call {
     this.#stallTimer = setTimeout(onStall, STALL_TIMEOUT_MS).unref();
   }
 
-  /** An expiry costs the same flood-protection credit as in gRPC. */
+  /** Ends a call whose deadline has passed. This costs the same flood-protection credit as in gRPC. */
   #expire(): void {
     this.end(DEADLINE_EXCEEDED);
     this.#exchange.account.connection.chargeOverhead(1);

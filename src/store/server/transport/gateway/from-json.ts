@@ -19,7 +19,7 @@ const MAYBE_INEXACT = /[:,[]\s*-?(?:\d{16}|\d+[.eE])/;
 /** An error message shows at most this many characters of an invalid value. */
 const SHOWN_CHARACTERS_MAX = 64;
 
-/** A JSON number as the client wrote it. */
+/** A JSON number in its original text form, which preserves its precision. */
 class NumberText {
   readonly text: string;
 
@@ -59,7 +59,7 @@ function keepNumberText(_key: string, value: unknown, context?: { readonly sourc
   return typeof value === 'number' && context?.source !== undefined ? new NumberText(context.source) : value;
 }
 
-/** The wire's writer goes backwards, so fields and list items are written from the last to the first. */
+/** Encodes a message. The protobuf writer works backwards, so fields and list items are written last to first. */
 function writeMessage(object: JsonObject, { fields }: MessageType): void {
   let oneof: Field | null = null;
   for (const field of fields.toReversed()) {
@@ -76,7 +76,10 @@ function writeMessage(object: JsonObject, { fields }: MessageType): void {
   }
 }
 
-/** Skips unknown enum names, as etcd does. The only such list is a watch's filters, and a newer client may know more. */
+/**
+ * Encodes a repeated field. Skips unknown enum names, as etcd does: the only repeated enum is a watch's filters, and a
+ * newer client may know more of them.
+ */
 function writeList(items: readonly unknown[], field: Field): void {
   const { type } = field;
   for (const item of items.toReversed()) {

@@ -161,7 +161,7 @@ for (const version of VERSIONS) {
       assert.equal((await response).status, 503);
     });
 
-    test('a client that does not read makes the handler wait, and later gets every response', async (t) => {
+    test('a client that stops reading applies backpressure, and later gets every response', async (t) => {
       const { address, nextCall } = await serveCalls(t);
       using stream = new OpenPost(address, '/v3/watch', {}, version);
       stream.body.end();
@@ -177,7 +177,7 @@ for (const version of VERSIONS) {
       assert.equal(await stream.next(), null);
     });
 
-    test('the connection that holds the most memory is closed', async (t) => {
+    test('over the memory budget, the connection that holds the most memory is closed', async (t) => {
       const { address, nextCall } = await serveCalls(t, { heldBytesMax: 1_000_000 });
       using small = new OpenPost(address, '/v3/watch', {}, version);
       small.body.write('{');
@@ -193,7 +193,7 @@ for (const version of VERSIONS) {
   });
 }
 
-test('beyond loopback any name reaches the gateway, except from a web page that may have rebound it', async (t) => {
+test('beyond loopback the gateway accepts any Host, except from a browser that may be DNS-rebound', async (t) => {
   const checkHost = await hostCheckFor({ insecure: true, allowedHosts: ['db.test'] }, '0.0.0.0');
   const { address } = await serveCalls(t, { checkHost });
   const isAllowed = async (headers) => (await post(address, '/v3/kv/put', '', headers)).status !== 403;

@@ -37,8 +37,9 @@ export function jsonGateway(methods: MethodTable, checkHost: HostCheck): Exchang
 }
 
 /**
- * Keeps foreign web pages out. Any page may POST to any address without a preflight, but its browser then sends
- * `Origin`. Requiring a JSON content type would force a preflight too, but `curl -d` does not send that type.
+ * Rejects cross-origin browser requests (CSRF). Any page may POST to any address without a preflight, but its browser
+ * then sends `Origin`. Requiring a JSON content type would force a preflight too, but `curl -d` does not send that
+ * type.
  */
 function checkBrowser({ host, headers, isSecure }: Exchange, checkHost: HostCheck): Failure | null {
   const origin = headers.get('origin');

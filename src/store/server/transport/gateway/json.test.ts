@@ -95,7 +95,7 @@ test('bytes are standard or URL-safe base64, with or without padding', async () 
     assert.throws(() => value(text), /"value" must be a base64 string/, text);
 });
 
-test('an invalid request names the field, and shows what it got', () => {
+test('the error for an invalid request names the field and shows its value', () => {
   for (const [json, message] of [
     ['{"compare":{}}', '"compare" must be an array (got an object)'],
     ['{"compare":[null]}', '"compare" must be an object (got null)'],
@@ -109,7 +109,7 @@ test('an invalid request names the field, and shows what it got', () => {
     assert.throws(() => encode('kv/txn', json), { message });
 });
 
-test('any JSON becomes a message or a RequestError', async () => {
+test('any JSON input yields either a message or a RequestError', async () => {
   const key = fc.constantFrom(
     'compare',
     'success',
@@ -142,7 +142,7 @@ test("Coterie's own fields are neither accepted nor shown", () => {
   ]);
 });
 
-test('a response is the same wherever its chunks end, and a large one comes in pieces', async () => {
+test('a response converts to the same JSON for any chunk boundaries, and a large one in pieces', async () => {
   const { response } = routes.get('kv/range');
   const kv = KeyValue.of({ key: Buffer.from('a'), value: Buffer.alloc(300), lease: -(2n ** 63n), version: 2 ** 50 });
   const expected = { key: 'YQ==', version: '1125899906842624', value: 'A'.repeat(400), lease: '-9223372036854775808' };
@@ -158,7 +158,7 @@ test('a response is the same wherever its chunks end, and a large one comes in p
   assert.equal(JSON.parse(pieces.join('')).kvs.length, 2_000);
 });
 
-test('a body splits into its values wherever its chunks end', async () => {
+test('a request body splits into the same JSON values for any chunk boundaries', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'"\\{}[], é') });
   const values = fc.array(fc.object({ key: text, values: [text, fc.integer()] }));
   await fc.assert(

@@ -9,7 +9,10 @@ import { toJson } from './to-json.ts';
 const QUEUED_OVERHEAD_BYTES = 512;
 /** A backlog of responses yields to the event loop after this many lines. */
 const LINES_PER_TURN = 512;
-/** A longer line of a stream is converted twice, first only to measure it, so that it is never in memory as a whole. */
+/**
+ * Maximum size of a buffered stream line. A longer line is converted twice, first only to measure it, so that it is
+ * never in memory as a whole.
+ */
 const LINE_BYTES_MAX = 2 * 1024 * 1024;
 
 interface QueuedResponse {
@@ -29,16 +32,19 @@ interface QueuedResponse {
  * status.
  */
 export class ResponseWriter {
-  /** Number of pieces of a stream's lines that have been converted. */
+  /** Number of JSON pieces converted so far, which serves as a progress counter for a stream. */
   progress = 0;
   readonly #exchange: Exchange;
   readonly #route: Route;
   readonly #onProgress: () => void;
-  /** The ends of a linked list. A client that stops reading can make the queue too long for `Array.shift`. */
+  /**
+   * Head and tail of the response queue. It is a linked list, because a client that stops reading can make the queue
+   * too long for `Array.shift`.
+   */
   #first: QueuedResponse | null = null;
   #last: QueuedResponse | null = null;
   #queuedBytes = 0;
-  /** The steps that remain of a stream's current line. */
+  /** The generator that is sending a stream's current line, or null between lines. */
   #line: Generator<void, void> | null = null;
   /** How the call ended, or null until it has. */
   #outcome: Failure | 'ok' | null = null;

@@ -11,9 +11,9 @@ export type FieldType =
 
 export interface MessageType {
   readonly kind: 'message';
-  /** Ordered by number. */
+  /** The message's fields, ordered by field number. */
   readonly fields: Field[];
-  /** Indexed by number. */
+  /** The message's fields, indexed by field number. */
   readonly byNumber: (Field | undefined)[];
 }
 

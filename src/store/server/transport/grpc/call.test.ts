@@ -7,7 +7,7 @@ import { GrpcServer } from './server.ts';
 
 // After a DEADLINE_EXCEEDED that comes before its own deadline, etcd's Go client sends a write again.
 for (const [header, timeoutMs] of Object.entries({ '20m': 20, '1999900u': 1_999.9, '5S': 5_000 })) {
-  test(`a call with the timeout ${header} outlasts it, even if the timer is 2 ms early and the clock 1% fast`, async (t) => {
+  test(`a call with the timeout ${header} never expires early, even with a timer 2 ms early and a clock 1% fast`, async (t) => {
     t.mock.timers.enable({ apis: ['setInterval', 'setTimeout'] });
     const methods = new MethodTable();
     const calls = [];

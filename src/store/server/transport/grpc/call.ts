@@ -46,7 +46,7 @@ const TOO_MANY_LARGE_REQUESTS = tooManyRequests(
 );
 /** How early a timer can fire: the event loop's clock counts whole milliseconds, and may lag by another. */
 const TIMER_ERROR_MS = 2;
-/** How fast this machine's clock may run, relative to the client's. */
+/** Assumed maximum rate of this machine's clock relative to the client's. */
 const CLOCK_RATE_MAX = 1.01;
 
 /** Implements `Call` on an HTTP/2 stream: gRPC's message framing, compression, deadline and trailers. */

@@ -8,7 +8,7 @@ export interface HttpConnection {
   chargeWork(frames: number): void;
   /** Counts work that produces no response. */
   chargeOverhead(frames: number): void;
-  /** Graceful shutdown: resolves once it takes no new requests. It closes after the last response. */
+  /** Shuts down gracefully. Resolves once the connection accepts no new requests. It closes after the last response. */
   end(): Promise<void> | void;
   abort(error: ProtocolError): void;
 }
@@ -32,7 +32,7 @@ export class HttpConnections {
     return account;
   }
 
-  /** Makes each connection close after its last response. Resolves once none takes new requests. */
+  /** Makes each connection close after its last response. Resolves once no connection accepts new requests. */
   async end(): Promise<void> {
     await Promise.all(Array.from(this.#budget.accounts, ({ connection }) => connection.end()));
   }

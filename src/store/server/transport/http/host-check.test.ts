@@ -17,7 +17,7 @@ test('loopback and the allowed names pass, with any port, and names that resembl
   assert.equal(hostCheck(['*'], '')('x.test'), null);
 });
 
-test('a list of allowed hosts holds host names', () => {
+test('the allowed hosts list accepts only host names', () => {
   assert.equal(allowedHostsProblem(['db.test', 'db.test:80', '::1', '*']), null);
   for (const hosts of ['db.test', [1], ['http://db.test'], ['*.test']])
     assert.match(allowedHostsProblem(hosts) ?? '', /^must list host names/);

@@ -163,7 +163,7 @@ class Http1Exchange implements Exchange {
   isClosed = false;
   readonly #response: ServerResponse;
   #listener: StreamListener | null = null;
-  /** Bytes that the chunk of `beginChunk` still lacks. */
+  /** Bytes still to be written in the chunk that `beginChunk` has started. */
   #chunkBytesLeft = 0;
 
   constructor(
@@ -209,7 +209,7 @@ class Http1Exchange implements Exchange {
   }
 
   sendHeaders(status: number, headers: HeaderList): void {
-    // Only the gateway's clients keep their connection. A probe or a browser would leave it idle.
+    // Use keep-alive only for the gateway's clients. A probe or a browser would leave the connection idle.
     const connection: HeaderList = this.method === 'POST' ? [] : [['connection', 'close']];
     if (this.#isOpen) this.#response.writeHead(status, [...COMMON_HEADERS, ...headers, ...connection].flat());
   }

@@ -13,7 +13,7 @@ export interface HttpRequest {
   readonly header: (name: string) => string | undefined;
   readonly isSecure: boolean;
   readonly origin: Origin;
-  /** Aborts when the client has gone. */
+  /** Aborts when the client disconnects. */
   readonly signal?: AbortSignal;
   /** The body of a POST, or null if it is larger than the site's limit. */
   readonly body?: Uint8Array | null;

@@ -31,7 +31,7 @@ function headOf(length: number): Buffer {
   return head;
 }
 
-test('the replies of one turn share a frame in a sharded store, and leave at once in one group', async () => {
+test('replies are batched per event-loop turn in a sharded store, and sent at once in a single group', async () => {
   const frameLengths = async (isSharded) => {
     const { connections, dial } = serve(1, isSharded);
     const client = dial();
@@ -46,7 +46,7 @@ test('the replies of one turn share a frame in a sharded store, and leave at onc
   assert.deepEqual(await frameLengths(false), [1, 1, 1]);
 });
 
-test('a busy member reads from no client, and then from each in rotation', async () => {
+test('a busy member pauses reading from all clients, and then resumes round-robin', async () => {
   const { queue, dial } = serve(1);
   const [greedy, modest] = [dial(), dial()];
   for (const id of [1, 2, 3, 4]) await greedy.sendMessages(read(id));
@@ -73,7 +73,7 @@ test('a client with too many requests in flight is read again after a response, 
   assert.equal(queue.length, 11_000);
 });
 
-test('the unanswered reads of all clients share one bound, and those of one that has gone do not count', async () => {
+test('pending reads of all clients share one limit, which excludes disconnected clients', async () => {
   const { queue, connections, dial } = serve();
   for (let count = 0; count < 20; count += 1) await dial().sendMessages(...Array.from({ length: 128 }, () => read(1)));
   assert.equal(queue.length, 16 * 128);
@@ -101,7 +101,7 @@ test('silent, dribbling and non-reading clients are disconnected, but idle ones 
   assert.equal(refused('tooSlow'), 3);
 });
 
-test('a backlog drops replies, but no message for a worker', () => {
+test('a send backlog drops replies, but never a message for a worker', () => {
   const { connections, dial } = serve();
   const deaf = dial();
   deaf.isReading = false;
@@ -110,7 +110,7 @@ test('a backlog drops replies, but no message for a worker', () => {
   assert.equal(Math.floor(deaf.socket.writableLength / MEBIBYTE.length), 20);
 });
 
-test('half-sent frames and unread responses share one budget, and its largest user is disconnected', async () => {
+test('partial frames and unread responses share one memory budget, and the largest holder is disconnected', async () => {
   const { connections, dial } = serve();
   const [deaf, modest] = [dial(), dial()];
   deaf.isReading = false;
@@ -122,7 +122,7 @@ test('half-sent frames and unread responses share one budget, and its largest us
   assert.deepEqual([deaf.socket.destroyed, modest.socket.destroyed], [true, false]);
 });
 
-test('a flood of new sessions is dropped, a frame that is too long ends its connection, and both are counted', async () => {
+test('excess session opens are dropped, an oversized frame closes the connection, and both are counted', async () => {
   const { queue, dial } = serve();
   await dial().sendMessages(...Array.from({ length: 100 }, (_, nonce): ToMember => ['open', String(nonce)]));
   await dial().send(headOf(FRAME_BYTES_MAX + 1));

@@ -139,7 +139,8 @@ export class NativeConnection implements NativeLink {
   }
 
   send(message: ToClient): void {
-    // Nobody would repeat it. The dispatcher's flow control and the memory budget bound these messages.
+    // Never drop a message for a worker, because it is not retried. The dispatcher's flow control and the memory budget
+    // bound these messages.
     if (message[0] === 'toWorker') return this.#channel.send(message);
     const endsRead = message[0] === 'readReply' || (message[0] === 'other' && message[1].session === 0);
     if (endsRead && this.#pendingReads > 0) this.releaseReads(1);

@@ -23,8 +23,9 @@ export interface NativeHandler {
   /** Backpressure: while this returns true, the transport delivers no messages. */
   readonly isMemberBusy: () => boolean;
   /**
-   * A client's replies then come from many leaders, each in a socket read of its own. The transport sends those of one
-   * turn together, so that the client's next requests also arrive together, and share the router's batches.
+   * Whether the store is sharded. A client's replies then come from many leaders, each in a separate socket read. The
+   * transport batches the replies of one event-loop turn, so that the client's next requests also arrive together, and
+   * share the router's batches.
    */
   readonly isSharded: () => boolean;
   /** If this throws, the transport closes the connection. */

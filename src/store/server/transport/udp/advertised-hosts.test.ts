@@ -16,17 +16,17 @@ const INTERFACES = {
   eth1: [{ address: '169.254.3.7', family: 'IPv4', internal: false }],
 } as const;
 
-describe('where clients find a server', () => {
-  test('is the host at which it listens, if that is one', () => {
+describe('advertised hosts', () => {
+  test('a specific listen host is advertised as it is', () => {
     for (const host of ['127.0.0.1', '192.0.2.1', '::1']) assert.deepEqual(advertisedHosts(host, INTERFACES), [host]);
   });
 
-  test("is each of the machine's addresses that others can use, if it listens at all of them", () => {
+  test('a wildcard listen host advertises each externally usable address of the machine', () => {
     assert.deepEqual(advertisedHosts('0.0.0.0', INTERFACES), ['10.0.0.7']);
     assert.deepEqual(advertisedHosts('::', INTERFACES), ['10.0.0.7', '2001:db8::7']);
   });
 
-  test('is its loopback address, if it has no other', () => {
+  test('a wildcard listen host advertises loopback if the machine has no other address', () => {
     assert.deepEqual(advertisedHosts('0.0.0.0', { lo: LOOPBACK }), ['127.0.0.1']);
     assert.deepEqual(advertisedHosts('::', { lo: LOOPBACK }), ['::1']);
   });

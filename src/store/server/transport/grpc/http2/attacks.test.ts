@@ -95,19 +95,19 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
     again: (id) => [begin(id, WAIT), numberFrame(RST_STREAM, id, CANCEL)],
     closeReason: WASTE,
   },
-  'MadeYouReset (CVE-2025-8671) by a window of nothing': {
+  'MadeYouReset (CVE-2025-8671) by a zero window increment': {
     again: (id) => [...request(id, WAIT), numberFrame(WINDOW_UPDATE, id, 0)],
     closeReason: WASTE,
   },
-  'MadeYouReset by too large a window': {
+  'MadeYouReset by a window overflow': {
     again: (id) => [...request(id, WAIT), numberFrame(WINDOW_UPDATE, id, 2 ** 31 - 1)],
     closeReason: WASTE,
   },
-  'MadeYouReset by data after the end': {
+  'MadeYouReset by DATA after END_STREAM': {
     again: (id) => [...request(id, WAIT), frame(DATA, 0, id, message(EMPTY))],
     closeReason: WASTE,
   },
-  'MadeYouReset by headers after the end': {
+  'MadeYouReset by HEADERS after END_STREAM': {
     again: (id) => [...request(id, WAIT), begin(id, WAIT)],
     closeReason: WASTE,
   },
@@ -120,7 +120,7 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
     closeReason: /headers are too long/,
   },
   'an HPACK bomb (CVE-2016-6581)': { again: (id) => [begin(id, BOMB)], closeReason: /headers are too long/ },
-  'headers of no length (CVE-2019-9516)': {
+  'zero-length headers (CVE-2019-9516)': {
     again: (id) => [begin(id, Buffer.alloc(15_000))],
     closeReason: /headers are too long/,
   },
@@ -154,13 +154,13 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
     timesMax: 11_000,
     closeReason: WASTE,
   },
-  'long answers to a window of zero': {
+  'long responses to a zero window': {
     first: [NO_WINDOW],
     again: (id) => [begin(id, LONG)],
     timesMax: 100,
     closeReason: MEMORY,
   },
-  'a stream of answers to a window of zero': {
+  'streamed responses to a zero window': {
     first: [NO_WINDOW, begin(1, ECHO)],
     again: () => [frame(DATA, 0, 1, message(Buffer.alloc(16_000)))],
     timesMax: 2_200,
@@ -173,7 +173,7 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
     timesMax: 100,
     closeReason: /without a word/,
   },
-  'failures that are not read': {
+  'error responses that are not read': {
     again: (id) => [begin(id, callHeaders('/'.repeat(4_000)))],
     isReading: false,
     timesMax: 1_500,
@@ -189,7 +189,7 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
     timesMax: 600,
     closeReason: MEMORY,
   },
-  'zip bombs that are kept': {
+  'zip bombs that stay in memory': {
     again: (id) => [begin(id, GZIP), frame(DATA, 0, id, ZIPPED)],
     timesMax: 100,
     closeReason: MEMORY,
@@ -202,7 +202,7 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
 };
 
 for (const [name, { first = [], again, timesMax = 22_000, isReading = true, closeReason }] of Object.entries(ATTACKS)) {
-  test(`an attacker is cut off, and nobody else: ${name}`, async (t) => {
+  test(`only the attacker is disconnected: ${name}`, async (t) => {
     const { dial } = serve(t);
     const other = await dial(GREETING, begin(1, ECHO));
     const attacker = await dial(GREETING, ...first);
@@ -219,15 +219,15 @@ for (const [name, { first = [], again, timesMax = 22_000, isReading = true, clos
 }
 
 const SLOW: Readonly<Record<string, readonly [first: Buffer[], next: (step: number) => Buffer]>> = {
-  'nothing at all': [[], () => EMPTY],
-  'its greeting': [[], (step) => PREFACE.subarray(step, step + 1)],
+  'its first byte': [[], () => EMPTY],
+  'its connection preface': [[], (step) => PREFACE.subarray(step, step + 1)],
   'a frame': [[GREETING], (step) => A_PING.subarray(step, step + 1)],
   data: [[GREETING, begin(1, WAIT), frame(DATA, 0, 1, Buffer.alloc(99)).subarray(0, 9)], () => Buffer.alloc(1)],
   headers: [[GREETING, frame(HEADERS, 0, 1, WAIT)], () => frame(CONTINUATION, 0, 1, EMPTY)],
 };
 
 for (const [name, [first, next]] of Object.entries(SLOW)) {
-  test(`a caller who is slow to send ${name} is cut off, and one who is idle is not`, async (t) => {
+  test(`a client that is slow to send ${name} is disconnected, but an idle client is not`, async (t) => {
     const { dial } = serve(t);
     const [slow, idle] = [await dial(...first), await dial(GREETING, begin(1, ECHO))];
     for (let step = 0; step < 5; step += 1) {
@@ -239,7 +239,7 @@ for (const [name, [first, next]] of Object.entries(SLOW)) {
   });
 }
 
-test('a whole answer that is not taken is dropped; one that is taken slowly, and a stream, wait', async (t) => {
+test('an unread complete response is dropped, but a slowly read response and an open stream are kept', async (t) => {
   const caller = await serve(t).dial(
     GREETING,
     NO_WINDOW,
@@ -258,7 +258,7 @@ test('a whole answer that is not taken is dropped; one that is taken slowly, and
   );
 });
 
-test('a caller may give up all that it has open, time and again, and ping after each answer', async (t) => {
+test('a client may repeatedly cancel all its streams, and ping after each response', async (t) => {
   const caller = await serve(t).dial(GREETING, numberFrame(WINDOW_UPDATE, 0, 2 ** 30));
   for (const from of [0, 10_000, 20_000]) {
     t.mock.timers.tick(5_000);
@@ -268,7 +268,7 @@ test('a caller may give up all that it has open, time and again, and ping after 
   assert.equal(caller.closeReason, null);
 });
 
-test('when memory is short, the connection that holds the most is closed, not the newest', async (t) => {
+test('over the memory budget, the connection that holds the most is closed, not the newest', async (t) => {
   const { dial } = serve(t);
   const greedy = await dial(
     GREETING,
@@ -284,7 +284,7 @@ test('when memory is short, the connection that holds the most is closed, not th
   assert.equal(last.closeReason, null);
 });
 
-test('a flood of requests leaves turns of the event loop to others', async (t) => {
+test('a flood of requests yields the event loop to other work', async (t) => {
   const caller = await serve(t).dial(GREETING);
   const answers = (): number => caller.frames.filter(({ type }) => type === DATA).length;
   const sent = caller.send(streams(3_000, (id) => request(id, ECHO)));
@@ -294,7 +294,7 @@ test('a flood of requests leaves turns of the event loop to others', async (t) =
   assert.equal(answers(), 3_000);
 });
 
-test('the watches of a connection are bounded over all its streams, and their memory counts', async (t) => {
+test('watches are limited per connection across its streams, and count against the memory budget', async (t) => {
   const { registry, dial } = serve(t, { heldBytesMax: 20_000 });
   const member = new FakeMember();
   t.after(serveWatch(registry, member, new Authenticator(member), 3));
@@ -314,7 +314,7 @@ test('the watches of a connection are bounded over all its streams, and their me
   assert.match((await dial(GREETING, open(1), create(1, 4_000), create(1, 4_000))).closeReason ?? '', MEMORY);
 });
 
-test('renewals of leases do not pile up without end', async (t) => {
+test('pending lease renewals are bounded', async (t) => {
   const { registry, dial } = serve(t);
   const member = new FakeMember();
   member.instead = () => new Promise(() => undefined);
@@ -324,7 +324,7 @@ test('renewals of leases do not pile up without end', async (t) => {
   assert(caller.frames.some(({ content }) => content.includes('too%20many%20requests')));
 });
 
-test('a request that was refused is not executed when its end comes', async (t) => {
+test('a rejected request is not executed when its last frame arrives', async (t) => {
   const { methods, dial } = serve(t);
   const execute = t.mock.fn();
   methods.register('/one', (call) => receiveOne(call, execute));

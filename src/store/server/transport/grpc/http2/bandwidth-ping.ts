@@ -1,10 +1,14 @@
 /** The payload of the ping with which gRPC for Go sizes its window (`bdpPing` in its bdp_estimator.go). */
 export const GO_BANDWIDTH_PING: Buffer = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7);
-/** Far below the timeout of any keepalive, for which Go's client also has a ping of its own. */
+/**
+ * Maximum delay of the ping's acknowledgement. It is far below any keepalive timeout, and Go's client uses a separate
+ * ping for keepalives anyway.
+ */
 export const PING_DELAY_MS_MAX = 100;
 /**
- * The client enlarges its window if two thirds of it, at first 43 kB, arrive before the acknowledgement. This limit is
- * well below that, so that the delay alone enlarges no window.
+ * Maximum number of bytes sent while the acknowledgement is delayed. The client enlarges its window if two thirds of
+ * it, at first 43 kB, arrive before the acknowledgement. This limit is well below that, so that the delay alone
+ * enlarges no window.
  */
 export const PING_DELAY_BYTES_MAX: number = 16 * 1024;
 
@@ -16,7 +20,7 @@ export const PING_DELAY_BYTES_MAX: number = 16 * 1024;
  */
 export class BandwidthPing {
   readonly #acknowledge: () => void;
-  /** Null unless an acknowledgement is owed. */
+  /** Timer of the delayed acknowledgement, or null if none is pending. */
   #timer: NodeJS.Timeout | null = null;
   /** Bytes of DATA frames since the last acknowledgement. */
   #sentBytes = 0;

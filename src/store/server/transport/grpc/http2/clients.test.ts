@@ -56,7 +56,7 @@ for (const flags of [
   });
 }
 
-test('h2load has every put executed once, a thousand at a time', { skip }, async (t) => {
+test('every put from h2load is executed once, with a thousand in flight', { skip }, async (t) => {
   const { stdout, puts } = await putBy(t, 'h2load -n 2000 -c 2 -m 500', Buffer.from('value'));
   assert.match(stdout.toString(), /2000 succeeded/);
   assert.equal(puts, 2_000);

@@ -58,7 +58,9 @@ const sized = (length: string) => callHeaders('/', { 'content-length': length })
 const dependency = (id: number) => Buffer.from([0, 0, 0, id, 0]);
 const hex = (text: string) => Buffer.from(text, 'hex');
 
-/** Sends the frames and then a valid request. Returns the server's errors, and the streams whose requests it took. */
+/**
+ * Sends the frames and then a valid request. Returns the server's errors, and the streams whose requests it accepted.
+ */
 async function converse(frames: readonly Buffer[], greeting = GREETING) {
   const caller = new RawCaller();
   const completed: number[] = [];

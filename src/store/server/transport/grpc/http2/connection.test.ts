@@ -65,7 +65,7 @@ async function ask(
 }
 
 for (const pieceBytes of [1, 7, 10_000]) {
-  test(`requests are read whole when they come in pieces of ${pieceBytes} bytes`, async (t) => {
+  test(`requests are reassembled when they arrive in chunks of ${pieceBytes} bytes`, async (t) => {
     const answer: Answer = (stream, headers, body) => {
       stream.sendHeaders(OK);
       stream.write(Buffer.from(JSON.stringify([...headers].filter(([name]) => name.startsWith('x-')))));
@@ -87,7 +87,7 @@ for (const pieceBytes of [1, 7, 10_000]) {
   });
 }
 
-test('long answers arrive whole through small windows, and a short one is not behind them', async (t) => {
+test('long responses arrive complete through small windows, and do not block a short response', async (t) => {
   const long = Buffer.from(Array.from({ length: 1_000_000 }, (_, index) => index % 251));
   const answer: Answer = (stream, headers) => {
     stream.sendHeaders(OK);
@@ -107,7 +107,7 @@ test('long answers arrive whole through small windows, and a short one is not be
   assert.equal(short.toString(), 'short');
 });
 
-test('an answer that waits for its caller ends as it was to end', async (t) => {
+test('a flow-controlled response ends with its original trailers, and ignores writes after its end', async (t) => {
   const long = Buffer.alloc(200_000, 'long');
   const answer: Answer = (stream) => {
     stream.sendHeaders(OK);

@@ -472,7 +472,7 @@ export class Connection implements StreamConnection {
     if (isLast) stream.receiveEnd();
   }
 
-  /** Handles a header block whose stream id is not new. Only a request's trailers are allowed to be one. */
+  /** Handles a header block on an existing stream id, which is valid only as the request's trailers. */
   #onTrailers(id: number, areValid: boolean): void {
     const stream = this.#streams.get(id);
     if (stream === undefined) {
@@ -552,7 +552,10 @@ export class Connection implements StreamConnection {
     this.#sendPending();
   }
 
-  /** Avoids the code CANCEL, after which etcd's Go client repeats a write, and does not resume its watches. */
+  /**
+   * Resets a stream. Avoids the code CANCEL, after which etcd's Go client would retry a write, and would not resume its
+   * watches.
+   */
   cancel(stream: Stream): void {
     this.#reset(stream.id, INTERNAL_ERROR);
   }

@@ -52,7 +52,7 @@ export class Headers extends Map<string, string> {
   }
 }
 
-/** Whether a field may occur in a request, wherever it stands. */
+/** Whether a header field is valid in a request, regardless of its position. */
 export function isValidField(name: string, value: string): boolean {
   if (FORBIDDEN_IN_VALUE.test(value)) return false;
   if (name.startsWith(':')) return REQUEST_PSEUDO_HEADERS.has(name);

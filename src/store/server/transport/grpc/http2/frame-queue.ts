@@ -1,8 +1,8 @@
 import { FRAME_HEAD_BYTES, writeHead } from './frames.ts';
 
-/** Frames of up to this size in all are copied into one buffer. */
+/** Queued frames with at most this total size are copied into one buffer. */
 const JOINED_BYTES_MAX = 32 * 1024;
-/** Beyond that size, only payloads of up to this size are copied. */
+/** When the total exceeds `JOINED_BYTES_MAX`, only payloads up to this size are copied. */
 const COPIED_BYTES_MAX = 1_024;
 
 interface Frame {

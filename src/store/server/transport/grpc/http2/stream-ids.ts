@@ -12,7 +12,7 @@ export const STREAM_ID_MAX: number = 2 ** 31 - 1;
  */
 export type InactiveState = 'idle' | 'skipped' | 'reset' | 'closed';
 
-/** Remembers, in bounded memory, what became of the stream ids of one connection. */
+/** Tracks the state of one connection's stream ids, in bounded memory. */
 export class StreamIds {
   /** The highest id that the client has used. */
   last = 0;

@@ -45,7 +45,7 @@ export class Stream {
   stalledSeconds = 0;
   /** The encoded trailers, set when the response is complete. Null until then. */
   trailers: Buffer | null = null;
-  /** Bytes that the request's `content-length` still announces, or null if it has none. */
+  /** Body bytes still expected according to the request's `content-length`, or null without that header. */
   expectedBytes: number | null = null;
   /** Whether the client has begun the last frame of its request. */
   isRequestComplete = false;
