@@ -12,7 +12,7 @@ import { EtcdMemberError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 
 const DAYS_PER_YEAR = 365;
-/** Keeps the end of the validity within the four-digit years of X.509. */
+/** Maximum validity, so that the expiry date fits the four-digit years of X.509. */
 const YEARS_MAX = 5_000;
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 
@@ -50,7 +50,10 @@ function isUsable(files: CertificateFiles): boolean {
   }
 }
 
-/** etcd names only the hosts that it listens on. With the others, a client can verify the member under any of its URLs. */
+/**
+ * Returns the hosts for the certificate. etcd includes only the listen hosts. Adding the advertised hosts lets a client
+ * verify the member under any of its URLs.
+ */
 function hostsOf(config: EtcdConfig, side: 'client' | 'peer'): string[] {
   const urls =
     side === 'client'

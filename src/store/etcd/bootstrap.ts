@@ -85,7 +85,7 @@ async function checkInitialCluster(
     );
 }
 
-/** Returns a text that is equal for two lists if their URLs are the same once host names are resolved. */
+/** Resolves the host names and returns a canonical string, for comparing two lists of URLs. */
 async function resolveAll(urls: readonly Url[]): Promise<string> {
   const resolve = async (url: Url): Promise<string> => {
     const found = await lookup(url.host, { order: 'ipv4first' }).catch(() => null);
@@ -148,8 +148,9 @@ async function join(config: EtcdConfig, cluster: InitialCluster, credentials: Cr
 }
 
 /**
- * A member that stopped before it had received the cluster's state knows no peers, so a member that has joined looks
- * them up at each start. Returns null if that fails: a member that has the state finds its peers there.
+ * Looks up the peers again at each start of a member that has joined: if the member stopped before it received the
+ * cluster's state, it knows no peers. Returns null if the lookup fails. A member that has the state then uses the peers
+ * in that state.
  */
 async function findPeersAgain(
   values: FlagValues,

@@ -45,7 +45,7 @@ const SECTIONS = new Map<string, Readonly<Record<string, FlagName>>>([
 /** Top-level fields that no flag corresponds to. */
 const IGNORED_FIELDS = ['discovery-config', 'grpc-additional-server-options', 'socket-options'];
 
-/** The parser takes up to several kilobytes of memory for each byte. */
+/** Maximum file size. The YAML parser needs up to several kilobytes of memory per byte of input. */
 const FILE_BYTES_MAX = 64 * 2 ** 10;
 
 /** Unknown fields only cause a warning, because etcd ignores them too. */

@@ -26,7 +26,7 @@ function fileOf(text) {
 }
 
 describe("etcd's command line", () => {
-  it("has Go's syntax, in which the last of a repeated flag wins", async () => {
+  it("parses Go's flag syntax, where the last value of a repeated flag wins", async () => {
     const values = await read(
       '-name a --name=b=c -data-dir=d --client-cert-auth -auto-tls=F --quota-backend-bytes -1 --',
     );
@@ -44,7 +44,7 @@ describe("etcd's command line", () => {
     assert.deepEqual(durations.map(parseGoDuration), [0, 5_400_000, 500, 100, 2, -1000, null, null, null, null, null]);
   });
 
-  it('ignores feature gates of any name, and lists the flag', async () => {
+  it('accepts any feature gate name, and lists --feature-gates as ignored', async () => {
     const gates = 'FastLeaseKeepAlive=true,PriorityRequest=false,Future=true';
     for (const values of [
       await read(`--feature-gates=${gates}`),
@@ -61,7 +61,7 @@ describe("etcd's command line", () => {
     assert.deepEqual(values.ignored, ['snapshot-count', 'experimental-memory-mlock', 'pre-vote', 'vv']);
   });
 
-  it('says what is wrong with a flag', async () => {
+  it('reports a specific error for each invalid flag', async () => {
     for (const [line, message] of [
       ['--nmae a', /unknown flag '--nmae': did you mean --name\?/],
       ['--constructor', /unknown flag/],
@@ -89,7 +89,7 @@ describe("etcd's command line", () => {
       await assert.rejects(configOf(line), { code: 'wrongUse', message }, line);
   });
 
-  it('is documented flag by flag, under the right heading', () => {
+  it('every flag is documented under the heading for its level of support', () => {
     const page = readFileSync(new URL('../../../docs/reference/etcd-flags.md', import.meta.url), 'utf8');
     for (const [kind, names] of Object.entries(FLAG_NAMES)) {
       const section = page.split(/^## /m).find((text) => text.toLowerCase().startsWith(kind)) ?? '';
@@ -103,21 +103,21 @@ describe("etcd's command line", () => {
 });
 
 describe("etcd's environment variables", () => {
-  it('set flags, unless they are empty or unknown', async () => {
+  it('environment variables set flags, and empty or unknown variables are ignored', async () => {
     const env = { ETCD_NAME: 'a', ETCD_DATA_DIR: '', ETCD_VERSION: 'v3', ETCD_SERVICE_HOST: 'x', ETCD_NMAE: 'b' };
     const values = await read('', env);
     assert.equal(parseConfig(values).directory, 'a.etcd');
     assert.deepEqual(values.warnings, ['ignoring the unknown variable $ETCD_NMAE']);
   });
 
-  it('must not repeat a flag, and are named in errors', async () => {
+  it('a variable that conflicts with a flag is an error, and errors name the variable', async () => {
     await assert.rejects(read('--name a', { ETCD_NAME: 'a' }), /\$ETCD_NAME conflicts with --name/);
     await assert.rejects(configOf('', { ETCD_LISTEN_PEER_URLS: 'x' }), /\$ETCD_LISTEN_PEER_URLS must list URLs/);
   });
 });
 
 describe("etcd's config file", () => {
-  it('replaces all flags and variables', async () => {
+  it('a config file overrides all flags and environment variables', async () => {
     const file = fileOf(`
       name: 010
       data-dir:
@@ -144,7 +144,7 @@ describe("etcd's config file", () => {
     assert.match(values.warnings.join('\n'), /unknown field colour.*\n.*ignoring --name, \$ETCD_DATA_DIR$/);
   });
 
-  it('has field names in any case, as etcd reads them', async () => {
+  it('config file field names are case-insensitive, as in etcd', async () => {
     const file = fileOf(`
       Data-Dir: Data
       CLIENT-TRANSPORT-SECURITY:
@@ -158,7 +158,7 @@ describe("etcd's config file", () => {
     );
   });
 
-  it('is the same however it is saved', async () => {
+  it('a config file parses the same with any line endings, and with or without a BOM', async () => {
     for (const [form, bytes] of savedForms('name: é\n# comment\ncors:\n  - a\n  - b\ndata-dir: d\n')) {
       const values = await readFlags(['--config-file', fileOf(bytes)], {});
       const found = [values.text('name'), values.list('cors'), values.text('data-dir'), values.warnings];
@@ -166,7 +166,7 @@ describe("etcd's config file", () => {
     }
   });
 
-  it('may have merge keys, repeated fields and any form of a number', async () => {
+  it('a config file may use merge keys, duplicate fields and any YAML number format', async () => {
     for (const [text, name] of [
       ['---\nname: a\n', 'a'],
       ['# comment\rname: a\rcors: b\r', 'a'],
@@ -192,7 +192,7 @@ describe("etcd's config file", () => {
     }
   });
 
-  it('is limited in its nesting, its length and the expansion of its aliases', async () => {
+  it('a config file is limited in nesting depth, size and alias expansion', async () => {
     const levels = [...'bcdefghijk'].map((name, at) => `${name}: &${name} [${`*${'abcdefghij'[at]}, `.repeat(9)}]`);
     for (const [text, message] of [
       [`name: ${'['.repeat(10_000)}`, /is not valid YAML/],
@@ -204,13 +204,13 @@ describe("etcd's config file", () => {
       await assert.rejects(readFlags(['--config-file', fileOf(text)], {}), { code: 'wrongUse', message });
   });
 
-  it('is named in place of the flags, which have no effect beside it', async () => {
+  it('an error about a flag also names the matching config file field', async () => {
     const file = fileOf('listen-client-urls: https://127.0.0.1:1\nclient-transport-security: {cert-file: a.crt}');
     const { stderr } = await runRecorded(['etcd', '--config-file', file]);
     assert.match(stderr, /requires --key-file .*--key-file is client-transport-security\.key-file/);
   });
 
-  it('is refused if it is malformed, or has a TLS setting where etcd would not read it', async () => {
+  it('a malformed config file, or a TLS setting outside its section, is rejected', async () => {
     for (const [text, message] of [
       ['name: [', /is not valid YAML/],
       ['cors: [a\nname: b\n', /end with a \] at line 2, column 1$/],
@@ -229,7 +229,7 @@ describe("etcd's config file", () => {
 });
 
 describe("etcd's settings", () => {
-  it("have etcd's defaults", async () => {
+  it("unset flags get etcd's defaults", async () => {
     const values = await read('');
     const config = parseConfig(values);
     const urls = [config.clientListeners, config.clientUrls, config.peerListeners, config.peerUrls]
@@ -245,7 +245,7 @@ describe("etcd's settings", () => {
     assert.deepEqual(parseInitialCluster(values, config), new Map([['default', config.peerUrls]]));
   });
 
-  it("take etcd's default initial cluster for an unset one, and accept absolute host names", async () => {
+  it("etcd's default --initial-cluster counts as unset, and host names may end in a dot", async () => {
     const values = await read(
       '--name a --initial-cluster default=http://localhost:2380 --initial-advertise-peer-urls http://a.example.:1',
     );
@@ -253,7 +253,7 @@ describe("etcd's settings", () => {
     assert.deepEqual(parseInitialCluster(values, parseConfig(values)), new Map([['a', [url]]]));
   });
 
-  it("use etcd's units", async () => {
+  it("flag values use etcd's units", async () => {
     for (const [line, option, expected] of [
       ['--auto-compaction-retention=0', 'keepHistory', 'all'],
       ['--auto-compaction-retention=8', 'keepHistory', { seconds: 28_800 }],
@@ -280,7 +280,7 @@ describe("etcd's settings", () => {
       assert.deepEqual((await configOf(line)).member[option], expected, line);
   });
 
-  it('are refused if they ask for security that cannot be enforced', async () => {
+  it('security settings that cannot be enforced are rejected', async () => {
     const [client, peer] = ['--cert-file=c --key-file=k', '--peer-cert-file=c --peer-key-file=k'];
     for (const [side, line, message] of [
       ['client', '', /https:\/\/127.0.0.1:1 requires --cert-file and --key-file/],

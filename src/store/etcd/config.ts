@@ -69,7 +69,7 @@ export function parseConfig(values: FlagValues, reads?: MemberOptions['reads']):
       'requires --advertise-client-urls, the URLs at which clients reach this member',
     );
   const peerUrls = parseUrls(values, 'initial-advertise-peer-urls', defaultUrl(peerListeners, PEER_URL));
-  // With both kinds of listener, the advertised URL says which of them the cluster uses.
+  // If there are both http and https peer listeners, the advertised URL decides which scheme the cluster uses.
   const peerScheme = [...peerUrls, ...peerListeners].find((url) =>
     peerListeners.some(({ scheme }) => scheme === url.scheme),
   )?.scheme;

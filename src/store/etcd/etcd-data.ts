@@ -15,7 +15,7 @@ import { formatUrl } from './urls.ts';
 
 const WAL_FILE = /^[\da-f]{16}-[\da-f]{16}\.wal$/;
 
-/** What the migration commands are made from. */
+/** The values needed to print the commands that migrate from etcd. */
 export interface Migration {
   /** The directory that holds etcd's files. */
   readonly found: string;
@@ -32,12 +32,13 @@ export interface Migration {
 /** Returns the migration that is needed if the flags point at etcd's data, and otherwise null. */
 export async function findEtcdData(values: FlagValues, config: EtcdConfig): Promise<Migration | null> {
   const { directory, name, clientUrls } = config;
-  await checkNewStorePath(directory); // before the member contacts a cluster
+  await checkNewStorePath(directory); // must be checked before the member contacts a cluster
   const walDirectory = values.text('wal-dir');
   const isInDirectory = await holdsEtcdData(directory);
   const isOurs = (await ownerOf(directory)) !== null;
   if (isInDirectory && isOurs) throw new EtcdMemberError(describeMixedData(directory));
-  // After a migration the flags still name etcd's WAL directory, so that counts only while there is no data of ours.
+  // After a migration the flags still name etcd's WAL directory, so ignore that directory once Coterie has its own
+  // data.
   const isInWal = !isOurs && walDirectory !== undefined && (await holdsWalFiles(walDirectory));
   const found = isInDirectory ? directory : isInWal ? walDirectory : undefined;
   if (found === undefined) return null;

@@ -55,7 +55,10 @@ const HONOURED = {
   'warning-unary-request-duration': 'duration',
 } as const;
 
-/** These are errors when they would have an effect in etcd. The code that reads each flag has the exact condition. */
+/**
+ * Unsupported flags, which are errors when they would have an effect in etcd. The code that reads each flag has the
+ * exact condition.
+ */
 const REFUSED = {
   'peer-client-cert-file': 'string',
   'peer-client-key-file': 'string',

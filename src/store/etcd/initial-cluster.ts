@@ -14,7 +14,8 @@ const ETCD_DEFAULT = 'default=http://localhost:2380';
 export function parseInitialCluster(values: FlagValues, { name, peerUrls }: EtcdConfig): InitialCluster {
   const cluster = new Map<string, Url[]>();
   const addresses = new Set<string>();
-  // etcd takes its own default for an unset flag, and packages ship it in their settings beside another name.
+  // etcd treats the flag's default value as unset, and distribution packages ship that value together with another
+  // member name.
   const isDefault = name !== 'default' && values.text('initial-cluster') === ETCD_DEFAULT;
   for (const item of isDefault ? [] : values.list('initial-cluster').sort()) {
     const [, member, text] = /^([^=]*)=(.*)$/s.exec(item) ?? [];
@@ -28,7 +29,10 @@ export function parseInitialCluster(values: FlagValues, { name, peerUrls }: Etcd
   return cluster.size === 0 ? new Map([[name, peerUrls]]) : cluster;
 }
 
-/** For a member that has data, and so must not fail because of `--initial-cluster`. Empty if that flag is malformed. */
+/**
+ * Parses `--initial-cluster`, or returns an empty map if it is malformed. A member that has data must not fail because
+ * of this flag.
+ */
 export function initialClusterIfValid(values: FlagValues, config: EtcdConfig): InitialCluster {
   try {
     return parseInitialCluster(values, config);
@@ -38,7 +42,7 @@ export function initialClusterIfValid(values: FlagValues, config: EtcdConfig): I
   }
 }
 
-/** Returns the node id of an initial member. etcd allows any name, and Coterie's commands fewer characters. */
+/** Converts an etcd member name to a node id. etcd allows any name, but Coterie's commands accept fewer characters. */
 export function nodeIdOf(name: string): NodeId {
   return name.replaceAll(/[^\w.-]/g, '-');
 }

@@ -10,8 +10,8 @@ const ALL_IPV4 = '0.0.0.0';
 const ALL_INTERFACES = '::';
 
 /**
- * Checks that every listen URL is free. Returns those at `0.0.0.0` that also answer over IPv6, as they do in etcd: none
- * on a machine without IPv6, and none whose port has another IPv6 listener.
+ * Checks that every listen URL is free. Returns the `0.0.0.0` URLs that should also accept IPv6, as they do in etcd. A
+ * URL is left out if the machine has no IPv6, or if its port has another IPv6 listener.
  * @throws ListenError
  */
 export async function checkListeners(config: EtcdConfig, warnings: string[]): Promise<ReadonlySet<Url>> {

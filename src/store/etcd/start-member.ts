@@ -34,7 +34,7 @@ import { etcdSnapshotWriter } from './snapshot/serve-snapshot.ts';
 import { explainCertificates, loadTls } from './tls.ts';
 import { formatUrl, type Url } from './urls.ts';
 
-/** What the first phase of a start has loaded and looked up. */
+/** The settings, certificates and cluster that `prepareMember` has loaded. */
 interface PreparedMember {
   readonly values: FlagValues;
   readonly config: EtcdConfig;
@@ -43,7 +43,7 @@ interface PreparedMember {
   readonly initial: Awaited<ReturnType<typeof bootstrap>>;
   readonly clientTls: ServerTls | null;
   readonly peerTls: ServerTls | null;
-  /** For connections to peers. */
+  /** TLS settings for outgoing connections to peers, or null without TLS. */
   readonly dialTls: ServerTls | null;
   /** The listen URLs at `0.0.0.0` that also answer over IPv6. */
   readonly dualStack: ReadonlySet<Url>;
@@ -238,7 +238,10 @@ function logWarnings(
   });
 }
 
-/** Members that were each restored without `--initial-cluster` are separate stores, although their flags describe one. */
+/**
+ * Warns if the flags list several members but the data belongs to a one-member cluster. Members that were each restored
+ * without `--initial-cluster` are separate stores.
+ */
 function warnIfAlone(
   { members, removed = [] }: MemberStatus,
   values: FlagValues,

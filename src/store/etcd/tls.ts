@@ -34,7 +34,10 @@ const FLAGS = {
 
 const VERSIONS = { 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' } as const;
 
-/** Cipher suites that etcd accepts and that select nothing here: those of TLS 1.3, and those that OpenSSL has dropped. */
+/**
+ * Cipher suites that etcd accepts but that have no effect here: the TLS 1.3 suites, and the suites that OpenSSL has
+ * dropped.
+ */
 const NOT_SELECTABLE =
   /^TLS_(AES_128_GCM_SHA256|AES_256_GCM_SHA384|CHACHA20_POLY1305_SHA256|(ECDHE_(RSA|ECDSA)|RSA)_WITH_(RC4_128|3DES_EDE_CBC)_SHA)$/;
 

@@ -32,7 +32,7 @@ export function parseUrl(text: string, flag: FlagName, values: FlagValues): Url 
   );
 }
 
-/** Returns the URLs in a flag, sorted as etcd sorts them, or else the one in `fallback`. */
+/** Returns the URLs in a flag, sorted as etcd sorts them, or the `fallback` URL if the flag is unset. */
 export function parseUrls(values: FlagValues, flag: FlagName, fallback?: string): Url[] {
   const given = values.list(flag).sort();
   return (given.length === 0 && fallback !== undefined ? [fallback] : given).map((text) =>

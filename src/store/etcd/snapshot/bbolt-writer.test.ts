@@ -14,7 +14,7 @@ const entriesOf = (count: number, keyBytes: number, valueBytes: number) =>
 
 const write = async (read) => Buffer.concat(await Array.fromAsync(writeBbolt(read)));
 
-test('trees of every shape are read back, use every page, and have no branch with one child', async (t) => {
+test('trees of every shape round-trip, with no unused page and no single-child branch', async (t) => {
   const directory = temporaryDirectory(t);
   const buckets = new Map([
     ...Array.from({ length: 40 }, (_, count) => [`deep${count}`, entriesOf(count, 1_500, 0)]),
@@ -37,7 +37,7 @@ test('trees of every shape are read back, use every page, and have no branch wit
   }
 });
 
-test('the writer reads no further than its output was taken', async () => {
+test('the writer applies backpressure: it reads input only as its output is consumed', async () => {
   let read = 0;
   const chunks = writeBbolt(async function* () {
     for (const [index, entry] of entriesOf(100, 4, 4_000).entries()) {

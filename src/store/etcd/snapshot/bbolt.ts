@@ -44,7 +44,7 @@ interface Meta {
 /** Progress of one pass over a bucket. */
 interface Walk {
   lastKey: Buffer | null;
-  /** A tree visits no page twice, so a walk that uses this up has met a cycle. */
+  /** Remaining page budget. A valid tree visits no page twice, so exhausting the budget means a cycle. */
   pagesLeft: number;
 }
 

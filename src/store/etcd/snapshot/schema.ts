@@ -22,8 +22,8 @@ export const ORIGIN_BUCKET = 'coterie';
 /** Coterie's bucket for the password hashes that etcd cannot verify, by user name. */
 export const PASSWORDS_BUCKET = 'coteriePasswords';
 /**
- * Stands for such a hash in etcd's record of the user. No password matches it there. Once etcd has replaced it with a
- * new password, the hash in Coterie's bucket no longer applies.
+ * Placeholder in etcd's user record for a password hash that etcd cannot verify. It matches no password in etcd. Once
+ * etcd has replaced it with a new password, the hash in Coterie's bucket no longer applies.
  */
 export const FOREIGN_PASSWORD = '!coterie';
 
@@ -42,7 +42,10 @@ export async function readTakenAt(database: Bbolt): Promise<string | null> {
   return (await readBucket(database, ORIGIN_BUCKET)).get('takenAt')?.toString() ?? null;
 }
 
-/** Returns the revision of the last compaction that etcd has begun, or else that of an empty store. */
+/**
+ * Returns the revision of the last compaction that etcd has started, or the revision of an empty store if it never
+ * compacted.
+ */
 export async function readOldestRevision(database: Bbolt): Promise<number> {
   const meta = await readBucket(database, 'meta');
   const compactions = ['finishedCompactRev', 'scheduledCompactRev'].flatMap((name) => meta.get(name) ?? []);
@@ -75,7 +78,10 @@ export async function* readVersions(database: Bbolt): AsyncGenerator<RestoreReco
   }
 }
 
-/** Returns null for an empty row. `writeEtcdSnapshot` and etcdutl's `--bump-revision` raise the revision with one. */
+/**
+ * Decodes a key's version. Returns null for an empty row, which `writeEtcdSnapshot` and etcdutl's `--bump-revision`
+ * write to raise the revision.
+ */
 function decodeVersion({ key, value }: BboltEntry): { readonly kv: KeyValue; readonly sub: number } | null {
   const { main, sub, isTombstone } = decodeRevision(key);
   if (value.length === 0) return null;

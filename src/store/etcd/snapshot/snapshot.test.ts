@@ -24,7 +24,7 @@ test('a snapshot of etcd 3.7 is read with its keys, leases and users', async (t)
   assert.deepEqual([users.isEnabled, [...users.users.keys()]], [true, ['app', 'root']]);
 });
 
-test('a snapshot of a later etcd is refused, because its schema may differ', async (t) => {
+test('a snapshot from a newer etcd is rejected, because its schema may differ', async (t) => {
   const later = fixture('3.7.db').subarray(0, -32).toString('latin1').replaceAll('3.7.0', '3.8.0');
   await assert.rejects(check(t, Buffer.from(later, 'latin1')), /storage version "3.8.0", .* reads up to 3.7/);
 });

@@ -101,7 +101,7 @@ export async function checkEtcdSnapshot(file: string, options: SnapshotOptions):
   }
 }
 
-/** etcd keeps a key whose lease is missing, and never expires it. Here that is a key without a lease. */
+/** Clears the lease of each key whose lease is missing. etcd likewise keeps such a key and never expires it. */
 async function* detachFromMissingLeases(
   records: AsyncIterable<RestoreRecord>,
   leases: ReadonlyMap<bigint, number>,

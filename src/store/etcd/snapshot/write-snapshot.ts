@@ -34,12 +34,12 @@ interface WriteOptions {
   readonly onUsers?: (users: Users) => void;
 }
 
-/** etcd's tools expect these to exist, even if they are empty. */
+/** Buckets that etcd's tools expect to exist, even if they are empty. */
 const BUCKETS = 'alarm auth authRoles authUsers cluster key lease members members_removed meta'.split(' ');
 /** Well below the 4 MiB that gRPC clients accept by default. */
 const CHUNK_BYTES_MAX = 256 * 1024;
 const BATCH_ENTRIES_MAX = 1_000;
-/** bbolt's limit on a key, and so etcd's on the name of a user or role. */
+/** bbolt's maximum key size, which also limits the name of a user or role in etcd. */
 const NAME_BYTES_MAX = 32_768;
 
 /** Streams a snapshot, with backpressure. The checksum is a chunk of its own, as etcdctl expects. */
@@ -99,7 +99,10 @@ export async function* writeEtcdSnapshot(
   yield checksum.digest();
 }
 
-/** The leases follow the keys, so a pass of its own finds the ids that are taken. */
+/**
+ * Collects the lease ids in use, before deadlines are converted to leases. This needs a separate pass, because leases
+ * come after the keys.
+ */
 async function prepareConversion(
   { history, timeMs }: SnapshotContents,
   signal: WriteOptions['signal'],
@@ -115,7 +118,10 @@ async function prepareConversion(
   return new LeaseConversion(granted, { timeMs });
 }
 
-/** A row is etcd's `KeyValue` already. In etcd, a tombstone has only its key. */
+/**
+ * Builds an entry of the `key` bucket. A row is already encoded as etcd's `KeyValue`, but an etcd tombstone holds only
+ * the key.
+ */
 function versionEntry(revision: number, sub: number, { key, version }: KeyValue, row: Uint8Array): BucketEntry {
   return version === 0
     ? [revisionKey(revision, sub, true), KeyValue.encodePart({ key })]
