@@ -1,4 +1,7 @@
-/** A state of a real cluster for each finding, and what `status`, `doctor`, the pages and the log report of it. */
+/**
+ * For each health finding: a real cluster state that causes it, and what `status`, `doctor`, the pages and the log must
+ * report.
+ */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { eventually } from '../../../test/support/until.ts';
@@ -14,24 +17,24 @@ import { LONG_TIMEOUT, type Served } from '../server/served.fixture.ts';
 import { joinAddress, viewOfMember } from './cluster-view.ts';
 import { type Finding, suggestionsAt } from './finding.ts';
 
-/** The member `a` serves the pages and writes the log. */
+/** The places that report findings besides `status`. Member `a` serves the pages and writes the log. */
 export type Reporter = 'doctor' | 'page' | 'mounted console' | 'log';
 
 export interface State {
   /** The level and code of the only finding, and the start of its text. */
   readonly finding: `${Finding['level']} ${string}: ${string}`;
-  /** Default: a, b and c. */
+  /** The members' names. Default: a, b and c. */
   readonly names?: readonly string[];
   readonly stopped?: readonly string[];
   /** Replaces fields in the status of each member. */
   readonly fields?: (status: MemberStatus) => Partial<MemberStatus> | false;
-  /** The reporters that lack the facts, and must report nothing. */
+  /** The reporters that cannot observe this state, and must report nothing. */
   readonly unknownTo?: readonly Reporter[];
-  /** The remedy of those that have only the view of `a`. Default: that of `status`. */
+  /** The remedy expected from reporters that see only member `a`'s view. Default: the same as from `status`. */
   readonly remedyOfMember?: RegExp;
-  /** Default: the event `finding`. */
+  /** The expected log fields. Default: the event `finding`. */
   readonly logged?: object;
-  /** Whether the status of 0.10 lacks the fields. */
+  /** Whether release 0.10 lacks the status fields that this finding needs. */
   readonly isNew?: true;
 }
 
@@ -225,7 +228,7 @@ export async function assertPage(state: State, expected: Finding, reporter: Repo
   else assert.equal(shown[0][3], escapeHtml(expected.remedy));
 }
 
-/** Repeats assertions while the members notice the state, and fails with their last error. */
+/** Retries assertions until the members have noticed the state. On timeout, fails with the last assertion error. */
 export async function settled<Result>(check: () => Promise<Result>): Promise<Result> {
   const untilMs = Date.now() + 30_000;
   const attempt = async () => ({ result: await check() });

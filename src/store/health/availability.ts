@@ -1,4 +1,4 @@
-/** The rules about members and groups that do not respond, lead or keep up. */
+/** Health rules for members and groups that are unreachable, leaderless or lagging. */
 import { describeStall, describeUnwritable, isQuarantinedMember, stallOf } from '../api/calls/member-warnings.ts';
 import type { MemberStatus } from '../api/member-status.ts';
 import {
@@ -23,12 +23,12 @@ import { type Finding, problem } from './finding.ts';
 /** Lag that is normal for a healthy member under write load. */
 const LAG_REVISIONS_MAX = 100;
 
-/** From outside, a member that waits for its own data looks like one behind a slow network or disk. */
+/** To its peers, a member that is stalled by page faults looks like a member with a slow network or disk. */
 export const PAGE_FAULTS_REMEDY = "If a member's log reports page faults, give its machine more memory instead.";
 
 /**
- * A member that is cut off also believes that the others are down, and a recovery would then split the cluster. So no
- * advice names a command that recovers. The page begins with what to check.
+ * Deliberately names no recovery command: a partitioned member also believes that the others are down, and a recovery
+ * would then split the cluster. The linked page starts with what to check.
  */
 export const LOST_QUORUM_ADVICE =
   'If their machines show that they are lost for good, see docs/operations/lost-quorum.md';
@@ -58,7 +58,10 @@ export function* checkStalls(view: ClusterView): Generator<Finding> {
   }
 }
 
-/** Reports the members that do not respond. Those may be down, or only out of reach, as through a tunnel. */
+/**
+ * Reports the members that do not respond. They may be down, or only unreachable from here, for example through a
+ * tunnel.
+ */
 export function* checkReachability(view: ClusterView): Generator<Finding> {
   const silent = view.members.filter(({ state }) => state === 'silent');
   if (lacksQuorum(view)) {
@@ -66,7 +69,7 @@ export function* checkReachability(view: ClusterView): Generator<Finding> {
     return;
   }
   const unexpected = silent.filter((member) => runningPartner(member, view) === undefined);
-  // No tunnel lies between a member and its peers.
+  // A member connects to its peers directly, so in a member's own view an unreachable peer counts as down.
   const down = unexpected.filter((member) => view.observer !== null || isDown(member, view));
   const outOfReach = unexpected.filter((member) => !down.includes(member));
   if (down.length > 0) yield membersDown(down, view);
@@ -77,7 +80,7 @@ export function* checkReachability(view: ClusterView): Generator<Finding> {
   }
 }
 
-/** Whether members are silent, and nothing shows that the others have a quorum without them. */
+/** Whether some members do not respond, and there is no evidence that the rest have a quorum. */
 function lacksQuorum(view: ClusterView): boolean {
   if (majorityResponds(view) || view.members.some(({ seesQuorum }) => seesQuorum)) return false;
   return view.members.some(({ state }) => state === 'silent');
@@ -143,7 +146,10 @@ function runningPartner(member: MemberReport, view: ClusterView): MemberReport |
     .find(({ name, predecessor }) => name === member.predecessor || predecessor === member.name);
 }
 
-/** A deploy or its rollback stops one member of a pair on purpose, so restarting or replacing it would be wrong. */
+/**
+ * Reports a predecessor and successor pair with one member stopped. A deploy or rollback does that on purpose, so the
+ * remedy must not be a restart or replacement.
+ */
 function halfStoppedPair({ name, predecessor }: MemberReport, partner: MemberReport): Finding {
   const [role, remedy] =
     predecessor === undefined
@@ -152,7 +158,10 @@ function halfStoppedPair({ name, predecessor }: MemberReport, partner: MemberRep
   return { ...problem('noAnswer', `no response from ${name}${role}`, remedy), members: [name] };
 }
 
-/** A member that has cut itself off knows no leader, and lags. That says nothing about the network or the other members. */
+/**
+ * Whether a member has isolated itself because its disk is stalled. It then has no leader and lags, which implies
+ * nothing about the network or the other members.
+ */
 function isCutOff({ name }: { readonly name: string }, view: ClusterView): boolean {
   return stalledDisks(view).some((stall) => stall.member === name && stall.isCutOff);
 }

@@ -1,4 +1,4 @@
-/** The rules about space and leases that run out. */
+/** Health rules for running out of storage space or leases. */
 import { formatBytes } from '../../kernel/size.ts';
 import { describeUnwritable } from '../api/calls/member-warnings.ts';
 import { LEASES_MAX, LEASES_WARNING } from '../api/lease-limit.ts';
@@ -56,7 +56,10 @@ export function* checkLeases({ statuses }: ClusterView): Generator<Finding> {
   yield { ...finding, log: { event: 'nearLeaseLimit', leases } };
 }
 
-/** A note, because the store accepts writes while a majority has space. `checkSpace` reports when it does not. */
+/**
+ * Reports low disk space as only a note, because the store accepts writes while a majority has space. Otherwise
+ * `checkSpace` reports a problem.
+ */
 export function* checkDisks(view: ClusterView): Generator<Finding> {
   const disks = lowDisks(view);
   if (disks.length === 0) return;
@@ -75,14 +78,16 @@ export function* checkDisks(view: ClusterView): Generator<Finding> {
   };
 }
 
-/** Only a store without a retention setting can have this problem, and only its leader's option applies. */
+/**
+ * Reports a store that consists mostly of old revisions and has no retention setting. Only the leader's setting counts.
+ */
 export function* checkHistory(view: ClusterView): Generator<Finding> {
   const { members, statuses, observer, suggest } = view;
   const leader = members.find(({ name, status }) =>
     status === null ? statuses.some(({ leader }) => leader === name) : status.leader === name,
   );
   if (leader?.status?.keepHistory !== undefined || leader?.details?.hasRetention) return;
-  // A member of a sharded store samples only its own replicas, so one of several reports is not enough.
+  // A member of a sharded store samples only its own replicas, so require at least half of the members to report this.
   const warning = statuses.filter(({ isMostlyHistory }) => isMostlyHistory);
   const status = warning.find((each) => each === leader?.status) ?? warning[0];
   const holders = statuses.filter(({ historyBytes, keepHistory }) => historyBytes && keepHistory === undefined);
@@ -94,12 +99,16 @@ export function* checkHistory(view: ClusterView): Generator<Finding> {
     `Unless programs read old revisions, set a retention period${isAlone(view) ? '' : ' on every member'}: ` +
     "keepHistory: '1d' for open(), or --keep-history 1d for a server.\n" +
     `To discard all history once, run: ${suggest.client(`compact ${revision}`)}`;
-  // The event is also a process warning, which one instance gives. A single member need not wait to be elected.
+  // The log event also emits a process warning, so only the leader logs it. A single member logs it without waiting to
+  // be elected.
   const isInCharge = leader?.name === observer || isAlone(view);
   yield { ...note('mostlyHistory', what, remedy), ...(isInCharge && { log: { event: 'mostlyHistory', bytes } }) };
 }
 
-/** An embedded store has no address, and cannot be defragmented. */
+/**
+ * Reports storage files that are mostly unused space. Skips an embedded store, which has no address and cannot be
+ * defragmented.
+ */
 export function* checkFragmentation({ members, suggest }: ClusterView): Generator<Finding> {
   const fragmented = members.filter(
     ({ address, status }) =>

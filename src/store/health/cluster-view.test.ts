@@ -4,7 +4,7 @@ import { serveMember } from '../server/served.fixture.ts';
 import { viewOfMember } from './cluster-view.ts';
 import { checkCluster } from './rules.ts';
 
-test("the work of a member's check grows no faster than the number of members", async () => {
+test("a member's health check takes time linear in the number of members", async () => {
   await using served = await serveMember();
   const status = served.member.status();
   const countReads = (size: number): number => {

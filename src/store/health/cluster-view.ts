@@ -1,6 +1,6 @@
 /**
- * What is known of a cluster. `coterie status` asks every member. A page or a log has only the status of one member,
- * which knows less of its peers, and which believes that they are down when it is cut off itself.
+ * The cluster state that the health rules examine. `coterie status` queries every member. A web page or a log has only
+ * one member's status, which has less detail on peers and shows them as down when that member itself is partitioned.
  */
 import { isQuarantinedMember } from '../api/calls/member-warnings.ts';
 import type { CertificateExpiry, MemberDisk, MemberStatus, Reachability, StalledDisk } from '../api/member-status.ts';
@@ -10,7 +10,7 @@ export interface ClusterView {
   readonly members: readonly MemberReport[];
   /** The statuses of `members`. */
   readonly statuses: readonly MemberStatus[];
-  /** The member whose view this is, or null if every member was asked. */
+  /** The member whose view this is, or null if every member was queried. */
   readonly observer: string | null;
   readonly nowMs: number;
   readonly suggest: Suggestions;
@@ -24,26 +24,26 @@ export interface MemberReport {
   readonly learner: boolean;
   /** For a successor: the member whose vote it shares. */
   readonly predecessor?: string;
-  /** A silent member is not reachable from here, which does not mean that it is down. */
+  /** `silent` means unreachable from here, which does not imply that the member is down. */
   readonly state: 'serving' | 'quarantined' | 'silent';
-  /** Null if the member is silent, or was not asked. */
+  /** Null if the member did not respond or was not queried. */
   readonly status: MemberStatus | null;
-  /** What a member that was not asked has told the observer. */
+  /** For a member that was not queried: the details that it has sent to the observing member. */
   readonly details?: MemberDetails | undefined;
-  /** Number of revisions that another member had before this one was asked, and that this one lacked. */
+  /** Number of revisions by which this member lags behind a member that was queried before it. */
   readonly lag: number;
-  /** Whether the member shows that there is a quorum. May be absent if no member is silent. */
+  /** Whether the member has evidence of a quorum. May be absent if all members respond. */
   readonly seesQuorum?: boolean;
 }
 
-/** What members tell each other about themselves. */
+/** The details that each member shares with its peers. */
 export interface MemberDetails {
   readonly version: string;
   readonly certificates: readonly CertificateExpiry[];
   readonly hasRetention: boolean;
 }
 
-/** What a member's monitor adds to its status, by the name of a member. */
+/** Each member's details and lag as collected by the local monitor, by member name. */
 export type MonitoredMembers = ReadonlyMap<string, Pick<MemberReport, 'details' | 'lag'>>;
 
 export function viewOfAll(members: readonly MemberReport[], nowMs: number, suggest: Suggestions): ClusterView {
@@ -64,7 +64,7 @@ export function viewOfMember(status: MemberStatus, nowMs: number, monitored?: Mo
       status: name === observer ? status : null,
       lag: 0,
       ...(!silent.has(name) && monitored?.get(name)),
-      // A leader steps down without a quorum, so following one that responds shows that there is one.
+      // A leader steps down without a quorum, so following a reachable leader implies a quorum.
       seesQuorum: name === observer && leader !== null && leader !== observer && !silent.has(leader),
     }),
   );
@@ -110,7 +110,7 @@ export function majorityResponds(view: ClusterView): boolean {
   return votersBeyondQuorum(view, isServing) >= 0;
 }
 
-/** Returns the members that gave a status with this reachability of `member`. */
+/** Returns the members whose status reports `member` with the given reachability. */
 export function witnesses(member: MemberReport, reachability: Reachability, { members }: ClusterView): MemberReport[] {
   return members.filter(({ status }) =>
     status?.members.some((other) => other.name === member.name && other.reachability === reachability),
@@ -118,8 +118,8 @@ export function witnesses(member: MemberReport, reachability: Reachability, { me
 }
 
 /**
- * Whether a silent member is down for the cluster, and not just from here: a majority responds, and no member is known
- * to reach it. etcd does not report whom it reaches.
+ * Whether an unresponsive member is down for the whole cluster, and not just unreachable from here: a majority
+ * responds, and no member is known to reach it. Always false for etcd, which does not report reachability.
  */
 export function isDown(member: MemberReport, view: ClusterView): boolean {
   if (member.state !== 'silent' || !majorityResponds(view)) return false;
@@ -143,7 +143,7 @@ function votersBeyondQuorum(view: ClusterView, counts: (voter: MemberReport) => 
   return voters.filter(counts).length - (Math.floor(voters.length / 2) + 1);
 }
 
-/** Like `failuresTolerated`, for writes: a voter whose disk is low on space or stalled is no spare. */
+/** Like `failuresTolerated`, but for writes: a voter whose disk is low on space or stalled does not count. */
 export function spareVoters(view: ClusterView): number {
   const impaired = new Set([...lowDisks(view), ...stalledDisks(view)].map(({ member }) => member));
   return failuresTolerated(view) - votersOf(view).filter(({ name }) => impaired.has(name)).length;
@@ -162,8 +162,8 @@ export function lowDisks({ members, statuses }: ClusterView): MemberDisk[] {
 }
 
 /**
- * Returns at most one fact for each member. A member's own status is the latest. Its peers speak for a member that gave
- * none. Each status is read once, because its lists may be getters that visit every member.
+ * Collects at most one report about each member. Prefers the member's own status, which is the most recent, and falls
+ * back to its peers' reports. Each status is read once, because its lists may be getters that visit every member.
  */
 function reported<Fact extends { readonly member: string }>(
   members: readonly MemberReport[],

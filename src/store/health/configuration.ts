@@ -7,7 +7,10 @@ import { type Finding, note, problem } from './finding.ts';
 
 const THIS_RELEASE = VERSION.split('.').slice(0, 2).join('.');
 
-/** The peer handshake cannot refuse members of 0.7 to 0.9, because they look like 0.10 in it. */
+/**
+ * Reports members that run an unsupported release. The peer handshake cannot reject 0.7 to 0.9, whose handshake is the
+ * same as in 0.10.
+ */
 export function* checkReleases({ members }: ClusterView): Generator<Finding> {
   const old = members.flatMap(({ name, status, details }) => {
     const version = (status ?? details)?.version;
@@ -52,7 +55,7 @@ export function* checkLeaderDomain({ statuses }: ClusterView): Generator<Finding
   yield { ...note('leaderDomainAbsent', what, remedy), log: { event: 'leaderDomainAbsent' } };
 }
 
-/** An expired certificate is a problem, and one that expires soon is a note. */
+/** Reports an expired certificate as a problem, and a certificate that expires soon as a note. */
 export function* checkCertificates({ members, observer, nowMs }: ClusterView): Generator<Finding> {
   const expiring = members
     .flatMap(({ name, status, details }) => (status ?? details)?.certificates?.map((each) => ({ name, ...each })) ?? [])

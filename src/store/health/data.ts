@@ -11,7 +11,7 @@ const BACKUP_LAG_MS_MAX = 5 * 60_000;
 
 export function* checkCorruption(view: ClusterView): Generator<Finding> {
   const { members, suggest } = view;
-  // A quarantined member no longer learns of changes to the alarms, so prefer the report of another.
+  // A quarantined member no longer receives alarm changes, so prefer a serving member's report.
   const status = [...members.filter(isServing), ...members].find((member) => member.status?.corruptReplicas)?.status;
   const replicas = status?.corruptReplicas ?? [];
   if (!status || replicas.length === 0) return;
@@ -88,12 +88,15 @@ export function backupState({ error, lagMs, revision }: ContinuousBackupStatus):
   return revision === null ? 'starting' : 'running';
 }
 
-/** A lag below a second must not read as none. */
+/** Formats the backup's lag as at least one second, so that a small lag is not shown as zero. */
 export function formatBackupLag(lagMs: number): string {
   return formatDuration(Math.max(1_000, lagMs), 0);
 }
 
-/** Only notes, because the store serves as before, and a rolling restart that waits for `status` may be the remedy. */
+/**
+ * Reports backup trouble as notes and not problems: the store still serves, and the remedy may be a rolling restart
+ * that waits for a healthy `status`.
+ */
 export function* checkContinuousBackup({ statuses }: ClusterView): Generator<Finding> {
   for (const backup of statuses.flatMap((status) => status.backup ?? [])) {
     const state = backupState(backup);

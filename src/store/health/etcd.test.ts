@@ -4,7 +4,7 @@ import { freePorts } from '../../../test/support/ports.ts';
 import { Etcd, etcdctl, isEtcdMissing } from '../../../test/support/servers/etcd.ts';
 import { runRecorded } from '../../cli/recorded-terminal.fixture.ts';
 
-test('status names a member of etcd that has not started by its id', { skip: isEtcdMissing }, async (t) => {
+test('status shows an unstarted etcd member by its id', { skip: isEtcdMissing }, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   const [port] = await freePorts(1);

@@ -1,4 +1,4 @@
-/** What a rule reports, and how it names the commands in a remedy. */
+/** The findings that health rules report, and the formatting of the commands that their remedies suggest. */
 import { argumentWords, posixWord } from '../../kernel/text/posix-shell.ts';
 
 export interface Finding {
@@ -12,7 +12,10 @@ export interface Finding {
   readonly remedy: string;
   /** The members that are at fault, if the rule can name them. */
   readonly members?: readonly string[];
-  /** Tells the finding from an earlier one with the same code, so that the log reports both. Default: its members. */
+  /**
+   * Distinguishes findings with the same code, so that the log does not deduplicate them. Default: the finding's
+   * members.
+   */
   readonly subject?: string;
   /** The log event and its fields, for a finding that has an event of its own. */
   readonly log?: { readonly event: string; readonly [field: string]: unknown };

@@ -17,7 +17,7 @@ const inRelease = (path: string) => import(pathToFileURL(join(checkout, 'src/sto
 const release = { ...(await inRelease('start.ts')), ...(await inRelease('etcd.ts')) };
 
 for (const state of STATES.filter(({ isNew }) => !isNew)) {
-  test(`members of 0.10 give status, doctor and a mounted console the ${state.finding}`, async (t) => {
+  test(`with 0.10 members, status, doctor and a mounted console report the ${state.finding}`, async (t) => {
     const cluster = await serveMembers(state.names ?? ['a', 'b', 'c'], {}, undefined, release);
     t.after(() => Promise.all(cluster.map((served) => served[Symbol.asyncDispose]())));
     const [a] = cluster;
@@ -30,7 +30,7 @@ for (const state of STATES.filter(({ isNew }) => !isNew)) {
   });
 }
 
-test('a member of 0.7 is reported as unsupported, until it runs 0.10 beside this release', async (t) => {
+test('a member running 0.7 is reported as unsupported until it is upgraded to 0.10', async (t) => {
   const cluster = await TestCluster.prepare(3, [], MAIN);
   t.after(() => cluster.close());
   const [a, , c] = cluster.nodes;

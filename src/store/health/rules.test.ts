@@ -40,13 +40,14 @@ for (const state of STATES) {
   });
 }
 
-test('each code of a rule has a state above, and a row in the manual with its level', () => {
+test('every finding code has a test state, and a row in the manual with its level', () => {
   const matches = (path: string, pattern: RegExp) => [...readFileSync(path, 'utf8').matchAll(pattern)];
   const distinct = (findings: readonly string[]) => [...new Set(findings)].sort();
   const inRules = globSync(join(import.meta.dirname, '*.ts')).flatMap((path) =>
     matches(path, /\b(problem|note)\(\s*'(\w+)'/g).map(([, level, code]) => `${level} ${code}`),
   );
-  // Only a command can be given the endpoints of several clusters, and a member that waits serves no page.
+  // These have no test state: only a CLI command can query several clusters, and a member that waits for its peers
+  // serves no page.
   const withoutState = ['problem severalClusters', 'problem waitingForMembers'];
   const inStates = [...STATES.map(({ finding }) => finding.split(':')[0]), ...withoutState];
   const manual = join(import.meta.dirname, '../../../docs/reference/findings.md');

@@ -17,7 +17,7 @@ import {
 import { checkContinuousBackup, checkCorruption, checkDamage, checkUnfinishedOperations } from './data.ts';
 import { type Finding, problem } from './finding.ts';
 
-/** A rule reports nothing if the view lacks what it needs. */
+/** A health check. It yields no finding if the view lacks the data that it needs. */
 type Rule = (view: ClusterView) => Iterable<Finding>;
 
 /** The most severe come first, and a cause comes before its effects. */
@@ -53,7 +53,10 @@ export function checkCluster(view: ClusterView): Finding[] {
   return [...findings.filter(({ level }) => level === 'problem'), ...findings.filter(({ level }) => level === 'note')];
 }
 
-/** The rules would advise replacing an awaited member, which may have the only copy, so this is the only finding then. */
+/**
+ * Reports that a new cluster is waiting for its initial members. This replaces all other findings, which would advise
+ * replacing an awaited member that may have the only copy of the data.
+ */
 function waitingForMembers(waiting: readonly MemberStatus[]): Finding {
   const members = [...new Set(waiting.flatMap(({ awaitedMembers = [] }) => awaitedMembers))].sort();
   const names = members.join(', ');
@@ -64,7 +67,9 @@ function waitingForMembers(waiting: readonly MemberStatus[]): Finding {
   return { ...problem('waitingForMembers', what, remedy), members };
 }
 
-/** The rules would take the members of several clusters for one, so this is the only finding then. */
+/**
+ * Reports endpoints of different clusters. This replaces all other findings, because the rules assume a single cluster.
+ */
 function severalClusters({ members }: ClusterView): Finding {
   const clusters = members.flatMap(({ address, status }) =>
     status ? `${address} to ${status.clusterId.toString(16)}` : [],
