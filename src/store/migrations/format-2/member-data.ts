@@ -49,7 +49,7 @@ interface IdentityV2 {
   readonly node: string;
   /** Names of the initial members, joined by commas. */
   readonly cluster: string;
-  /** Incarnation history: the start count, and a random id for each recent start. */
+  /** Incarnation history: the start count, and a random id for each recent start (`lives`). */
   readonly lineage: { readonly starts: number; readonly lives: readonly string[] };
 }
 

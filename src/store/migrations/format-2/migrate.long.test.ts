@@ -70,7 +70,7 @@ test('open() migrates, keeps the original files, and later writes survive a rest
   assert.equal((await store.get('new')).valueText, 'write');
 });
 
-/** Runs something while the rename of this number, and all later ones, fail. Returns whether it came that far. */
+/** Runs `work` while all renames from the `number`th on fail. Returns whether `work` reached that rename. */
 async function crashingAtRename(t, number: number, work: () => Promise<unknown>): Promise<boolean> {
   const { renameSync } = fs;
   let renames = 0;
@@ -102,7 +102,7 @@ test('a migration that is interrupted at any step is finished by the next start'
   assert.ok(step > 6, `${step} steps`);
 });
 
-test('a full disk, a running process and a damaged log each leave the directory as it was', async (t) => {
+test('a full disk, a running process or a damaged log leaves the directory unchanged', async (t) => {
   const directory = await unpack(t, 'killed');
   const before = fs.readdirSync(directory);
   const flush = t.mock.method(LmdbStorage.prototype, 'flush', async () => {
@@ -142,7 +142,7 @@ async function assertClusterHas(folder: string, expected): Promise<void> {
   }
 }
 
-test('a cluster whose members differ is migrated with every acknowledged write, also after an interruption', async (t) => {
+test('migrating members with different logs keeps every acknowledged write, even after an interruption', async (t) => {
   const folder = await unpack(t, 'diverged');
   const directories = [...'abc'].map((name) => join(folder, name));
   await assert.rejects(dumpAlone(directories[0]), {
@@ -157,14 +157,14 @@ test('a cluster whose members differ is migrated with every acknowledged write, 
   await assertClusterHas(folder, EXPECTED.diverged);
 });
 
-test('a majority of the directories is enough, and the other member starts on an empty one', async (t) => {
+test('a majority of the directories suffices to migrate, and the other member starts empty', async (t) => {
   const folder = await unpack(t, 'diverged');
   fs.rmSync(join(folder, 'c'), { recursive: true });
   assert.deepEqual((await migrateCluster([join(folder, 'a'), join(folder, 'b')])).absent, ['c']);
   await assertClusterHas(folder, EXPECTED.diverged);
 });
 
-test('a member that was left out is told to start on an empty directory, and that going back loses writes', async (t) => {
+test('a member left out of the migration is told to start empty, and that a rollback loses writes', async (t) => {
   const folder = await unpack(t, 'diverged');
   const [a, b, c] = [...'abc'].map((name) => join(folder, name));
   await migrateCluster([a, b]);
@@ -172,7 +172,7 @@ test('a member that was left out is told to start on an empty directory, and tha
   await assert.rejects(migrateCluster([c, a, b]), { message: /on an empty directory.*discards every write since/ });
 });
 
-test('a cluster that has shrunk to one member migrates by itself, and its removed members do not', async (t) => {
+test('a cluster shrunk to one member migrates automatically, but its removed members do not', async (t) => {
   const folder = await unpack(t, 'shrunk');
   await assert.rejects(dumpAlone(join(folder, 'c'), 'c'), { code: 'directoryFormat' });
   assert.deepEqual(await dumpAlone(join(folder, 'a')), EXPECTED.shrunk);
