@@ -10,7 +10,7 @@ function timingOf(electionMs: number | undefined, heartbeatMs?: number): ReturnT
   return electionTiming({ name: 'timeout', ms: electionMs }, { name: 'interval', ms: heartbeatMs }, RangeError);
 }
 
-test('a missing setting follows from the other', () => {
+test('a missing election timeout or heartbeat interval is derived from the other setting', () => {
   assert.deepEqual(timingOf(undefined), {});
   assert.deepEqual(timingOf(5_000), { heartbeatMs: 50, electionMs: 250, toleratedStallMs: 5_000 });
   assert.deepEqual(timingOf(100), { heartbeatMs: 20, electionMs: 100, toleratedStallMs: 100 });
@@ -36,7 +36,7 @@ for (const rests of [false, true]) {
   describe(`with an election timeout of 5 s, ${rests ? 'a quiescent' : 'an active'} group`, () => {
     const options = { timing: timingOf(5_000, 500), rests };
 
-    test('keeps a leader that stalls for 4 s, although its connections close and a follower restarts', () => {
+    test('a group keeps a leader that stalls for 4 s, although its connections close and a follower restarts', () => {
       const { group, leader, round } = started(options);
       group.run(2_000);
       assert.equal(group.replica(leader).quiescence?.isQuiescent ?? false, rests);
@@ -53,7 +53,7 @@ for (const rests of [false, true]) {
       assert.deepEqual([group.leaders(), round()], [[leader], before]);
     });
 
-    test('replaces a dead leader after one to two timeouts, even after stalls', () => {
+    test('a group replaces a dead leader after one to two election timeouts, even after stalls', () => {
       const { group, leader } = started(options);
       for (let count = 0; count < 3; count += 1) {
         group.sim.pause(leader, 4_000);
@@ -86,14 +86,14 @@ test('a long election timeout does not delay the election after a restart of the
   assert.equal(group.leaders().length, 1);
 });
 
-test('a leader that is cut off steps down after two timeouts', () => {
+test('a partitioned leader steps down after two election timeouts', () => {
   const { group, leader } = started({ timing: timingOf(5_000, 500) });
   group.sim.isolate((node) => node === leader);
   group.run(11_000);
   assert.equal(group.replica(leader).isLeader, false);
 });
 
-test('a long heartbeat interval leaves the leader lease as it is, and lease expiry goes on', () => {
+test('a long heartbeat interval does not change the leader lease, and client leases still expire', () => {
   let polls = 0;
   class Polled extends Journal {
     override due(): Uint8Array[] {

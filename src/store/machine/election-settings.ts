@@ -5,17 +5,18 @@ import { DEFAULT_TIMING, type Timing } from '../../replication/options.ts';
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 const HEARTBEATS_PER_TIMEOUT_MIN = 5;
 export const ETCD_ELECTION_TIMEOUT_MS = 1_000;
-/** The leader also looks for expired leases at each heartbeat, which etcd does this often. */
+/** Maximum heartbeat interval. The leader checks for expired leases at each heartbeat, and etcd checks every 500 ms. */
 const HEARTBEAT_MS_MAX = 500;
 
-/** A setting in milliseconds, or undefined if it was not given, and what messages call it. */
+/** A setting's name, for error messages, and its value in milliseconds, or undefined if it was not given. */
 interface Setting {
   readonly name: string;
   readonly ms: number | undefined;
 }
 
 /**
- * Validates the two settings, and returns the timing of a member that has them. It never changes the leader lease.
+ * Validates the election timeout and heartbeat interval, and returns the resulting timing. Never changes the leader
+ * lease.
  * @param Failure  the class of error to throw
  */
 export function electionTiming(

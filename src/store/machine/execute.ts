@@ -123,7 +123,8 @@ export function runTransaction(
 }
 
 function grantLease({ leases, versions }: StoreState, request: LeaseGrantRequest, slot: number): StepResult {
-  // Not `leaseExists`: the `copy` of 0.10 would then write its keys with the deadlines of another store.
+  // Do not return `leaseExists`: the `copy` command of version 0.10 would then attach keys to the source store's
+  // deadline ids.
   if (leases.deadlines.isEnabled && isReservedId(request.id)) return RESERVED_LEASE;
   if (leases.has(request.id)) return refuse('leaseExists');
   if (leases.size >= LEASES_MAX) return refuse('tooManyLeases');

@@ -6,13 +6,19 @@
  * and that progress is replicated state.
  */
 export interface StoreLimits {
-  /** Keys that one step of a command deletes or compares. */
+  /** Maximum number of keys that one step of a command deletes or compares. */
   readonly keysPerStep: number;
-  /** Steps after which a command deletes the leases' checkpoints, so that keep-alives need not wait for it. */
+  /**
+   * Number of steps after which a long command deletes the leases' checkpoints, so that keep-alives need not wait for
+   * it.
+   */
   readonly longCommandSteps: number;
-  /** Rows that the commands of one step write, where an index node counts as several. Further commands wait. */
+  /**
+   * Maximum number of rows written in one step, where an index node counts as several. Further commands wait for the
+   * next step.
+   */
   readonly writeRowsPerStep: number;
-  /** Rows and bytes that one step of a long read, or of a watch that reads history, visits. */
+  /** Maximum number of rows and bytes visited in one step of a long read, or of a watch that reads history. */
   readonly readRowsPerStep: number;
   readonly readBytesPerStep: number;
 
@@ -67,8 +73,9 @@ export interface StoreLimits {
    */
   readonly leaseClockIntervalMs: number;
   /**
-   * Upper bound on that interval while any key has a deadline. A crash delays each deadline by up to this time beyond the
-   * outage. Together with the rounding of deadlines and two heartbeat intervals, that must stay below a second.
+   * Upper bound on `leaseClockIntervalMs` while any key has a deadline. A crash delays each deadline by up to this time
+   * beyond the outage. Together with the rounding of deadlines and two heartbeat intervals, that must stay below a
+   * second.
    */
   readonly deadlineClockIntervalMs: number;
 

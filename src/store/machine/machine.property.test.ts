@@ -41,14 +41,14 @@ const someHistory = fc.array(fc.record({ request: aRequest, incident }), { maxLe
 
 const RUNS = 400;
 
-/** Deletes a key at a time, and compares as many. */
+/** A machine that deletes or compares only one key per step, so that commands take many steps. */
 class PartlyMachine extends StoreMachine {
   constructor(storage: MemoryStorage) {
     super(storage, { limits: { keysPerStep: 1 } });
   }
 }
 
-test('the machine answers as its specification does, whatever happens to its memory', async () => {
+test('responses match the specification across reloads, clones, crashes and index damage', async () => {
   await fc.assert(
     fc.property(someHistory, (history) => {
       const specification = new StoreSpecification();
@@ -66,7 +66,7 @@ test('the machine answers as its specification does, whatever happens to its mem
   );
 });
 
-test('machines that execute the same commands hold the same rows, whatever happens to the memory of one', async () => {
+test('machines that execute the same commands store the same rows, even if one reloads or crashes', async () => {
   await fc.assert(
     fc.property(someHistory, (history) => {
       const undisturbed = new PartlyMachine(new RottingStorage());
@@ -83,7 +83,7 @@ test('machines that execute the same commands hold the same rows, whatever happe
   );
 });
 
-test('nobody sees a part of a transaction, and a copy of the machine goes on with it', async () => {
+test('reads never see a partly executed transaction, and a clone of the machine can finish it', async () => {
   const isMissing = Compare.of({ key: bytes(A), target: 'create' });
   const questions = [
     range(EVERYTHING.key, everything),
@@ -110,7 +110,7 @@ test('nobody sees a part of a transaction, and a copy of the machine goes on wit
   assert.ok(parts > RUNS / 8, `there were ${parts} parts`);
 });
 
-test('a rebuilt response equals the first one unless its history is compacted, whatever was executed since', async () => {
+test('a response rebuilt after later commands equals the original, unless its history is compacted', async () => {
   await assertAnswersLast(PartlyMachine);
   class Forgetful extends PartlyMachine {
     override answer(command: Uint8Array, [revision = 0, ...did]: Outcome): StoreResult | Unfinished {
@@ -143,7 +143,7 @@ async function assertAnswersLast(Machine: typeof StoreMachine): Promise<void> {
   );
 }
 
-test('a request is the same after its way through the log', async () => {
+test('a request is unchanged after being encoded for the log and decoded', async () => {
   await fc.assert(
     fc.property(aRequest, (request) => {
       assert.deepEqual(StoreRequest.decode(StoreRequest.encode(request)), request);
@@ -151,7 +151,7 @@ test('a request is the same after its way through the log', async () => {
   );
 });
 
-test('no bytes in the log make the machine throw, and what it refuses changes nothing', async () => {
+test('arbitrary bytes in the log never make the machine throw, and rejected commands change nothing', async () => {
   const command = fc.oneof(
     fc.uint8Array({ maxLength: 40 }),
     fc.tuple(aRequest, fc.nat(), fc.nat(255)).map(([request, place, byte]) => {

@@ -37,7 +37,7 @@ function assertRefused(response: StoreResponse, message: string): void {
   assert.equal(response.message, message);
 }
 
-test('an empty store is at revision 1, and each write makes the next', () => {
+test('an empty store is at revision 1, and each write increments the revision', () => {
   const machine = machineAfter();
   assert.equal(machine.stats().revision, 1);
   assert.equal(run(machine, set('a', '1')).type, 'put');
@@ -46,7 +46,7 @@ test('an empty store is at revision 1, and each write makes the next', () => {
   assert.equal(machine.stats().revision, 3);
 });
 
-test('what writes nothing makes no revision: reads, deletes of nothing, transactions of such, refusals', () => {
+test('reads, deletes of missing keys, no-op transactions and rejected requests do not advance the revision', () => {
   const machine = machineAfter(set('a', '1'));
   const idle = [
     range(bytes('a')),
@@ -59,7 +59,7 @@ test('what writes nothing makes no revision: reads, deletes of nothing, transact
   assert.equal(machine.stats().revision, 2);
 });
 
-test('a key says when it was created, last written, and how often since', () => {
+test('a key reports its create revision, mod revision and version', () => {
   const machine = machineAfter(set('a', '1'), set('a', '2'), drop('a'), set('a', '3'), set('a', '4'));
   const [kv] = readRange(machine, 'a').kvs;
   assert.deepEqual(kv, {
@@ -78,12 +78,12 @@ test('every revision can be read until it is compacted', () => {
   assert.deepEqual(seen, ['', 'a=1', 'a=1 b=1', 'a=2 b=1', 'a=2']);
 });
 
-test('a read says the revision of the store, not the one it asked for', () => {
+test("a historical read's header has the current revision, not the requested one", () => {
   const machine = machineAfter(set('a', '1'), set('a', '2'));
   assert.equal(readRange(machine, 'a', { revision: 2 }).revision, 3);
 });
 
-test('a read of a revision that is not there yet is refused', () => {
+test('a read at a future revision is rejected', () => {
   const machine = machineAfter(set('a', '1'));
   assertRefused(
     read(machine, range(bytes('a'), { revision: 3 })),
@@ -91,7 +91,7 @@ test('a read of a revision that is not there yet is refused', () => {
   );
 });
 
-test('keys are in the order of their bytes, whatever characters they would be', () => {
+test('keys are sorted bytewise, regardless of character encoding', () => {
   const machine = machineAfter();
   for (const key of [[0xff, 0xff], [0x7f], [0xff], [0x80, 0], [0x80]]) {
     run(machine, put(Uint8Array.from(key), bytes('')));
@@ -103,13 +103,13 @@ test('keys are in the order of their bytes, whatever characters they would be', 
   );
 });
 
-test('a range takes its first key and not its end; one with the end before the key is empty', () => {
+test('a range includes its start and excludes its end, and an inverted range is empty', () => {
   const machine = machineAfter(set('a', '1'), set('b', '1'), set('c', '1'));
   assert.equal(shown(readRange(machine, 'a', { end: bytes('c') }).kvs), 'a=1 b=1');
   assert.equal(readRange(machine, 'c', { end: bytes('a') }).count, 0);
 });
 
-test('keys and values may be far longer than a storage takes for its own keys', () => {
+test("keys and values may far exceed the storage engine's key size limit", () => {
   const key = new Uint8Array(10_000).fill(0xff);
   const machine = machineAfter(put(key, bytes('long')));
   while (!machine.reload());
@@ -117,7 +117,7 @@ test('keys and values may be far longer than a storage takes for its own keys', 
   assert.equal(response.type === 'range' && shown(response.kvs).endsWith('=long'), true);
 });
 
-test('a put returns what the key held, if asked to', () => {
+test('a put returns the previous value on request', () => {
   const machine = machineAfter(set('a', '1'));
   const told = run(machine, set('a', '2', { previous: true }));
   assert.equal(told.type === 'put' && told.previous !== null && shown([told.previous]), 'a=1');
@@ -125,13 +125,13 @@ test('a put returns what the key held, if asked to', () => {
   assert.deepEqual(untold, { type: 'put', revision: 4, previous: null });
 });
 
-test('ignoreValue writes the key again with the value it has', () => {
+test('a put with ignoreValue rewrites the key with its current value', () => {
   const machine = machineAfter(set('a', '1'), set('a', '', { ignoreValue: true }));
   const [kv] = readRange(machine, 'a').kvs;
   assert.deepEqual([kv?.version, text(kv?.value ?? bytes(''))], [2, '1']);
 });
 
-test('puts are refused with the messages that etcd has for it', () => {
+test("invalid puts are rejected with etcd's error messages", () => {
   const machine = machineAfter(set('a', '1'));
   const refusals: (readonly [StoreRequest, string])[] = [
     [set('', '1'), 'etcdserver: key is not provided'],
@@ -144,7 +144,7 @@ test('puts are refused with the messages that etcd has for it', () => {
   for (const [request, message] of refusals) assertRefused(run(machine, request), message);
 });
 
-test('a delete says how many keys it deleted, and what they held if asked to', () => {
+test('a delete returns the number of deleted keys, and their previous values on request', () => {
   const machine = machineAfter(set('a', '1'), set('b', '2'), set('c', '3'));
   const response = run(machine, drop('a', { end: bytes('c'), previous: true }));
   assert.ok(response.type === 'delete');
@@ -164,14 +164,14 @@ test('a transaction sees its own writes, in order, all at one revision', () => {
   );
 });
 
-test('a transaction reads the revision before it as it was', () => {
+test("a read of the previous revision inside a transaction does not see the transaction's writes", () => {
   const machine = machineAfter(set('a', '1'));
   const response = run(machine, txn([], [set('a', '2'), range(bytes('a'), { revision: 2 })]));
   const [, read] = response.type === 'txn' ? response.responses : [];
   assert.equal(read?.type === 'range' && shown(read.kvs), 'a=1');
 });
 
-test('compares choose one list of operations', () => {
+test('compares select the success or the failure branch', () => {
   const claim = (owner: string) => txn([isMissing('lock')], [set('lock', owner)], [range(bytes('lock'))]);
   const machine = machineAfter();
   const first = run(machine, claim('me'));
@@ -180,13 +180,13 @@ test('compares choose one list of operations', () => {
   assert.equal(shown(readRange(machine, 'lock').kvs), 'lock=me');
 });
 
-test('nested transactions are chosen by the state before the first write', () => {
+test('compares of nested transactions see the state before the first write', () => {
   const machine = machineAfter();
   run(machine, txn([], [set('a', '1'), txn([isMissing('a')], [set('b', 'absent')], [set('b', 'there')])]));
   assert.equal(shown(readRange(machine, 'b').kvs), 'b=absent');
 });
 
-test('a transaction of which one operation is impossible changes nothing', () => {
+test('a transaction with one failing operation changes nothing', () => {
   const machine = machineAfter(set('a', '1'), set('a', '2'), compact(3));
   const refusals: (readonly [TxnRequest, string])[] = [
     [
@@ -206,7 +206,7 @@ test('a transaction of which one operation is impossible changes nothing', () =>
   assert.equal(readRange(machine, 'b').count, 0);
 });
 
-test('a range compare holds if every key does, and a range without keys compares as zeros', () => {
+test('a range compare must hold for every key, and an empty range compares as zeros', () => {
   const machine = machineAfter(set('a', '1'), set('b', '1'), set('b', '2'));
   const holds = (compare: Compare) => {
     const response = read(machine, txn([compare], []));
@@ -223,7 +223,7 @@ test('a range compare holds if every key does, and a range without keys compares
   }
 });
 
-test('reads answer only what changes nothing', () => {
+test('the read path rejects requests that contain a write', () => {
   const machine = machineAfter(set('a', '1'));
   assert.equal(read(machine, txn([], [range(bytes('a')), txn([], [], [range(bytes('b'))])])).type, 'txn');
   assert.equal(read(machine, txn([], [set('a', '2')])).type, 'refused');
@@ -231,7 +231,7 @@ test('reads answer only what changes nothing', () => {
   assert.equal(machine.stats().revision, 2);
 });
 
-test('a command that no encoder wrote is refused and changes nothing', () => {
+test('a malformed command is rejected and changes nothing', () => {
   const machine = machineAfter(set('a', '1'));
   for (const command of [[], [0], [99, 1, 2], [2, 0, 200]]) {
     const response = executeCommand(machine, Uint8Array.from(command));
@@ -240,7 +240,7 @@ test('a command that no encoder wrote is refused and changes nothing', () => {
   assert.equal(machine.stats().revision, 2);
 });
 
-test('a deletion of many keys takes many steps, each of a few, and a compaction goes on meanwhile', () => {
+test('a large delete runs in many small steps, while compaction continues', () => {
   const machine = machineAfter();
   for (let index = 0; index < 5_000; index += 1) run(machine, set(`${index}`, 'v'));
   run(machine, compact(5_001));
@@ -262,7 +262,7 @@ test('a deletion of many keys takes many steps, each of a few, and a compaction 
   assert.equal(machine.stats().sweeping, false);
 });
 
-test('a response of any size is built in steps, from the state when the request was executed', () => {
+test('a large response is built in steps, from the state at which its request was executed', () => {
   const machine = new StoreMachine(new MemoryStorage(), { defersLongResponses: true });
   const mebibyte = new Uint8Array(1 << 20);
   for (let index = 0; index < 17; index += 1)
@@ -287,7 +287,7 @@ test('a response of any size is built in steps, from the state when the request 
   }
 });
 
-test('no step of a response visits more than 64 leaves of the index, in whatever order', () => {
+test('no step of building a response visits more than 64 index leaves, in any sort order', () => {
   const machine = machineAfter();
   for (let index = 0; index < 5_000; index += 1) run(machine, set(`${index}`, 'v'));
   const { index } = machine.versions;
@@ -312,7 +312,7 @@ test('no step of a response visits more than 64 leaves of the index, in whatever
   }
 });
 
-test('an answer whose history is compacted is gone, and says at which revision the request was executed', () => {
+test('a response whose history is compacted becomes answerGone, with the revision of its execution', () => {
   const machine = machineAfter(set('a', '1'), set('a', '2'));
   const command = StoreRequest.encode(set('a', '3', { previous: true }));
   const outcome = apply(machine, command);
@@ -325,7 +325,7 @@ test('an answer whose history is compacted is gone, and says at which revision t
   assert.deepEqual(machine.answer(command, outcome), { type: 'answerGone', revision: 4 });
 });
 
-test('grants are refused at the lease limit, until a lease ends', () => {
+test('lease grants are rejected at the lease limit, until a lease is removed', () => {
   const machine = new StoreMachine(new MemoryStorage());
   const grant = (id: number) => run(machine, LeaseGrantRequest.of({ id: BigInt(id), ttlSeconds: 10 }));
   for (let id = 1; id <= LEASES_MAX; id += 1) machine.leases.grant(BigInt(id), 10, 1, machine.versions.storage);
@@ -334,7 +334,7 @@ test('grants are refused at the lease limit, until a lease ends', () => {
   assert.equal(grant(LEASES_MAX + 1).type, 'leaseGrant');
 });
 
-test('a keep-alive does not wait for a large delete, and the next leader honours it', () => {
+test('a keep-alive does not wait for a large delete, and the next leader honours the renewal', () => {
   const machine = new StoreMachine(new MemoryStorage(), { limits: { keysPerStep: 2, longCommandSteps: 3 } });
   for (let key = 0; key < 100; key += 1) run(machine, set(`k${key}`, ''));
   run(machine, { type: 'leaseGrant', id: 1n, ttlSeconds: 2 });

@@ -26,7 +26,10 @@ export interface StoreNodeOptions extends StoreMachineOptions, DomainSettings {
   /** How linearizable reads are confirmed. Default: `lease`. */
   readonly reads?: ReadMode | undefined;
   readonly limits?: Partial<Limits & StoreLimits>;
-  /** Is asked when the replica in a process is created. Default: none. @internal */
+  /**
+   * Returns how the replicated clock resumes after a restart. Called when a process's replica is created. Default:
+   * none. @internal
+   */
   readonly resumptionOf?: (process: string) => ClockResumption | undefined;
   /** Replacements for the default classes, used by a shardable store and by tests that inject bugs. */
   readonly replica?: typeof Replica;

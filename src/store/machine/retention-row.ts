@@ -1,4 +1,6 @@
-/** The stored retention setting. `server/maintenance/retention-setting.ts` says which stores have one. */
+/**
+ * The stored history retention setting. `server/maintenance/retention-setting.ts` explains which stores have this row.
+ */
 import { number, optional, or, record, type Schema } from '../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
 import type { View } from '../../kernel/storage/storage.ts';

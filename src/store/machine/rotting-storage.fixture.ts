@@ -1,11 +1,11 @@
 import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import { DamagedRowError } from '../../kernel/storage/storage.ts';
 
-/** Some of its rows can't be read until they are written again. */
+/** A storage that simulates bit rot: damaged rows cannot be read until they are written again. */
 export class RottingStorage extends MemoryStorage {
   private rotten = new Set<string>();
 
-  /** Damages all rows from a key on, and up to another. */
+  /** Damages all rows with `from <= key < to`. */
   rot(from: string, to: string): void {
     this.rotten = new Set(Array.from(super.entries(from, to), ([key]) => key));
   }

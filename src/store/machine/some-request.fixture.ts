@@ -53,7 +53,7 @@ const aNumericTxn = fc
   )
   .map((lists) => txn(...lists));
 
-/** Makes requests of every kind over few keys, some of them invalid. Revisions that they ask for are from `least` on. */
+/** Generates requests of every kind, some invalid, over a few keys. Any revision that they name is at least `least`. */
 export function someRequest(least = 0): fc.Arbitrary<StoreRequest> {
   return fc.oneof(
     { weight: 16, arbitrary: someEtcdRequest(least) },
@@ -62,7 +62,7 @@ export function someRequest(least = 0): fc.Arbitrary<StoreRequest> {
   );
 }
 
-/** Makes requests that etcd understands too. */
+/** Generates only requests that etcd also supports. */
 export function someEtcdRequest(
   least = 0,
 ): fc.Arbitrary<Exclude<StoreRequest, { type: 'increment' | 'setAlarm' | 'auth' }>> {

@@ -15,7 +15,7 @@ function assertFault(request: StoreRequest, code: StoreErrorCode | null): void {
   assert.equal('type' in command ? command.code : null, code);
 }
 
-test('a key is required everywhere', () => {
+test('every operation and compare requires a non-empty key', () => {
   const missing: Operation[] = [range(bytes('')), set(''), drop('')];
   for (const operation of missing) {
     assertFault(operation, 'emptyKey');
@@ -24,7 +24,7 @@ test('a key is required everywhere', () => {
   assertFault(txn([Compare.of()], []), 'emptyKey');
 });
 
-test('a request may be 1.5 MiB large', () => {
+test('the request size limit is 1.5 MiB', () => {
   const most = 1.5 * 1024 * 1024;
   assertFault(put(bytes('a'), new Uint8Array(most - 100)), null);
   assertFault(put(bytes('a'), new Uint8Array(most)), 'requestTooLarge');
@@ -32,7 +32,7 @@ test('a request may be 1.5 MiB large', () => {
   assertFault(txn([], [put(bytes('a'), half), put(bytes('b'), half)]), 'requestTooLarge');
 });
 
-test('each list of a transaction may have 128 members', () => {
+test('a transaction may have 128 compares, and 128 operations in each branch', () => {
   const many = (count: number) => Array.from({ length: count }, () => get);
   const compares = Array.from({ length: 129 }, () => Compare.of({ key: bytes('a') }));
   assertFault(txn(compares.slice(1), many(128), many(128)), null);
@@ -41,7 +41,7 @@ test('each list of a transaction may have 128 members', () => {
   assertFault(txn([], [], many(129)), 'tooManyOperations');
 });
 
-test('a nested transaction has what its parent leaves of the limit', () => {
+test("a nested transaction's operation limit is what remains of its parent's", () => {
   const nested = (outside: number, inside: number) =>
     txn(
       [],
@@ -57,19 +57,19 @@ test('a nested transaction has what its parent leaves of the limit', () => {
   assertFault(nested(99, 29), 'tooManyOperations');
 });
 
-test('transactions can be nested as deep as the limit lasts, and no deeper', () => {
+test('the operation limit bounds the nesting depth of transactions', () => {
   const deep = (depth: number): TxnRequest => txn([], depth === 1 ? [] : [deep(depth - 1)]);
   assertFault(deep(129), null);
   assertFault(deep(130), 'tooManyOperations');
   assertFault(deep(1_000), 'tooManyOperations');
 });
 
-test('a sort option that is none is refused', () => {
+test('an unknown sort option is rejected', () => {
   const odd: object = { order: 'sideways' };
   assertFault({ ...get, ...odd }, 'invalidSortOption');
 });
 
-test('a list may not put a key twice', () => {
+test('a transaction branch may not put the same key twice', () => {
   assertFault(txn([], [set('a'), set('b')]), null);
   assertFault(txn([], [set('a'), get, set('a')]), 'duplicateKey');
   assertFault(txn([], [set('a')], [set('a')]), null);
@@ -78,7 +78,7 @@ test('a list may not put a key twice', () => {
   assertFault(txn([], [txn([], [set('a')], [set('a')])]), null);
 });
 
-test('a list may not put a key that it deletes, in whichever order', () => {
+test('a transaction branch may not both put and delete a key, in either order', () => {
   assertFault(txn([], [set('b'), drop('b')]), 'duplicateKey');
   assertFault(txn([], [drop('a', 'c'), set('b')]), 'duplicateKey');
   assertFault(txn([], [drop('a', 'b'), set('b')]), null);
@@ -86,22 +86,22 @@ test('a list may not put a key that it deletes, in whichever order', () => {
   assertFault(txn([], [set('b'), txn([], [drop('a', 'c')])]), 'duplicateKey');
 });
 
-test('overlapping deletes forbid all that they delete together', () => {
+test('a put conflicts with any key in the union of overlapping delete ranges', () => {
   const deletes = [drop('c', 'e'), drop('a', 'd'), drop('k'), drop('g', 'i'), drop('h', 'm'), drop('z', 'y')];
   for (const key of ['a', 'c', 'd', 'g', 'i', 'l']) assertFault(txn([], [...deletes, set(key)]), 'duplicateKey');
   for (const key of ['A', 'e', 'f', 'm', 'z']) assertFault(txn([], [...deletes, set(key)]), null);
 });
 
-test('of two nested transactions, the deletes of the earlier forbid the puts of the later, as in etcd', () => {
+test("a nested transaction's put conflicts with an earlier nested transaction's delete, as in etcd", () => {
   assertFault(txn([], [txn([], [drop('a')]), txn([], [set('a')])]), 'duplicateKey');
   assertFault(txn([], [txn([], [set('a')]), txn([], [drop('a')])]), null);
 });
 
-test('a delete without an upper bound forbids nothing, as in etcd', () => {
+test('a delete without an upper bound conflicts with no put, as in etcd', () => {
   assertFault(txn([], [drop('a', '\0'), set('b')]), null);
 });
 
-test('ranges, and transactions of nothing else, are read-only', () => {
+test('ranges, and transactions that contain only ranges, are read-only', () => {
   const readOnly: StoreRequest[] = [get, txn([], []), txn([], [get], [txn([], [get])])];
   const writing: StoreRequest[] = [
     set('a'),

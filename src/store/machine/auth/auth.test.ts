@@ -23,7 +23,10 @@ const ANN = toPrincipal('ann');
 const [BOTH, READ, WRITE, SECRET, ONE] = [bytes('both'), bytes('read'), bytes('write'), bytes('secret'), bytes('1')];
 const LOGIN = AuthRequest.of({ action: 'logIn', user: 'ann', stamp: 1, hash: 'digest', ttlMs: 500 });
 
-/** Ann may use three keys as their names say. */
+/**
+ * Returns a store with auth enabled, in which user `ann` has a read, a write and a read-write permission on one key
+ * each.
+ */
 function guarded(storage = new MemoryStorage()): StoreMachine {
   const machine = new StoreMachine(storage);
   const grant = (type: PermissionType, key: Uint8Array) =>
@@ -41,7 +44,7 @@ function guarded(storage = new MemoryStorage()): StoreMachine {
   return machine;
 }
 
-/** Returns the type of the answer, or the code of the refusal. */
+/** Executes a request as `principal`. Returns the response's type, or the error code. */
 function ask(machine: StoreMachine, principal: string, request: StoreRequest): string {
   const message = toGatewayMessage(request, { principal });
   const answer = (() => {
@@ -93,7 +96,7 @@ test('every key of a request is authorized: in compares, in both branches, at an
   }
 });
 
-test('a range is allowed just if some permission allows each of its keys', async () => {
+test('a range is permitted if and only if each of its keys is covered by a permission', async () => {
   const span = fc.tuple(fc.integer({ min: 1, max: 8 }), fc.integer({ min: 1, max: 4 }));
   const keysOf = ([from, count]: [number, number]) => ({ key: Uint8Array.of(from), end: Uint8Array.of(from + count) });
   const each = ([from, count]: [number, number]) => Array.from({ length: count }, (_, at) => from + at);
@@ -110,7 +113,7 @@ test('a range is allowed just if some permission allows each of its keys', async
   );
 });
 
-test("a lease is closed to a user from the moment that it has somebody else's key", () => {
+test('a user is denied access to a lease once a key outside their permissions is attached', () => {
   const machine = guarded();
   const id = 7n;
   const tie = put(BOTH, ONE, { lease: id });
@@ -134,7 +137,7 @@ test('a write that is retried after its role was revoked is reported as executed
   assert.deepEqual([answer(false).type, answer(true).type], ['put', 'answerGone']);
 });
 
-test('users and tokens are in the storage, and a token ends by the replicated clock', () => {
+test('users and tokens are persisted, and a token expires by the replicated clock', () => {
   const storage = new MemoryStorage();
   ask(guarded(storage), TRUSTED, LOGIN);
   const machine = new StoreMachine(storage);
@@ -147,7 +150,7 @@ test('users and tokens are in the storage, and a token ends by the replicated cl
   assert.equal(machine.auth.tokens.principalOf('digest'), undefined);
 });
 
-test('an old password counts for nothing at execution, nor for a new user of the same name', () => {
+test('an old login is rejected after a password change, or after its user is deleted or recreated', () => {
   for (const actions of [['setPassword'], ['deleteUser'], ['deleteUser', 'addUser']] as const) {
     const machine = guarded();
     for (const action of actions) ask(machine, TRUSTED, AuthRequest.of({ action, user: 'ann' }));

@@ -86,7 +86,7 @@ export class Auth {
 
   /** Replaces all users and roles with those of a backup, and invalidates every token and login. */
   replaceUsers(restored: Users, storage: Storage): void {
-    const offset = this.state.revision; // so that no new stamp equals one that a logged-in client has
+    const offset = this.state.revision; // so that no restored password stamp equals that of an existing login
     const users = new Map([...restored.users].map(([name, user]) => [name, { ...user, stamp: user.stamp + offset }]));
     this.state = { ...restored, users, revision: restored.revision + offset };
     this.tokens.revokeAll(storage);
@@ -138,7 +138,8 @@ export class Auth {
   private leaseCheck(principal: string, rights: Rights, { versions, leases }: LeasedState): LeaseCheck {
     const may: LeaseCheck = (lease, use) => {
       if (lease === 'all') return leases.list(0).every((id) => may(id, use));
-      // Nobody can renew a deadline or end it early, so writing with one gives no power over its other keys.
+      // Nobody can renew or revoke a deadline (a per-key TTL), so attaching a key to it gives no power over its other
+      // keys.
       if (use === 'write' && leases.deadlines.isEnabled && isReservedId(lease)) return true;
       if (use === 'write' && this.writers.get(lease) === principal) return true;
       for (const [, key] of versions.leasedKeys(lease))

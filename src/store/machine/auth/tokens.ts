@@ -36,7 +36,7 @@ export class Tokens {
     this.add(key, principal);
   }
 
-  /** Extends a token's life. Does nothing if the token is gone, or already lives longer. */
+  /** Extends a token's expiry. Does nothing if the token no longer exists, or already expires later. */
   renew(digest: string, expiresAtMs: number, storage: Storage): void {
     const [key, principal] = [this.keys.get(digest), this.principals.get(digest)];
     if (key === undefined || principal === undefined || expiryOf(key) >= expiresAtMs) return;

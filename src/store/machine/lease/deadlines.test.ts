@@ -19,7 +19,7 @@ import { RottingStorage } from '../rotting-storage.fixture.ts';
 import { hasUsedDeadlines } from './deadlines.ts';
 import { internalCommand } from './leases.ts';
 
-/** A machine that leads, and whose clock the test sets. */
+/** A state machine that acts as the leader, with a clock that the test controls. */
 class Leader {
   nowMs = 0;
 
@@ -47,7 +47,7 @@ class Leader {
     return this.machine.consult(StoreRequest.encode(request), this.nowMs);
   }
 
-  /** Executes one slot of the machine's own commands, and returns their outcomes. */
+  /** Executes one log slot of the commands that the leader has due, and returns their outcomes. */
   executeDue() {
     return this.machine.due(this.nowMs, this.format).map((command) => this.apply(command));
   }
@@ -77,7 +77,7 @@ const grant = (id) => LeaseGrantRequest.of({ id, ttlSeconds: 100 });
 const timeToLive = (id) => LeaseTimeToLiveRequest.of({ id });
 
 for (const ttlMs of [1, 1_000, 86_400_000, 30 * 86_400_000]) {
-  test(`a key with a TTL of ${ttlMs} ms ends within 250 ms after it, and uses no lease`, () => {
+  test(`a key with a TTL of ${ttlMs} ms expires at most 250 ms late, and uses no lease`, () => {
     const store = new Leader();
     store.advanceTo(1_234);
     store.run(expiring('a', ttlMs));
@@ -89,7 +89,7 @@ for (const ttlMs of [1, 1_000, 86_400_000, 30 * 86_400_000]) {
   });
 }
 
-test('below format 12, no id is special', () => {
+test('below format 12, no lease id is reserved for key TTLs', () => {
   const store = new Leader({ format: 11 });
   const id = deadlineIdAfter(1_000);
   assert.equal(store.run(expiring('a', 1_000)).code, 'leaseNotFound');
@@ -103,7 +103,7 @@ test('below format 12, no id is special', () => {
   assert.deepEqual(store.keys, []);
 });
 
-test('a lease with a reserved id stays a lease at format 12, and deadlines begin once it has ended', () => {
+test('an existing lease with a reserved id stays a lease at format 12, and delays enabling deadlines', () => {
   const store = new Leader({ format: 11 });
   const id = deadlineIdAfter(1_000);
   store.run(grant(id));
@@ -118,7 +118,7 @@ test('a lease with a reserved id stays a lease at format 12, and deadlines begin
   assert.equal(store.run(expiring('b', 1_000)).type, 'put');
 });
 
-test('a reserved id that is granted while the command that enables deadlines is in flight stays a lease', () => {
+test('a lease granted with a reserved id while enableDeadlines is in flight stays an ordinary lease', () => {
   const store = new Leader({ format: 11 });
   const [enable] = store.machine.due(0, 12);
   store.run(grant(deadlineIdAfter(0)));
@@ -126,12 +126,12 @@ test('a reserved id that is granted while the command that enables deadlines is 
   assert.equal(store.ask(timeToLive(CLOCK_ID)).clock, null);
 });
 
-test('a leader that avoids deadlines grants reserved ids at format 12', () => {
+test('a leader with avoidsDeadlines grants reserved lease ids at format 12', () => {
   const store = new Leader({ avoidsDeadlines: true });
   for (const id of [deadlineIdAfter(0), ttlId(5), CLOCK_ID]) assert.equal(store.run(grant(id)).type, 'leaseGrant');
 });
 
-test('a query for the clock waits until deadlines are enabled', () => {
+test("a query for the store's clock waits until key deadlines are enabled", () => {
   const store = new Leader({ format: 11 });
   const query = StoreRequest.encode(timeToLive(CLOCK_ID));
   assert.equal(store.machine.prepareConsult(query, 0, 11), true);
@@ -142,7 +142,7 @@ test('a query for the clock waits until deadlines are enabled', () => {
   assert.deepEqual(store.ask(timeToLive(CLOCK_ID)).clock, { timeMs: 700, takesTtls: true, isUsed: false });
 });
 
-test('a deadline cannot be granted, renewed or revoked', () => {
+test('a deadline id cannot be granted, renewed or revoked like a lease', () => {
   const store = new Leader();
   store.run(expiring('a', 5_000));
   const id = store.leaseOf('a');
@@ -156,7 +156,7 @@ test('a deadline cannot be granted, renewed or revoked', () => {
   assert.equal(store.run(LeaseRevokeRequest.of({ id })).code, 'leaseNotFound');
 });
 
-test('a deadline reports its remaining time, and is gone only with its keys', () => {
+test('a deadline reports its remaining TTL, and exists until its keys are deleted', () => {
   const store = new Leader();
   store.run(expiring('a', 60_000));
   const id = store.leaseOf('a');
@@ -172,7 +172,7 @@ test('a deadline reports its remaining time, and is gone only with its keys', ()
   assert.equal(store.run(set('b', { lease: id })).code, 'leaseNotFound');
 });
 
-test('a put keeps a deadline with ignoreLease, and otherwise replaces it', () => {
+test("a put keeps the key's deadline with ignoreLease, and otherwise replaces it", () => {
   const store = new Leader();
   for (const key of ['kept', 'cleared', 'longer']) store.run(expiring(key, 1_000));
   store.run(set('kept', { ignoreLease: true }));
@@ -182,7 +182,7 @@ test('a put keeps a deadline with ignoreLease, and otherwise replaces it', () =>
   assert.deepEqual(store.keys, ['cleared', 'longer']);
 });
 
-test('a batch is bounded, but never separates the keys of one transaction', () => {
+test('an expiry batch is bounded, but never separates keys written by one transaction', () => {
   const store = new Leader({ limits: { keysPerStep: 10 } });
   for (let write = 0; write < 50; write += 1) {
     const puts = Array.from({ length: 3 }, (_, index) => expiring(`${index}/${write}`, 1_000));
@@ -205,7 +205,7 @@ test('a batch is bounded, but never separates the keys of one transaction', () =
   assert.deepEqual(store.keys, []);
 });
 
-test('expiry overtakes any rate of writes', () => {
+test('key expiry keeps up with any rate of writes', () => {
   const store = new Leader({ limits: { keysPerStep: 10 } });
   for (let slot = 0; slot < 20; slot += 1) {
     for (let index = 0; index < 100; index += 1) store.run(expiring(`${slot}/${index}`, 1));
@@ -215,7 +215,7 @@ test('expiry overtakes any rate of writes', () => {
   assert.deepEqual(store.keys, []);
 });
 
-test('no further expiry is proposed until the last batch of a slot has begun', () => {
+test("no further expiry is proposed until the previous slot's last batch has started executing", () => {
   const store = new Leader({ limits: { keysPerStep: 1 } });
   for (const key of 'abcdefgh') store.run(expiring(key, 100));
   store.executeDue();
@@ -227,7 +227,7 @@ test('no further expiry is proposed until the last batch of a slot has begun', (
   assert.equal(store.machine.due(400, 12).length, 2);
 });
 
-test('expiry waits while the writes of clients wait for a flush', () => {
+test('key expiry pauses while client writes are throttled for a flush', () => {
   const store = new Leader();
   store.run(expiring('a', 100));
   store.nowMs = 400;
@@ -236,7 +236,7 @@ test('expiry waits while the writes of clients wait for a flush', () => {
   assert.deepEqual(store.keys, []);
 });
 
-test('an expiry that is executed in an earlier slot deletes no key early', () => {
+test("an expiry command that executes before a key's deadline does not delete the key", () => {
   const store = new Leader();
   store.run(expiring('a', 1_000));
   for (const command of store.machine.due(5_000, 12)) store.apply(command);
@@ -285,7 +285,7 @@ test('neither a reload nor an index repair in any step changes what an expiry de
   for (let step = 0; step < expected.steps; step += 1) assert.deepEqual(expireAll(step), expected, `step ${step}`);
 });
 
-test('an idle store logs its clock only while a key has a deadline', () => {
+test('an idle store logs its clock only while some key has a TTL', () => {
   const store = new Leader();
   store.run(expiring('a', 86_400_000));
   assert.equal(store.machine.nextDueMs(12), 500);

@@ -15,9 +15,12 @@ import { DEADLINE_IDS, deadlineIdAfter, deadlineOf, type LeaseIdRange, requested
 import { NO_BYTES } from '../../api/wire.ts';
 import type { Versions } from '../mvcc/versions.ts';
 
-/** This row is outside the prefixes that backups copy, because a restored store may have a lower format. */
+/**
+ * Key of the row that marks deadlines as enabled. Backups do not copy it, because a restored store may have a lower
+ * format.
+ */
 const ENABLED_ROW = 'gdeadlines';
-/** Exists once any key has had a deadline. Backups copy it, and it implies `ENABLED_ROW`. */
+/** Key of a row that exists once any key has had a deadline. Backups copy it, and it implies `ENABLED_ROW`. */
 export const DEADLINES_USED_ROW = 'mdeadlines';
 
 /** Number of `expireKeys` commands in a slot while no keys are being written. */
@@ -36,18 +39,21 @@ export class Deadlines {
   isClosed = false;
   /** Whether any key has had a deadline. */
   isUsed = false;
-  /** No key has a lower deadline id. Null if no key has a deadline. Replicas may differ in how tight this bound is. */
+  /**
+   * Lower bound on the deadline ids of all keys, or null if no key has a deadline. Replicas may differ in how tight it
+   * is.
+   */
   private earliest: bigint | null = null;
   /** Number of `expireKeys` commands that this leader has proposed, and not yet begun to execute. */
   private pendingBatches = 0;
-  /** Number of deadlines that were given since this leader last checked for due keys. */
+  /** Number of deadlines assigned to puts since this leader last checked for expired keys. */
   private recentPuts = 0;
 
   get takesTtls(): boolean {
     return this.isEnabled && !this.isClosed;
   }
 
-  /** No key has an earlier deadline. `Infinity` if no key has a deadline. */
+  /** Lower bound on the deadlines of all keys, or `Infinity` if no key has a deadline. */
   get earliestMs(): number {
     return (this.earliest === null ? null : deadlineOf(this.earliest)) ?? Number.POSITIVE_INFINITY;
   }
@@ -63,14 +69,17 @@ export class Deadlines {
     this.earliest = this.isUsed ? DEADLINE_IDS.from : null;
   }
 
-  /** Returns whether an id is a deadline that has not ended. One that has passed ends only with its keys. */
+  /** Returns whether `id` is a live deadline: it is in the future, or its expired keys have not been deleted yet. */
   isLive(id: bigint, timeMs: number, versions: Versions): boolean {
     const deadlineMs = this.isEnabled ? deadlineOf(id) : null;
     if (deadlineMs === null) return false;
     return deadlineMs > timeMs || versions.lastLeaseWithin({ from: id, to: id + 1n }, 1) !== null;
   }
 
-  /** Returns the id that a put with the lease `id` stores. It differs from `id` only if that asks for a TTL. */
+  /**
+   * Returns the lease id to store for a put: a new deadline id if `id` encodes a requested TTL, and otherwise `id`
+   * itself.
+   */
   resolve(id: bigint, timeMs: number, revision: number): bigint {
     const ttlMs = this.takesTtls ? requestedTtlMs(id) : null;
     return ttlMs === null ? id : deadlineIdAfter(timeMs + ttlMs, revision);
@@ -92,8 +101,8 @@ export class Deadlines {
   }
 
   /**
-   * Returns the ids that one `expireKeys` ends: those of the first `keysPerStep` keys that are due. The last of these
-   * ids may have further keys, which end with them.
+   * Returns the range of deadline ids that one `expireKeys` command expires: the ids of the first `keysPerStep` keys
+   * that are due. Any further keys with the last of these ids expire in the same batch.
    */
   nextBatch(timeMs: number, versions: Versions): LeaseIdRange | null {
     if (this.pendingBatches > 0) this.pendingBatches -= 1;
@@ -114,7 +123,10 @@ export class Deadlines {
     return this.pendingBatches === 0 && this.earliestMs <= timeMs;
   }
 
-  /** Returns how many `expireKeys` commands to propose now. Only one slot of them waits at a time, so clients get the others. */
+  /**
+   * Returns how many `expireKeys` commands to propose now. At most one log slot of them is in flight, so that expiry
+   * does not starve client writes.
+   */
   takeDueBatches(timeMs: number, keysPerBatch: number): number {
     if (this.pendingBatches > 0) return 0;
     const puts = this.recentPuts;

@@ -6,12 +6,15 @@ import { LeaseTimers } from './lease-timers.ts';
 
 const COUNT = 3_000;
 
-/** A busy leader issues no checkpoints, so no renewal waits for the log. */
+/**
+ * Returns the revocations that are due. It acts as a busy leader, which issues no checkpoints, so no renewal waits for
+ * the log.
+ */
 function takeRevocations(leases: LeaseTimers, nowMs: number) {
   return leases.takeDue(nowMs, DEFAULT_STORE_LIMITS, true).revocations;
 }
 
-test('a leader finds each lease once, soon after its time has passed, however often it was kept alive', () => {
+test('each lease is revoked once, soon after it expires, however often it was renewed', () => {
   const random = new Random('leases');
   const leases = new LeaseTimers();
   const ttls = new Map<bigint, number>();
@@ -37,7 +40,7 @@ test('a leader finds each lease once, soon after its time has passed, however of
   }
 });
 
-test('a short lease overtakes the longer ones that expired just before it, and a renewal still saves one of those', () => {
+test('an expired short lease is revoked before longer expired leases, which a renewal can still save', () => {
   const leases = new LeaseTimers();
   const due = (nowMs: number) => takeRevocations(leases, nowMs).map(({ id }) => id);
   for (let id = 1n; id <= 1_000; id += 1n) leases.add(id, { ttlSeconds: 10, grantedAt: 1 }, null);

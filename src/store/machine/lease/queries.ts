@@ -58,7 +58,10 @@ function timeToLive(
   };
 }
 
-/** A deadline has no granted TTL. In its place stands the remaining time, rounded up, which the `copy` of 0.10 grants. */
+/**
+ * A deadline has no granted TTL, so this reports the remaining time, rounded up. The `copy` command of version 0.10
+ * grants a lease with that TTL.
+ */
 function timeOfDeadline({ leases, versions }: LeaseState, id: bigint, timeMs: number): LeaseTime | null {
   const deadlineMs = deadlineOf(id);
   if (deadlineMs === null || !leases.deadlines.isLive(id, timeMs, versions)) return null;

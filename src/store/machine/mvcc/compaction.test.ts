@@ -25,7 +25,7 @@ function machineAfter(...requests: readonly StoreRequest[]): StoreMachine {
   return machine;
 }
 
-/** The value a key had at a revision, null if it was not there, or why it cannot be read. */
+/** Returns a key's value at a revision, null if the key did not exist, or the error code of the read. */
 function valueAt(machine: StoreMachine, key: string, revision: number): string | null {
   const response = read(machine, get(key, revision));
   if (response.type === 'refused') return response.code;
@@ -34,7 +34,7 @@ function valueAt(machine: StoreMachine, key: string, revision: number): string |
   return kv === undefined ? null : new TextDecoder().decode(kv.value);
 }
 
-/** Lets a machine execute what changes nothing until its sweep is over. Returns how many commands that took. */
+/** Executes no-op commands until the compaction has finished, and returns their number. */
 function sweep(machine: StoreMachine): number {
   let commands = 0;
   for (; machine.stats().sweeping; commands += 1) run(machine, get('a'));
@@ -43,7 +43,7 @@ function sweep(machine: StoreMachine): number {
 
 const overwrites = (count: number) => Array.from({ length: count }, (_, number) => set('a', `${number}`));
 
-test('a compaction leaves its own revision readable, and none below', () => {
+test('after a compaction its revision stays readable, and lower revisions do not', () => {
   const machine = machineAfter(set('a', '1'), set('a', '2'), set('a', '3'), compact(3));
   for (const swept of [false, true]) {
     if (swept) sweep(machine);
@@ -52,7 +52,7 @@ test('a compaction leaves its own revision readable, and none below', () => {
   }
 });
 
-test('what one transaction deleted is gone with a compaction at its revision, and a watch from there still hears of it', () => {
+test('keys deleted at the compaction revision are gone, but a watch from there still sees the deletes', () => {
   const all = remove(bytes('a'), { end: bytes('c') });
   const machine = machineAfter(set('a', 'x'.repeat(1_000)), set('b', 'x'.repeat(1_000)), all, compact(4));
   sweep(machine);
@@ -70,7 +70,7 @@ test('what one transaction deleted is gone with a compaction at its revision, an
   assert.equal(machine.stats().rows, 1);
 });
 
-test('one cannot compact at or below the last compaction, nor in the future', () => {
+test('compacting at or below the last compaction, or at a future revision, is rejected', () => {
   const machine = machineAfter(set('a', '1'), set('a', '2'), compact(2));
   assert.deepEqual(run(machine, compact(2)), {
     type: 'refused',
@@ -84,12 +84,12 @@ test('one cannot compact at or below the last compaction, nor in the future', ()
   });
 });
 
-test('one can compact at 0 once, as in etcd', () => {
+test('compacting at revision 0 succeeds once, as in etcd', () => {
   const machine = machineAfter(compact(0));
   assert.equal(run(machine, compact(0)).type, 'refused');
 });
 
-test('nothing is left of a key deleted before the compaction; one deleted later is still there at it', () => {
+test('compaction removes all rows of a key deleted earlier, and keeps a key deleted later', () => {
   const machine = machineAfter(set('gone', '1'), drop('gone'), set('later', '1'), compact(4), drop('later'));
   sweep(machine);
   assert.deepEqual(
@@ -99,14 +99,14 @@ test('nothing is left of a key deleted before the compaction; one deleted later 
   assert.equal(machine.stats().rows, 2);
 });
 
-test('a key put and deleted in one transaction leaves nothing behind', () => {
+test('a key put and deleted in one transaction leaves no rows after compaction', () => {
   const once = txn([], [txn([], [set('a', '1')]), txn([], [drop('a')])]);
   const machine = machineAfter(once, set('b', '1'), compact(3));
   sweep(machine);
   assert.deepEqual([machine.stats().keys, machine.stats().rows], [1, 1]);
 });
 
-test('history is removed a few rows with each command', () => {
+test('each command removes a few rows of compacted history', () => {
   const machine = machineAfter(...overwrites(1_000));
   const rows = [machine.stats().rows];
   run(machine, compact(1_001));
@@ -119,7 +119,7 @@ test('history is removed a few rows with each command', () => {
   assert.equal(machine.stats().rows, 1, 'the last write');
 });
 
-test('the sweep catches up with writers that never pause, whatever they write at once', () => {
+test('compaction catches up with continuous writers, whatever their transaction size', () => {
   const machine = machineAfter(...overwrites(500));
   run(machine, compact(501));
   const batch = txn(
@@ -132,7 +132,7 @@ test('the sweep catches up with writers that never pause, whatever they write at
   }
 });
 
-test('the sweep ends without another command, a little work at a time', () => {
+test('compaction finishes in small background steps without further commands', () => {
   const machine = machineAfter(...overwrites(1_000));
   assert.equal(machine.wakeAtMs(), Number.POSITIVE_INFINITY);
   run(machine, compact(1_001));
@@ -148,7 +148,7 @@ test('the sweep ends without another command, a little work at a time', () => {
   assert.ok(wakes > 1);
 });
 
-test('large values are swept a few at a time, be they replaced or deleted, and however many small commands come', () => {
+test('compaction removes replaced or deleted large values a few at a time, despite many small commands', () => {
   const keys = Array.from({ length: 20 }, (_, number) => `k${number}`);
   const puts = keys.map((key) => set(key, 'x'.repeat(1_000_000)));
   for (const later of [puts, keys.map(drop)]) {
@@ -163,7 +163,7 @@ test('large values are swept a few at a time, be they replaced or deleted, and h
   }
 });
 
-test('the sweep of large values catches up with those who write them, at the same pace after a reload', () => {
+test('compaction of large values catches up with their writers, at the same pace after a reload', () => {
   const large = set('a', 'x'.repeat(200_000));
   const history = [...Array.from({ length: 20 }, () => large), compact(21)];
   const [whole, reloaded] = [machineAfter(...history), machineAfter(...history)];
@@ -175,7 +175,7 @@ test('the sweep of large values catches up with those who write them, at the sam
   }
 });
 
-test('a later compaction takes over from one that is still being swept', () => {
+test('a later compaction supersedes one that is still in progress', () => {
   const machine = machineAfter(...overwrites(200), compact(100), ...overwrites(10), compact(205));
   assert.equal(machine.stats().sweeping, true);
   sweep(machine);
@@ -183,7 +183,7 @@ test('a later compaction takes over from one that is still being swept', () => {
   assert.equal(valueAt(machine, 'a', 206), '4');
 });
 
-test('a machine reloaded in the middle of a sweep goes on as one that was not', () => {
+test('a reload in the middle of a compaction does not change its progress', () => {
   const [whole, reloaded] = [machineAfter(...overwrites(300)), machineAfter(...overwrites(300))];
   for (const machine of [whole, reloaded]) run(machine, compact(250));
   let reloads = 0;
@@ -196,7 +196,7 @@ test('a machine reloaded in the middle of a sweep goes on as one that was not', 
   assert.ok(reloads > 10);
 });
 
-test('long histories are read right while they are swept', () => {
+test('reads of keys with many versions stay correct during compaction', () => {
   const machine = machineAfter(...overwrites(400), compact(300));
   while (machine.stats().sweeping) {
     for (const revision of [300, 301, 350, 401]) assert.equal(valueAt(machine, 'a', revision), `${revision - 2}`);
@@ -204,7 +204,7 @@ test('long histories are read right while they are swept', () => {
   }
 });
 
-test('a deletion stays until a compaction above it, for those who watch from there', () => {
+test('a tombstone is kept for watches until a compaction above its revision', () => {
   const machine = machineAfter(set('a', '1'), drop('a'), compact(3));
   sweep(machine);
   assert.equal(machine.stats().rows, 1);
@@ -213,7 +213,7 @@ test('a deletion stays until a compaction above it, for those who watch from the
   assert.equal(valueAt(machine, 'a', 2), 'compacted');
 });
 
-test('a machine that reloads the rows of another answers as that one', () => {
+test("a machine that loads another machine's rows gives the same responses", () => {
   const source = machineAfter(...overwrites(100), compact(90));
   const target = machineAfter(set('other', '1'));
   const { storage } = target.versions;
@@ -226,7 +226,7 @@ test('a machine that reloads the rows of another answers as that one', () => {
   assert.equal(valueAt(target, 'a', 0), '99');
 });
 
-test('the rows of a large store are taken up in parts', () => {
+test('a large store is reloaded in several steps', () => {
   const { versions } = machineAfter(...overwrites(5_000));
   const target = new StoreMachine(versions.storage);
   let parts = 1;
@@ -235,7 +235,7 @@ test('the rows of a large store are taken up in parts', () => {
   assert.equal(valueAt(target, 'a', 0), '4999');
 });
 
-test('the bytes counted are those of the rows', () => {
+test('the reported store size equals the total size of the rows', () => {
   const machine = machineAfter(...overwrites(50), set('b', 'value'), drop('b'), compact(40));
   for (let commands = 0; commands < 5; commands += 1) {
     let counted = 0;
@@ -246,7 +246,7 @@ test('the bytes counted are those of the rows', () => {
   }
 });
 
-test('a sweep over rows of any size takes the same steps as in 0.4, also with an index that was loaded from the storage', () => {
+test('compaction takes the same steps as in version 0.4 for any row size, also after an index reload', () => {
   for (const reloads of [false, true]) {
     const [machine, random] = [machineAfter(), new Random('sweep')];
     let checksum = 0;
@@ -261,7 +261,7 @@ test('a sweep over rows of any size takes the same steps as in 0.4, also with an
   }
 });
 
-test("the sweep does not look up a key's first version, even if the key has existed before", (t) => {
+test("compaction skips the index lookup for a key's first version, even if the key existed before", (t) => {
   const keys = Array.from({ length: 100 }, (_, number) => `k${number}`);
   const machine = machineAfter(set('k0', 'old'), drop('k0'), ...keys.map((key) => set(key, '')));
   const lookups = t.mock.method(machine.versions.index, 'oldest').mock;
@@ -292,7 +292,7 @@ test('a restored history that lacks a tombstone leaves old rows behind, but neve
   }
 });
 
-test('a sweep that pauses for the disk stands at the same row after each command and each wake-up', (t) => {
+test("pausing for the disk does not change a compaction's position after each command or background step", (t) => {
   t.after(() => setDiskWaitDetector(undefined));
   const random = new Random('paused sweep');
   const limits = { sweepRowsPerCommand: 1, sweepRowsPerStep: 30, sweepBytesPerRow: 600 };

@@ -24,12 +24,15 @@ interface SweepStep {
 interface Batch {
   readonly rows: UnverifiedEntry[];
   bytes: number;
-  /** `full`: the batch has used its budget. `last`: it has reached the end of the sweep. */
+  /** `full`: the batch has used its row or byte budget. `last`: it has reached the end of the range to compact. */
   state: 'reading' | 'full' | 'last';
   visited: number;
 }
 
-/** Share of a step's remaining bytes that it reads at once. Removing the versions that those rows replaced takes the rest. */
+/**
+ * Fraction of a step's remaining byte budget to read in one batch. The rest is for removing the versions that those
+ * rows replaced.
+ */
 const READ_SHARE = 0.55;
 
 /**
@@ -65,7 +68,7 @@ export class Compaction {
    * budgets of the following steps.
    */
   private owedBytes = 0;
-  /** Null between two steps. */
+  /** The compaction step that has paused, or null between steps. */
   private step: SweepStep | null = null;
 
   /**
@@ -85,7 +88,7 @@ export class Compaction {
     this.save(versions);
   }
 
-  /** Moves the sweep back to a revision that it has passed, because a cross-shard transaction has committed there since. */
+  /** Rewinds the compaction cursor to `revision`, because a cross-shard transaction has committed behind the cursor. */
   revisit(revision: number, versions: Versions): void {
     const first = rowKey(revision, 0);
     if (first >= this.cursor) return;
@@ -97,7 +100,10 @@ export class Compaction {
     return this.cursor < this.end && !this.isPaused;
   }
 
-  /** Returns whether no row is left that was overwritten or deleted below `revision`, nor the tombstone of such a row. */
+  /**
+   * Returns whether all rows that were overwritten or deleted below `revision` have been removed, with their
+   * tombstones.
+   */
   hasSweptBelow(revision: number): boolean {
     return this.revision >= revision && this.cursor >= rowKey(revision, 0);
   }
@@ -129,7 +135,7 @@ export class Compaction {
     this.save(versions);
   }
 
-  /** Returns false if it has paused. */
+  /** Reads the rows of a compaction batch. Returns false if it paused and must be called again. */
   private readBatch(batch: Batch, { cursor, rowsLeft, bytesLeft }: SweepStep, storage: View): boolean {
     if (batch.state !== 'reading') return true;
     const lastRead = batch.rows.at(-1);
@@ -146,7 +152,7 @@ export class Compaction {
     return true;
   }
 
-  /** Returns false if it has paused. */
+  /** Compacts the rows of a batch. Returns false if it paused and must be called again. */
   private visitBatch(batch: Batch, step: SweepStep, versions: Versions): boolean {
     const last = firstRowOf(this);
     for (let row = batch.rows[batch.visited]; row !== undefined; row = batch.rows[batch.visited]) {

@@ -31,7 +31,7 @@ export class WantedRevisions implements Interval {
     this.keysMax = keysMax;
   }
 
-  /** Takes a key that passes the request's filters, and returns whether it may be part of the response. */
+  /** Records a key that passes the request's filters, and returns whether it may be part of the response. */
   offer({ createRevision }: Version): boolean {
     if (createRevision < this.min || createRevision > this.max) return false;
     const { candidates, keysMax, isDescending } = this;
@@ -44,9 +44,11 @@ export class WantedRevisions implements Interval {
 }
 
 /**
- * Remembers the create revisions in the subtrees that such ranges have visited. Nothing is stored.
+ * In-memory cache of the interval of create revisions in each index subtree that a range by create revision has
+ * visited.
  *
- * Invariant: a version in a subtree that is visible at or after `since` has a create revision in the subtree's interval.
+ * Invariant: a version in a subtree that is visible at or after `since` has a create revision in the subtree's
+ * interval.
  */
 export class SubtreeRevisions {
   private readonly byId: Map<number, Interval & { readonly since: number }> = new Map();

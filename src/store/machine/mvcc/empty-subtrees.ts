@@ -10,14 +10,19 @@ import type { Child } from './index-nodes.ts';
  * Invariant: if a subtree has no live keys, none of its versions is visible at or after its bound.
  */
 export class EmptySubtrees {
-  /** Highest revision in the index so far. A shard may write revisions out of order, so the last one is no bound. */
+  /**
+   * Highest revision in the index so far. It need not be the last one written, because a shard may write out of order.
+   */
   private highestRevision: number;
-  /** Bounds by node id, in two generations. The older generation is dropped when the newer one is full. */
+  /**
+   * Revision since which each subtree has been empty, by node id, in two generations. The older generation is dropped
+   * when the newer one is full.
+   */
   private newer: Map<number, number> = new Map();
   private older: Map<number, number> = new Map();
   /** Value of `highestRevision` when `newer` was started. */
   private newerSince: number;
-  /** Bound of the subtrees that are in neither generation. */
+  /** Revision since which an empty subtree is assumed to have been empty, if it is in neither `newer` nor `older`. */
   private defaultBound: number;
   private readonly generationSize: number;
 

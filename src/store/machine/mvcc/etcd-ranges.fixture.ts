@@ -11,7 +11,10 @@ import {
 } from '../../api/kv_pb.ts';
 import { EVERYTHING, put, remove } from '../requests.ts';
 
-/** An empty store gets these writes before it is asked: revisions 2 to 17. Some versions are equal, and some values. */
+/**
+ * Writes that fill an empty store before the range requests, as revisions 2 to 17. Some keys have equal versions or
+ * values.
+ */
 export const HISTORY: readonly (PutRequest | DeleteRequest)[] = [
   ...['c3', 'a1', 'h2', 'e1', 'b2', 'x1', 'a3', 'd12', 'g', 'a2', 'e2', 'f1', 'g3'].map(([key = '', ...value]) =>
     put(bytes(key), bytes(value.join(''))),
@@ -21,7 +24,7 @@ export const HISTORY: readonly (PutRequest | DeleteRequest)[] = [
 ];
 const PAST = 11;
 
-/** Bounds on revisions, by what the table calls them. */
+/** Revision filters of the range requests, by their label in the table of expected responses. */
 const BOUNDS: Readonly<Record<string, Partial<RangeRequest>>> = {
   'all revisions': {},
   'mod >= 10': { minModRevision: 10 },
@@ -33,8 +36,8 @@ const BOUNDS: Readonly<Record<string, Partial<RangeRequest>>> = {
 const LIMITS = [0, 1, 2, 5, 8];
 
 /**
- * This file holds etcd 3.4.23's answers. `test/e2e/etcd/real-etcd.long.test.ts` compares, and writes them with
- * `--test-update-snapshots`.
+ * Path of the file with etcd 3.4.23's responses. `test/e2e/etcd/real-etcd.long.test.ts` checks it against etcd, and
+ * rewrites it with `--test-update-snapshots`.
  */
 export const ETCD_RANGES: string = fileURLToPath(new URL('./etcd-ranges.txt', import.meta.url));
 
@@ -42,7 +45,10 @@ export function etcdRanges(): string {
   return readFileSync(ETCD_RANGES, 'utf8');
 }
 
-/** Asks in every order, by every target, within every bound: a line for each, with an answer for each limit. */
+/**
+ * Sends a range request for every sort order, sort target and revision filter. Returns a line for each, with one
+ * response per limit.
+ */
 export async function tableOfRanges(ask: (request: RangeRequest) => Promise<RangeResponse>): Promise<string> {
   const lines = [
     `The keys in each answer, "+" for more, and how many there are, with the limits ${LIMITS.join(', ')}.`,
@@ -67,7 +73,7 @@ export async function tableOfRanges(ask: (request: RangeRequest) => Promise<Rang
   return `${lines.join('\n')}\n`;
 }
 
-/** Combines everything that a range may ask, over one key, some, and all from one on. */
+/** Returns every combination of range options, over a single key, a bounded range and an unbounded range. */
 export function otherRanges(): RangeRequest[] {
   const ends = ['', 'f', '\0'].map((end) => ({ key: bytes('b'), end: bytes(end) }));
   return ends.flatMap((keys) =>

@@ -11,7 +11,7 @@ import { IndexNodes } from './index-nodes.ts';
 const AT = { slot: 1, timeMs: 0, principal: '' };
 const PREFIX = { key: bytes('p/'), end: bytes('p0') };
 const LIVE = ['p/1000x', 'p/2500x', 'p/hot'];
-/** A walk over the history visits more than 5,000 nodes. */
+/** Maximum number of index nodes that a request may visit. A scan of the whole history would visit more than 5,000. */
 const VISITS_MAX = 150;
 
 const put = (key: string) => PutRequest.of({ key: bytes(key), value: bytes('v') });

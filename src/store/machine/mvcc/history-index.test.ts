@@ -33,7 +33,7 @@ function scan({ storage }: Versions, span: Span, from: string, to: string): stri
 }
 
 for (const indexCacheNodes of [1, 8, 8_192]) {
-  test(`with a cache of ${indexCacheNodes} nodes, a span's rows are those of a scan, also after late commits and purges`, () => {
+  test(`with a cache of ${indexCacheNodes} nodes, a range's history matches a full scan, also after late commits and purges`, () => {
     const random = new Random(indexCacheNodes);
     const versions = new Versions(new MemoryStorage(), {
       ...DEFAULT_STORE_LIMITS,
@@ -53,7 +53,7 @@ for (const indexCacheNodes of [1, 8, 8_192]) {
   });
 }
 
-test('the rows that a snapshot has added are found', () => {
+test('rows added by a snapshot are found in the history', () => {
   const storage = new MemoryStorage();
   const versions = new Versions(storage, { ...DEFAULT_STORE_LIMITS, readRowsPerStep: 0 });
   for (let revision = 2; revision < 100; revision += 2)
@@ -65,7 +65,7 @@ test('the rows that a snapshot has added are found', () => {
   assert.equal(count(), 2);
 });
 
-test('readers that start ever earlier still share the rows that they read', () => {
+test('readers that start at decreasing revisions still share their scans', () => {
   const versions = new Versions(new MemoryStorage(), { ...DEFAULT_STORE_LIMITS, readRowsPerStep: 0 });
   for (let revision = 2; revision < 5_000; revision += 1)
     write(versions, revision === 2 ? 'a' : `b${revision}`, revision);
@@ -75,7 +75,7 @@ test('readers that start ever earlier still share the rows that they read', () =
   assert.ok(rowsRead < 5_500, `${rowsRead} rows were read`);
 });
 
-test('the index keeps to its memory, and then forgets the rows that were read longest ago', () => {
+test('the history index stays within its memory budget by evicting the least recently read rows', () => {
   const versions = new Versions(new MemoryStorage(), {
     ...DEFAULT_STORE_LIMITS,
     indexCacheNodes: 64,
@@ -90,7 +90,7 @@ test('the index keeps to its memory, and then forgets the rows that were read lo
   assert.ok(rowsRead(3, 700) >= 697);
 });
 
-test('a compaction frees the blocks of the rows that it visits, and no later ones', () => {
+test('a compaction evicts the cached blocks of compacted rows, and no later blocks', () => {
   const versions = new Versions(new MemoryStorage(), { ...DEFAULT_STORE_LIMITS, readRowsPerStep: 0 });
   for (let revision = 2; revision < 1_000; revision += 1)
     write(versions, revision === 2 ? 'a' : `b${revision}`, revision);

@@ -5,7 +5,10 @@ import { includes, type Span } from '../../api/span.ts';
 import type { StoreLimits } from '../limits.ts';
 import { ROW_KEY_BYTES, rowAfter } from './row.ts';
 
-/** A data row with its storage key. `kv` is null if the reader does not want the row, which still counts as its work. */
+/**
+ * A data row with its storage key. `kv` is null if the row is outside the watched range. Such a row still counts
+ * against the step's budget.
+ */
 export type ScannedRow = readonly [at: string, row: Uint8Array, kv: KeyValue | null];
 
 /** The keys of the rows with `from <= storage key < to`. Invariant: it lists every stored row of that interval. */
@@ -18,7 +21,7 @@ interface Block {
   readonly keys: readonly string[];
   /** Indexes into `keys`, sorted by key. */
   readonly byKey: readonly number[];
-  /** Estimated memory. */
+  /** Estimated memory use of the block. */
   readonly bytes: number;
   /** Value of `HistoryIndex.uses` when the block was last read. */
   usedAt: number;
@@ -28,10 +31,13 @@ interface Block {
 const BYTES_PER_CACHE_NODE = 4 * 1024;
 /** Adjacent blocks are merged up to this size, which is a few thousand rows. */
 const BLOCK_BYTES_MAX = 256 * 1024;
-/** Bounds the work of a reader that skips all blocks in one step. */
+/** Maximum number of cached blocks. It bounds the work of a reader that skips all blocks in one step. */
 const BLOCKS_MAX = 256;
 const ROW_OVERHEAD_BYTES = 48;
-/** Reading this many rows costs less than merging them into a block. */
+/**
+ * A scan of fewer rows than this creates no block, because reading them again costs less than merging them into a
+ * block.
+ */
 const FEW_ROWS = 32;
 
 /**
@@ -42,10 +48,10 @@ const FEW_ROWS = 32;
  * The blocks are a cache. If the missed history has more keys than fit, only readers that are near each other share.
  */
 export class HistoryIndex {
-  /** Sorted and disjoint. */
+  /** The cached blocks, sorted by storage key and disjoint. */
   private blocks: Block[] = [];
   private uses = 0;
-  /** A scan that starts above this storage key reads its rows for the first time. */
+  /** Highest storage key at which a scan has started. A scan that starts above it is the first to read its rows. */
   private highestScanStart = '';
   private readonly limits: StoreLimits;
 
@@ -94,7 +100,10 @@ export class HistoryIndex {
     }
   }
 
-  /** Reads rows that are in no block. When the reader stops, which is after one step at most, they may become a block. */
+  /**
+   * Scans rows that no cached block covers. When the reader stops, after one step at most, they may be cached as a new
+   * block.
+   */
   private *scan(storage: View, span: Span, from: string, to: string, isLast: boolean): Generator<ScannedRow> {
     const rows: string[] = [];
     const keys: string[] = [];
@@ -163,7 +172,7 @@ export class HistoryIndex {
   }
 }
 
-/** Takes linear time if `indexes` consists of two sorted runs. */
+/** Sorts indexes by their key. Takes linear time if `indexes` consists of two sorted runs. */
 function sortByKey(indexes: number[], keys: readonly string[]): number[] {
   return indexes.sort((a, b) => (keys[a] === keys[b] ? a - b : (keys[a] as string) < (keys[b] as string) ? -1 : 1));
 }

@@ -18,12 +18,18 @@ import type { Versions } from './versions.ts';
 const SAMPLE_ROWS_MAX = 256;
 /** A sample ends early once its rows add up to this size. */
 const SAMPLE_BYTES_MAX = 4_000_000;
-/** Consecutive rows read at each sampled revision, so that a transaction's first write does not stand for all of them. */
+/**
+ * Number of consecutive rows to read at each sampled revision, so that the sample is not biased to a transaction's
+ * first write.
+ */
 const ROWS_PER_REVISION = 4;
-/** Its multiples, modulo 1, cover the unit interval evenly after any number of steps, and have no period. */
+/**
+ * Sampling stride. Its multiples, modulo 1, cover the unit interval evenly after any number of steps, and have no
+ * period.
+ */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
-/** The size of a sampled row, or null for a step that has found none. */
+/** Sizes of the sampled rows, one per step. Null for a step that found no row. */
 type Sizes = Iterable<number | null>;
 
 interface Write extends Pick<Version, 'key' | 'modRevision' | 'version'> {
@@ -42,7 +48,8 @@ export function* estimateHistoryBytes(versions: Versions, compactRevision: numbe
 
 /** Returns an upper bound of `estimateHistoryBytes`. It skips the sample of live rows, which reads a leaf for each row. */
 export function* estimateHistoryBytesMax(versions: Versions, compactRevision: number): Slices<number> {
-  if (versions.index.size <= SAMPLE_ROWS_MAX) return versions.bytes; // the estimate may then ignore the old rows
+  // with so few keys, the estimate may not use the sample of old rows
+  if (versions.index.size <= SAMPLE_ROWS_MAX) return versions.bytes;
   return Math.round(yield* estimateOldBytes(versions, compactRevision));
 }
 
@@ -96,7 +103,10 @@ function* oldSizes(versions: Versions, compactRevision: number): Sizes {
   }
 }
 
-/** Returns copies, because neither a cursor nor its rows may be kept between steps. */
+/**
+ * Reads the first few writes from `revision` on. Returns copies, because neither a cursor nor its rows may be kept
+ * between steps.
+ */
 function writesFrom({ storage }: Versions, revision: number): Write[] {
   const writes: Write[] = [];
   for (const [, row] of storage.entries(rowKey(revision, 0), afterPrefix(ROWS))) {

@@ -66,7 +66,7 @@ interface UndecodedVersions {
   readonly row: Uint8Array;
   readonly start: number;
   readonly end: number;
-  /** As much of the key before `start` as the decoded keys can share. */
+  /** Prefix of the last key before `start`, as far as the decoded keys can share it. Needed for prefix compression. */
   readonly keyBefore: string;
   readonly versions: number;
 }
@@ -76,14 +76,14 @@ export interface Inner extends Items<Child> {
 }
 export type Node = Leaf | Inner;
 
-/** A leaf that is held as its row, because only single keys have been read from it or written to it. */
+/** A leaf that is cached in its encoded form, because only single keys have been read from it or written to it. */
 export interface EncodedLeaf extends Pick<Leaf, 'isChanged' | 'usedIn' | 'changes'> {
   readonly type: 'encoded';
   /** A change replaces these bytes and never modifies them, because the storage may share them. */
   row: Uint8Array;
 }
 
-/** What is needed to open a saved index, apart from its nodes. */
+/** The metadata needed to open a saved index, in addition to its nodes. */
 export interface SavedIndex {
   readonly root: number;
   readonly nextNode: number;
@@ -96,7 +96,7 @@ const WRITE_THROUGH_SHARE = 1 / 2;
 const BUSY_LEAF_CHANGES = 3;
 /** Share of `indexCacheNodes` that may stay decoded after a flush, however little these leaves were used. */
 const KEPT_DECODED_SHARE = 1 / 32;
-/** Nodes that are written back together. */
+/** Number of dirty nodes that one write-back saves. */
 const WRITE_BACK_NODES = 16;
 /** Encoded leaves of this total size count as one node in the cache. */
 const NODE_BYTES = 8 * 1024;
@@ -124,7 +124,10 @@ export class IndexNodes {
   private dirtyNodes = 0;
   /** Id of the leaf that was last written through, or 0. */
   private writtenThrough = 0;
-  /** The partial leaf last decoded, for the removal that follows a lookup. Null after any node is encoded. */
+  /**
+   * The partial leaf last decoded, cached for the removal that follows a lookup. Reset to null when any node is
+   * encoded.
+   */
   private partial: { readonly id: number; readonly key: string; readonly leaf: Leaf } | null = null;
   /** Id of the next new node. */
   private next: number;
@@ -143,7 +146,7 @@ export class IndexNodes {
       saved === null ? this.add(leafOf([]), 0) : { ...BEGINNING, id: saved.root, live: saved.size, node: null };
   }
 
-  /** Returns a whole node for a range or a count. A leaf then stays decoded for as long as it is cached. */
+  /** Returns a fully decoded node for a range or a count. A leaf then stays decoded for as long as it is cached. */
   get(child: Child): Node {
     const node = this.getWhole(child);
     if (node.type === 'leaf') node.isScanned = true;
@@ -177,7 +180,7 @@ export class IndexNodes {
     return this.partial.leaf;
   }
 
-  /** Returns a whole node, marked as dirty. Its parent must be dirty. */
+  /** Returns a fully decoded node, marked as dirty. Its parent must be dirty. */
   getDirty(child: Child): Node {
     const node = this.getWhole(child);
     this.markDirty(node);

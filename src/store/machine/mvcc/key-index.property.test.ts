@@ -73,7 +73,7 @@ class Pair {
   }
 }
 
-test('ranges equal a walk over all versions, through deletes, compactions, purges, evictions and reopening', () => {
+test('range results match a scan of all versions, across deletes, compactions, purges, evictions and reopening', () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const random = new Random(seed);
     const pair = new Pair([1, 7, 40, 8_192][seed % 4] ?? 0);
@@ -93,7 +93,7 @@ test('ranges equal a walk over all versions, through deletes, compactions, purge
         const revision = Math.max(1, next() - random.integer(2) * random.integer(60));
         for (const number of run) pair.write(number, revision, true);
       } else if (action === 6) {
-        // A lock's holders: each key is deleted before the next is written.
+        // Simulates successive holders of a lock: each key is deleted before the next is written.
         for (const number of run) for (const deletes of [false, true]) pair.write(number, next(), deletes);
       } else if (action === 7) {
         // A key whose history fills several leaves.

@@ -8,7 +8,7 @@ import { DEFAULT_STORE_LIMITS } from '../limits.ts';
 import { LATEST, type SavedIndex, type Version } from './index-nodes.ts';
 import { KeyIndex } from './key-index.ts';
 
-/** Every version ever added and not removed, in the order of adding: the plainest index there can be. */
+/** Reference implementation of the index: a plain list of all versions, in insertion order. */
 class PlainIndex {
   readonly versions: Version[] = [];
 
@@ -40,14 +40,15 @@ function saved(index: KeyIndex): SavedIndex {
   }
 }
 
-test('the index finds, counts and lists what a list of all versions does, saved and read again in between', () => {
+test('find, count and range match a plain list of versions, across saves and reloads', () => {
   const random = new Random(7);
   for (const keyBytes of [4, 300, 5_000]) {
     const plain = new PlainIndex();
     const storage = new MemoryStorage();
     let index = new KeyIndex(storage, null);
     const keyOf = (number: number) => String(number).padStart(keyBytes, 'k');
-    const aKey = () => keyOf(random.integer(3) === 0 ? 77 : random.integer(150)); // one has a history of many leaves
+    // key 77 gets enough versions to fill many leaves
+    const aKey = () => keyOf(random.integer(3) === 0 ? 77 : random.integer(150));
     for (let revision = 1; revision <= 1_200; revision += 1) {
       for (let sub = 0; sub <= random.integer(3); sub += 1) {
         const version = versionOf(aKey(), revision, sub, random.integer(4) === 0);
@@ -77,7 +78,7 @@ test('the index finds, counts and lists what a list of all versions does, saved 
   }
 });
 
-test('what is asked of a saved index reads a few nodes of it, however many keys there are', () => {
+test('a query on a saved index reads only a few nodes, however many keys there are', () => {
   const storage = new CountingStorage();
   const index = new KeyIndex(storage, null);
   for (let number = 0; number < 50_000; number += 1) index.append(versionOf(`key ${number}`, number, 0));
@@ -103,7 +104,7 @@ function reopened(indexCacheNodes: number) {
   return { storage, keys, index: new KeyIndex(storage, saved(first), { ...DEFAULT_STORE_LIMITS, indexCacheNodes }) };
 }
 
-test('for reads of single keys the cache holds several times as many leaves, and is still bounded', () => {
+test('single-key reads let the cache hold several times as many leaves, and it stays bounded', () => {
   const [roomy, small] = [20, 6].map((nodes) => {
     const { storage, keys, index } = reopened(nodes);
     for (const key of keys) index.find(key, 1);
@@ -115,7 +116,7 @@ test('for reads of single keys the cache holds several times as many leaves, and
   assert.ok(small >= 80, `${small} nodes were read again`);
 });
 
-test('a read sees a write to a leaf that was cached as its row', () => {
+test('a read sees a write to a leaf that is cached in encoded form', () => {
   const random = new Random(3);
   const { keys, index } = reopened(20);
   for (let revision = 2; revision < 500; revision += 1) {

@@ -416,7 +416,8 @@ export class KeyIndex {
     const [left, right] = [items[at], items[at + 1]];
     if (left === undefined || right === undefined) return false;
     const from = this.nodes.getWhole(right);
-    const into = this.nodes.getWhole(left); // last, because loading another node could evict it before it is dirty
+    // load this node last, because loading another could evict it before it is marked dirty
+    const into = this.nodes.getWhole(left);
     const mergedMax = (this.limits.indexNodeEntriesMax * 3) / 4;
     if (into.items.length + from.items.length > mergedMax) return false; // cheap check first, since `weigh` reads every key
     if (weigh(into.items) + weigh(from.items) > mergedMax) return false;

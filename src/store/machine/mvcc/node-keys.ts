@@ -97,7 +97,10 @@ export class NodeKeys {
     return items.splice(at, 1)[0];
   }
 
-  /** Two comparisons take a sixth of the time of `startsWith` for a prefix of 40 bytes. */
+  /**
+   * Returns whether `key` starts with the common prefix. Two comparisons take a sixth of the time of `startsWith` for a
+   * prefix of 40 bytes.
+   */
   private hasCommon(key: string): boolean {
     return this.common.length === 0 || (this.common <= key && key < this.commonEnd);
   }
@@ -111,7 +114,7 @@ export class NodeKeys {
   }
 }
 
-/** V8 keeps a slice of a string as a reference to the whole, which is slow to compare. */
+/** Copies a string, because V8 keeps a slice as a reference to the whole string, which is slow to compare. */
 function copyOf(slice: string): string {
   return toByteString(fromByteString(slice));
 }

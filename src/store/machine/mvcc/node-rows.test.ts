@@ -4,7 +4,7 @@ import { Random } from '../../../kernel/random.ts';
 import type { Version } from './index-nodes.ts';
 import { decodeNode, decodePartialLeaf, encodeNode, findInLeafRow, leafOf } from './node-rows.ts';
 
-test('a change to a partial leaf gives the same row as that change to the whole leaf', () => {
+test('changing a partly decoded leaf gives the same bytes as changing the fully decoded leaf', () => {
   const random = new Random(1);
   const parts = ['\0', 'a', 'b', '\xff', 'a'.repeat(130)];
   const whole = leafOf([]);
@@ -38,7 +38,7 @@ test('a change to a partial leaf gives the same row as that change to the whole 
   }
 });
 
-test('a lookup in the row of a leaf finds the same version as a search of the decoded leaf', () => {
+test('a lookup in an encoded leaf finds the same version as a search of the decoded leaf', () => {
   const random = new Random(2);
   const parts = ['\0', 'a', 'b', '\xff', 'a'.repeat(130)];
   const someKey = () => Array.from({ length: 1 + random.integer(3) }, () => random.pick(parts)).join('');

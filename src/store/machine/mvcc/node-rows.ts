@@ -147,13 +147,13 @@ export function decodePartialLeaf(row: Uint8Array, key: string): Leaf {
   return leaf;
 }
 
-/** The place of a key in the row of a leaf. */
+/** The position of a key within an encoded leaf. */
 interface KeyOffset {
-  /** Offset after the versions below the key. */
+  /** Byte offset after the versions of all smaller keys. */
   readonly start: number;
-  /** Number of those versions. */
+  /** Number of versions before `start`. */
   readonly skipped: number;
-  /** Length of the prefix that the last of them shares with the key. */
+  /** Length of the prefix that the key before `start` shares with the key that was searched for. */
   readonly sharedBytes: number;
   /** Whether a version of the key is at `start`. */
   readonly hasKey: boolean;
@@ -165,7 +165,8 @@ function seek(row: Uint8Array, key: string): KeyOffset {
   let sharedBytes = 0;
   for (; start < row.length; start = skipVersion(row, start), skipped += 1) {
     const common = varintAt(row, start);
-    if (common > sharedBytes) continue; // it has the byte that put the previous key below `key`
+    // this key shares the byte that made the previous key less than `key`, so it is less too
+    if (common > sharedBytes) continue;
     const lengthOffset = skipVarint(row, start);
     let at = skipVarint(row, lengthOffset);
     const end = at + varintAt(row, lengthOffset);

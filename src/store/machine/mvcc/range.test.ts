@@ -11,7 +11,10 @@ import { StoreMachine } from '../machine.ts';
 import { EVERYTHING, put, range, remove, txn } from '../requests.ts';
 import { etcdRanges, HISTORY, tableOfRanges } from './etcd-ranges.fixture.ts';
 
-/** c=1 (created 2, written 2), a=3 (3, 6, twice), b=2 (4, 4), d=2 (5, 5). */
+/**
+ * Test data, as key=value (create revision, mod revision): c=1 (2, 2), a=3 (3, 6; written twice), b=2 (4, 4), d=2 (5,
+ * 5).
+ */
 const machine = new StoreMachine(new MemoryStorage());
 for (const [key, value] of ['c1', 'a9', 'b2', 'd2', 'a3']) {
   machine.apply(StoreRequest.encode(put(bytes(key ?? ''), bytes(value ?? ''))), { slot: 1, timeMs: 0, principal: '' });
@@ -28,7 +31,7 @@ const keys = (options: Partial<Omit<RangeRequest, 'type' | 'key'>>) =>
     .kvs.map(({ key }) => text(key))
     .join('');
 
-test('every range is answered as etcd answers it', async () => {
+test('range responses match those recorded from etcd', async () => {
   const store = new StoreMachine(new MemoryStorage());
   for (const request of HISTORY) store.apply(StoreRequest.encode(request), { slot: 1, timeMs: 0, principal: '' });
   const table = await tableOfRanges(async (request) => {
@@ -39,7 +42,7 @@ test('every range is answered as etcd answers it', async () => {
   assert.equal(table, etcdRanges());
 });
 
-test('a range comes in the order of its keys, or of another field, either way', () => {
+test('a range is sorted by key or by another field, ascending or descending', () => {
   assert.equal(keys({}), 'abcd');
   assert.equal(keys({ order: 'descend' }), 'dcba');
   assert.equal(keys({ order: 'ascend', sortBy: 'create' }), 'cabd');
@@ -47,7 +50,7 @@ test('a range comes in the order of its keys, or of another field, either way', 
   assert.equal(keys({ order: 'ascend', sortBy: 'value' }), 'cbda');
 });
 
-test('keys whose sort field is equal stay in their order, either way', () => {
+test('keys with equal sort fields stay in key order, in both directions', () => {
   assert.equal(keys({ order: 'ascend', sortBy: 'version' }), 'bcda');
   assert.equal(keys({ order: 'descend', sortBy: 'version' }), 'abcd');
 });
@@ -57,18 +60,18 @@ test('a limit is applied after a sort', () => {
   assert.equal(keys({ order: 'descend', sortBy: 'mod', limit: 1 }), 'a');
 });
 
-test('a sort target without an order sorts what the limit left, as in etcd', () => {
-  assert.equal(keys({ sortBy: 'create', limit: 2 }), 'ca'); // of a, b and one more, c
+test('a sort target without a sort order sorts only the first limit + 1 keys, as in etcd', () => {
+  assert.equal(keys({ sortBy: 'create', limit: 2 }), 'ca'); // sorts only the first limit + 1 keys: a, b and c
 });
 
-test('a limit that cuts says that there is more; the count takes no notice of it', () => {
+test('a limit that truncates the result sets `more`, and does not affect `count`', () => {
   const cut = read({ limit: 3 });
   assert.deepEqual([cut.kvs.length, cut.more, cut.count], [3, true, 4]);
   const exact = read({ limit: 4 });
   assert.deepEqual([exact.kvs.length, exact.more, exact.count], [4, false, 4]);
 });
 
-test('revision filters choose what is returned, before the limit; the count takes no notice of them', () => {
+test('revision filters apply before the limit, and do not affect `count`', () => {
   assert.equal(keys({ minModRevision: 5 }), 'ad');
   assert.equal(keys({ maxModRevision: 4 }), 'bc');
   assert.equal(keys({ minCreateRevision: 3, maxCreateRevision: 4 }), 'ab');
@@ -100,7 +103,7 @@ test('countOnly counts, at past revisions too', () => {
   assert.equal(read({ countOnly: true, revision: 3 }).count, 2);
 });
 
-test('the last key, and a page in either order, look at the leaves with the keys that they return, and no others', () => {
+test('reading the last key, or a page in either order, visits only the leaves of the returned keys', () => {
   const store = new StoreMachine(new MemoryStorage());
   const write = (key: number) => {
     const request = put(bytes(String(key).padStart(4, '0')), bytes('v'));
@@ -129,7 +132,7 @@ test('the last key, and a page in either order, look at the leaves with the keys
   assert.ok(leavesFor({ limit: 50, revision, uncounted: true }) <= 8);
 });
 
-test('the count at a past revision is the same whether all is fetched or not', () => {
+test('the count at a past revision is the same with and without a limit', () => {
   const large = new StoreMachine(new MemoryStorage());
   const random = new Random('count');
   const someKey = (of = 2_000) => bytes(String(90 + random.integer(of)).padStart(4, '0'));
@@ -148,7 +151,7 @@ test('the count at a past revision is the same whether all is fetched or not', (
   }
 });
 
-test('reads between the writes of a transaction see the earlier ones, and read each written row once', (t) => {
+test('reads inside a transaction see its earlier writes, and read each written row only once', (t) => {
   const store = new StoreMachine(new MemoryStorage());
   const keys = Array.from({ length: 40 }, (_, key) => bytes(String(key + 10)));
   const operations = keys.flatMap((key) => [range(key), put(key, key), range(key), range(EVERYTHING.key, EVERYTHING)]);
@@ -165,7 +168,7 @@ test('reads between the writes of a transaction see the earlier ones, and read e
   assert.equal(spans.flatMap(([from, to]) => [...store.versions.storage.entries(from, to)]).length, keys.length - 1);
 });
 
-test("a worker's range leaves out other workers' jobs, except those whose id is not ASCII", () => {
+test("a queue worker's range omits other workers' jobs, except jobs whose id is not ASCII", () => {
   const store = new StoreMachine(new MemoryStorage());
   const ids = ['a', 'b', 'c', 'd/e', 'f/', 'é', '😀', 'g', 'h', 'i'];
   const prefix = 'queue/q/waiting/';
@@ -183,7 +186,7 @@ test("a worker's range leaves out other workers' jobs, except those whose id is 
   for (const workerCount of [-1, 0, 1]) assert.deepEqual(idsFor({ workerCount, workerIndex: 5 }), ids);
 });
 
-test("a worker's range in a namespace leaves out the same jobs as outside", () => {
+test("a queue worker's range omits the same jobs inside a namespace as outside", () => {
   const store = new StoreMachine(new MemoryStorage());
   const ids = ['a', 'b', 'c', 'd/e', 'f/', 'g', 'h', 'i'];
   for (const namespace of ['t/', 'a/b/c/d/é/']) {
@@ -199,7 +202,7 @@ test("a worker's range in a namespace leaves out the same jobs as outside", () =
   }
 });
 
-test('a get is answered like a range over that one key, with any options', () => {
+test('a single-key get returns the same as a range over that key, with any options', () => {
   const variants = [
     {},
     { limit: 1 },
@@ -217,7 +220,7 @@ test('a get is answered like a range over that one key, with any options', () =>
       }
 });
 
-test('a replica reads no values for a range that has too many keys for one step', (t) => {
+test('a replica reads no values for a range that is too large to answer in one step', (t) => {
   const store = new StoreMachine(new MemoryStorage(), { defersLongResponses: true, limits: { readRowsPerStep: 3 } });
   for (const key of 'abcd') execute(store, put(bytes(key), bytes('1')));
   const reads = t.mock.method(store.versions, 'read');

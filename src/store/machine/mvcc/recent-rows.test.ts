@@ -19,7 +19,7 @@ function write(versions: Versions, key: string, modRevision: number): void {
   );
 }
 
-test('the newest rows are those that a scan finds, also after late commits and purges', () => {
+test('the cached recent rows match a storage scan, also after late commits and purges', () => {
   const random = new Random(1);
   const versions = new Versions(new MemoryStorage());
   for (let first = 100; first < 500; first += 4) {
@@ -33,7 +33,7 @@ test('the newest rows are those that a scan finds, also after late commits and p
   }
 });
 
-test('a reader that keeps up causes no scan, and still finds the rows of a snapshot', (t) => {
+test('an up-to-date reader causes no storage scan, and still finds rows added by a snapshot', (t) => {
   const storage = new MemoryStorage();
   const versions = new Versions(storage);
   const count = () => wantedIn(versions.newestRows(rowKey(2, 0), rowKey(9, 0), isWanted)).length;

@@ -1,6 +1,6 @@
 import { rowAfter } from './row.ts';
 
-/** The older half is dropped when the list takes about this much memory. */
+/** Approximate memory limit of the list of recent rows. At the limit, the older half is dropped. */
 const BYTES_MAX = 64 * 1024;
 const ENTRY_OVERHEAD_BYTES = 64;
 

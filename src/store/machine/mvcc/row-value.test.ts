@@ -10,7 +10,7 @@ for (const [index, golden] of [
   [0, '0a016b1807'],
   [300, '0a016b1807a006ac02'],
 ]) {
-  test(`a tombstone with index ${index} in its operation has fixed bytes, and is an ordinary tombstone to clients`, () => {
+  test(`a tombstone with indexInOperation ${index} encodes to the golden bytes, and looks ordinary to clients`, () => {
     assert.equal(hex(encodeRowValue(TOMBSTONE, index)), golden);
     const row = Buffer.from(golden, 'hex');
     assert.equal(readIndexInOperation(row), index);

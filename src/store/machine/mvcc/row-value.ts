@@ -25,7 +25,7 @@ export function encodeRowValue(kv: KeyValue, indexInOperation: number): Uint8Arr
   return concatBytes([encoded, extensionV10.encode({ indexInOperation })]);
 }
 
-/** Returns 0 if the row does not have the field. */
+/** Reads a tombstone's `indexInOperation`. Returns 0 if the row does not have that field. */
 export function readIndexInOperation(row: Uint8Array): number {
   return extensionV10.decode(row).indexInOperation;
 }

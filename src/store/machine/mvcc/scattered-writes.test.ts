@@ -49,7 +49,7 @@ test('scattered puts, deletes, compactions and rebuilds leave no more dirty node
   assert.equal(machine.stats().keys, 1_500);
 });
 
-test("the keys of a revoked lease count towards the next flush, whatever the command's size", () => {
+test("deleting a revoked lease's keys counts towards the flush threshold, although the command is small", () => {
   const machine = load();
   machine.takeWrittenBytes();
   execute(machine, LeaseRevokeRequest.of({ id: LEASE }));
@@ -59,7 +59,7 @@ test("the keys of a revoked lease count towards the next flush, whatever the com
   assert.equal(machine.takeWrittenBytes(), 0);
 });
 
-test('scattered writes yield often, and what they write does not depend on the cache', () => {
+test('scattered writes yield the event loop often, and the rows they write do not depend on the cache', () => {
   const [cold, warm] = [true, false].map((isCold) => {
     const costs: { yields: boolean; bytes: number }[] = [];
     const { versions } = load((machine, key) => {
@@ -76,7 +76,7 @@ test('scattered writes yield often, and what they write does not depend on the c
 /** Data rows share buffers of this size. */
 const POOL_BYTES = 32 * 1024;
 
-/** Remembers the values that a flush would write. */
+/** A storage that tracks the values that the next flush would write. */
 class UnflushedStorage extends MemoryStorage {
   readonly unflushed = new Map<string, Uint8Array>();
 
@@ -90,7 +90,7 @@ class UnflushedStorage extends MemoryStorage {
     super.delete(key);
   }
 
-  /** Counts whole buffers, because a view keeps its buffer in memory. */
+  /** Returns the memory held by unflushed values. Counts whole buffers, because a view keeps its buffer alive. */
   heldBytes(): number {
     const buffers = new Set(this.unflushed.values().map(({ buffer }) => buffer));
     return buffers.values().reduce((sum, { byteLength }) => sum + byteLength, 0);
@@ -114,7 +114,7 @@ function decodedLeaves({ node }): number {
   return Number(node?.type === 'leaf');
 }
 
-test('scattered writes count towards each flush with the memory that they hold, however often they change a leaf', () => {
+test('scattered writes count towards the flush threshold by the memory they hold, however often a leaf changes', () => {
   const storage = new UnflushedStorage();
   const machine = reopened(40, storage);
   let number = 10_000;
@@ -138,7 +138,7 @@ test('scattered writes count towards each flush with the memory that they hold, 
   }
 });
 
-test('scattered writes also count after a rebuild, whose rows a replica flushes without saving the index', () => {
+test('scattered writes count towards the flush threshold after an index rebuild that was flushed but not saved', () => {
   const storage = new UnflushedStorage();
   const machine = reopened(40, storage);
   storage.delete(INDEX);
@@ -150,7 +150,7 @@ test('scattered writes also count after a rebuild, whose rows a replica flushes 
   assert.ok(held <= counted + 2 * POOL_BYTES, `${held} bytes are held, but only ${counted} were counted`);
 });
 
-test('a scattered write or delete decodes no leaf, but a range or a run of writes does', () => {
+test('a scattered write or delete decodes no index leaf, but a range or consecutive writes do', () => {
   const machine = reopened(8_192);
   const { root } = machine.versions.index.nodes;
   for (const number of numbersBelow(25)) execute(machine, put(scatteredKey(10_000 + number), NO_BYTES));
@@ -163,7 +163,7 @@ test('a scattered write or delete decodes no leaf, but a range or a run of write
   assert.ok(decodedLeaves(root) > 150);
 });
 
-test('after a flush, the leaves that ranges use stay decoded, and few of those that a load has left behind', () => {
+test('after a flush, leaves used by ranges stay decoded, but few leaves from a bulk load do', () => {
   const [unread, scanned] = [false, true].map((isScanned) => {
     const limits = { indexNodeEntriesMax: 8, indexCacheNodes: 1_024 };
     const machine = new StoreMachine(new MemoryStorage(), { limits });

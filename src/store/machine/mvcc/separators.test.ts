@@ -61,7 +61,7 @@ function renewAfterRemovals(seed: number): { readonly before: number; readonly a
   return { before, after };
 }
 
-test('renewing the separators leaves no removed key in the index, and changes no result', () => {
+test("renewing the B+ tree's separator keys leaves no deleted key in the index, and changes no result", () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const { before, after } = renewAfterRemovals(seed);
     assert.equal(after, 0, `seed ${seed} had ${before}`);

@@ -8,7 +8,10 @@ import { DEFAULT_STORE_LIMITS } from '../limits.ts';
 import { LATEST, type Version } from './index-nodes.ts';
 import { KeyIndex } from './key-index.ts';
 
-/** They give keys that are prefixes of each other, lengths of one and two bytes, and keys that count as long. */
+/**
+ * Key fragments, chosen to produce keys that are prefixes of each other, one- and two-byte length varints, and long
+ * keys.
+ */
 const KEY_PARTS = ['\0', '\x7f', '\x80', '\xff', 'a', 'b', 'c', 'a'.repeat(127)];
 const STEPS = 1_500;
 
@@ -24,7 +27,7 @@ function savedRows(index: KeyIndex) {
   return [...index.storage.entries('', MAX_KEY)];
 }
 
-test('changes that are spliced into rows store the same bytes as changes to decoded leaves', (t) => {
+test('splicing a change into an encoded leaf stores the same bytes as changing the decoded leaf', (t) => {
   for (let seed = 1; seed <= seedCount(6, 300); seed += 1) {
     const random = new Random(seed);
     const limits = { ...DEFAULT_STORE_LIMITS, indexNodeEntriesMax: random.pick([8, 16, 64]) };

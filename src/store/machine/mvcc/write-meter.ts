@@ -1,10 +1,12 @@
 import type { StoreLimits } from '../limits.ts';
 
-/** What an unflushed write or deletion counts for, in addition to its value. */
+/** Bytes charged for each unflushed write or deletion, in addition to the size of its value. */
 const ROW_OVERHEAD_BYTES = 64;
 /** Loading or saving an index node takes about as long as writing this many data rows. */
 const ROWS_PER_NODE = 4;
-/** Bounds the memory of `WriteMeter.nodeBytes` during a rebuild. A node that is forgotten counts again. */
+/**
+ * Maximum size of `WriteMeter.nodeBytes`, which bounds its memory during a rebuild. An evicted node is counted again.
+ */
 const REMEMBERED_NODES_MAX = 65_536;
 
 /**
@@ -19,7 +21,7 @@ export class WriteMeter {
   private bytes = 0;
   /** Work since the last yield, in units of one data row. */
   private work = 0;
-  /** What each index node has counted for since the last flush, by id. */
+  /** Bytes charged for each index node since the last flush, by node id. */
   private readonly nodeBytes: Map<number, number> = new Map();
 
   onRowWritten(bytes: number): void {

@@ -10,20 +10,20 @@ import { Transaction } from './transaction.ts';
 const wholeRanges = (count: number) => ({ spans: Array(count).fill(ALL_KEYS), valueCompares: 0 });
 const groupOf = (size: number) => ({ index: { size, count: () => size } });
 
-test('a large group allows 16 passes over its keys, and a small one 4,000,000 keys', () => {
+test('compares may cover each key of a large group 16 times, or 4,000,000 keys in a small group', () => {
   assert.equal(exceedsCompareLimit(wholeRanges(16), groupOf(10_000_000)), false);
   assert.equal(exceedsCompareLimit(wholeRanges(17), groupOf(10_000_000)), true);
   assert.equal(exceedsCompareLimit(wholeRanges(200), groupOf(20_000)), false);
   assert.equal(exceedsCompareLimit(wholeRanges(201), groupOf(20_000)), true);
 });
 
-test('the compares of all branches count', () => {
+test('the compares of all branches count towards the limit', () => {
   const compares = [compare.version({ prefix: 'a' }).equals(1), compare.version('a').equals(1)];
   const inner = op.txn({ compares });
   assert.equal(comparesOf(op.txn({ compares, success: [inner], failure: [op.txn({ failure: [inner] })] })).length, 6);
 });
 
-test('a caller who may not read the ranges does not learn that they are large', (t) => {
+test("the compare limit does not reveal a range's size to a caller without read permission", (t) => {
   const machine = new StoreMachine(new MemoryStorage());
   Object.assign(machine.versions, groupOf(1_000_000));
   const request = op.txn({ compares: Array(17).fill(compare.version({ prefix: 'a' }).equals(1)) });
@@ -45,21 +45,24 @@ function execute({ versions, leases }: StoreMachine, operation) {
   }
 }
 
-/** Returns a machine with a value of the given size under each key, and whether it refuses a write with some compares. */
+/**
+ * Returns a machine with a value of the given size under each key, and a function that checks compares against the
+ * limit.
+ */
 function storeOf(...groups: (readonly [keys: string[], valueBytes: number])[]) {
   const machine = new StoreMachine(new MemoryStorage());
   for (const [keys, bytes] of groups) for (const key of keys) execute(machine, op.put(key, new Uint8Array(bytes)));
   return { machine, refuses: (compares) => machine.checkCompareLimit(op.txn({ compares }), '') !== null };
 }
 
-test('a compare of a single key counts as one key', () => {
+test('a single-key compare counts as one key towards the compare limit', () => {
   const { refuses } = storeOf([numbered('k', 2_000), 0]);
   const atLimit = times(2_000, compare.version({ prefix: 'k' }).equals(1));
   assert.equal(refuses(atLimit), false);
   assert.equal(refuses([...atLimit, compare.version('other').equals(0)]), true);
 });
 
-test('sixteen value compares are never refused, whatever they cover', () => {
+test('sixteen value compares never exceed the limit, whatever ranges they cover', () => {
   const { machine, refuses } = storeOf([numbered('k', 20), 0]);
   for (const version of machine.versions.index.within(ALL_KEYS, machine.versions.revision)) version.rowBytes = 16 * MIB;
   machine.versions.bytes = 20 * 16 * MIB;
@@ -71,7 +74,7 @@ test('sixteen value compares are never refused, whatever they cover', () => {
   assert.equal(refuses(times(16, ...numbered('k', 20).map(ofValue))), true);
 });
 
-test('the size of the stored value counts, and that of the operand does not', () => {
+test("the stored value's size counts towards the compare limit, and the operand's does not", () => {
   const { refuses } = storeOf([['large'], MIB], [['small'], 10]);
   assert.equal(refuses(times(15_625, ofValue('large'))), true);
   assert.equal(refuses(times(15_625, compare.modRevision('large').greaterThan(0))), false);
@@ -79,14 +82,14 @@ test('the size of the stored value counts, and that of the operand does not', ()
     assert.equal(refuses(times(15_625, compare.value(key).equals(new Uint8Array(MIB)))), false);
 });
 
-test('a value counts for each of the different ranges and keys that cover it', () => {
+test('a value counts towards the limit once for each compared range or key that covers it', () => {
   const { refuses } = storeOf([['large'], MIB]);
   const ranges = (prefix: string) => numbered(prefix, 2_000).map((from) => ofValue({ from, to: 'z' }));
   assert.equal(refuses([...ranges('a'), ...times(2_000, ofValue('large'))]), true);
   assert.equal(refuses([...ranges('m'), ...times(2_000, ofValue('large'))]), false);
 });
 
-test('many small values hide no large one, and are not all read', (t) => {
+test('a large value among many small values is detected without reading them all', (t) => {
   const small = numbered('k', 12_000);
   const { machine, refuses } = storeOf([small, 0], [numbered('l', 20), MIB]);
   for (const version of machine.versions.index.within(ALL_KEYS, machine.versions.revision)) version.rowBytes = 0;
@@ -97,7 +100,7 @@ test('many small values hide no large one, and are not all read', (t) => {
   assert.equal(refuses(times(100, ofValue({ prefix: '' }))), false);
 });
 
-test('two compares each of many small values pass in a store of any size, and few rows are read', (t) => {
+test('comparing many small values twice each is allowed in any store size, and reads few rows', (t) => {
   const small = numbered('k', 12_000);
   const { machine, refuses } = storeOf([small, 1]);
   for (const version of machine.versions.index.within(ALL_KEYS, machine.versions.revision)) version.rowBytes = 0;
@@ -107,17 +110,17 @@ test('two compares each of many small values pass in a store of any size, and fe
   assert.equal(reads.callCount(), 500);
 });
 
-test('ordinary writes need no look at the data', () => {
+test('the limit check reads no data for ordinary writes', () => {
   const ordinary = [...times(20_000, compare.modRevision('a').equals(1)), ...times(128, ofValue('a'))];
   assert.equal(mayExceedCompareLimit([...ordinary, ...times(16, compare.version({ prefix: '' }).equals(1))]), false);
 });
 
-test('the value compares come first among the compared spans', () => {
+test('the list of compared ranges has those of value compares first', () => {
   const compared = comparedBy([compare.version('a').equals(1), ofValue('b')]);
   assert.partialDeepStrictEqual(compared, { spans: [{ from: 'b' }, { from: 'a' }], valueCompares: 1 });
 });
 
-test('a logged write above the limit is executed in the same steps as ever, and reads each large value once', (t) => {
+test('a logged write above the limit executes in an unchanged number of steps, and reads each large value once', (t) => {
   const { machine, refuses } = storeOf([['a', 'b'], MIB]);
   const compares = times(8_000, ofValue('a'), ofValue({ prefix: 'b' }));
   assert.equal(refuses(compares), true);

@@ -15,9 +15,12 @@ import { LATEST } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
 import { keysForBytes, needsValue } from './compare.ts';
 
-/** A write is refused only if its compares together exceed both `keys`, and `passes` times all keys of a group. */
+/**
+ * A write is refused only if its compares cover more than `keys` keys in total, and also more than `passes` times the
+ * group's keys.
+ */
 export const COMPARE_LIMIT = { keys: 4_000_000, passes: 16 } as const;
-/** This many value compares of single keys stay within the limit, however large the values are. */
+/** Number of single-key value compares that always stays within the limit, however large the values are. */
 const SINGLE_VALUES_MAX = Math.floor(COMPARE_LIMIT.keys / (1 + keysForBytes(REQUEST_BYTES_HIGHEST)));
 /**
  * The check runs in one step, so it measures a limited number of rows. The index knows the sizes of recently written
@@ -28,7 +31,7 @@ const MEASURED_MAX = { rows: 250_000, reads: 500, oftenComparedReads: 10_000, re
 
 /** The keys that a write compares. */
 export interface Compared {
-  /** One for each compare. Those of the value compares come first. */
+  /** One key range per compare. The ranges of the value compares come first. */
   readonly spans: readonly Span[];
   readonly valueCompares: number;
 }
@@ -60,7 +63,10 @@ export function comparedBy(compares: readonly Compare[]): Compared {
   return { spans: [...values, ...others].map(spanOf), valueCompares: values.length };
 }
 
-/** A damaged index or row refuses nothing. The write's execution then repairs it. */
+/**
+ * Returns whether the compares exceed the limit. Returns false on a damaged index or row, which the write's execution
+ * then repairs.
+ */
 export function exceedsCompareLimit({ spans, valueCompares }: Compared, versions: Versions): boolean {
   const { index } = versions;
   const exceeds = (): boolean => {

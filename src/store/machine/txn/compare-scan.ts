@@ -6,7 +6,7 @@ import type { Versions } from '../mvcc/versions.ts';
 import { holdsFor, holdsForValue, keysForBytes, needsValue } from './compare.ts';
 import { readValue, type ValueCache } from './value-cache.ts';
 
-/** The work that the current step may still do. The unit is one visited key. */
+/** The remaining work budget of the current step, in visited keys. */
 export interface StepBudget {
   keysLeft: number;
 }

@@ -8,7 +8,7 @@ import { StoreMachine } from '../machine.ts';
 
 const estimate = (command: Uint8Array) => new StoreMachine(new MemoryStorage()).estimateExecutionMs(command);
 
-test('the estimate follows the number of nested compares and operations, and not the size', () => {
+test('the estimated execution time depends on the number of nested compares and operations, not on size', () => {
   const keys = Array.from({ length: 5_000 }, (_, at) => `k${at}`);
   const compares = keys.map((key) => compare.version(key).equals(0));
   const puts = keys.map((key) => op.put(key, ''));
@@ -18,6 +18,6 @@ test('the estimate follows the number of nested compares and operations, and not
   assert.ok(estimate(StoreRequest.encode(op.put('k', new Uint8Array(2 ** 20)))) < 1);
 });
 
-test('a malformed command takes no time', () => {
+test('the estimated execution time of a malformed command is zero', () => {
   assert.equal(estimate(Uint8Array.of(0x22, 0x7f, 1)), 0);
 });

@@ -19,7 +19,7 @@ export function needsExistingKey(request: PutRequest): boolean {
   return request.ignoreLease || (request.ignoreValue && !isAddition(request));
 }
 
-/** A value that is no decimal integer counts as 0. */
+/** Adds two decimal values. A value that is not a decimal integer counts as 0. */
 export function sumOf(a: Uint8Array, b: Uint8Array): Uint8Array {
   return toDecimal((decimalIn(a) ?? 0n) + (decimalIn(b) ?? 0n));
 }

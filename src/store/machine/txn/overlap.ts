@@ -22,8 +22,8 @@ function duplicateIn(operations: readonly Operation[]): Uint8Array | null {
 }
 
 /**
- * A cheap test for the usual case, in which every write has one key and no two have the same. It compares hashes, so
- * false proves nothing.
+ * Fast path for the usual case: returns true if every write has a single key and all keys differ. It compares hashes,
+ * so it may return false although the keys are distinct.
  */
 function hasDistinctKeys(operations: readonly Operation[], hashes: Set<number>): boolean {
   for (const operation of operations) {
@@ -89,7 +89,9 @@ function addNested({ success, failure }: TxnRequest, puts: Set<string>, deletes:
 
 /** A set of keys, stored as sorted, disjoint spans. */
 class SpanSet {
-  /** Single keys, of which a transaction may delete thousands. They cost far less here than among the spans. */
+  /**
+   * Single keys, of which a transaction may delete thousands. A set stores them far more cheaply than `spans` would.
+   */
   readonly keys = new Set<string>();
   private readonly spans = new SortedMap<string>();
 

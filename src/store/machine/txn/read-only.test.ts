@@ -24,7 +24,7 @@ function beginRead(machine, request) {
   return machine.buildResponse(request, outcome);
 }
 
-test('a long compare takes many steps, and does not see the writes between them, even if it is stale or nested', () => {
+test('a long compare takes many steps and sees no concurrent writes, also as a stale read or when nested', () => {
   const machine = filled();
   const steps = beginRead(machine, txn([], [txn([allAre('old')], [range(bytes('k199'), { stale: true })])]));
   for (let step = 0; step < KEYS / 20; step += 1) assert.equal(steps.next().done, false);
@@ -36,7 +36,7 @@ test('a long compare takes many steps, and does not see the writes between them,
   );
 });
 
-test('a long compare whose revision is compacted meanwhile reads a newer one', () => {
+test('a long compare retries at a newer revision if its revision is compacted meanwhile', () => {
   const machine = filled();
   const steps = beginRead(machine, txn([allAre('old')], []));
   steps.next();
@@ -45,7 +45,7 @@ test('a long compare whose revision is compacted meanwhile reads a newer one', (
   assert.deepEqual(finish(steps), { type: 'txn', revision, succeeded: false, responses: [] });
 });
 
-test('many small compares, keys written later and large values count towards a step too', () => {
+test("small compares, keys written later and large values all count against a step's budget", () => {
   const isOld = Compare.of({ key: bytes('k100'), target: 'value', value: bytes('old') });
   assert.equal(finish(beginRead(filled(), txn(Array(50).fill(isOld), []))).succeeded, true);
 

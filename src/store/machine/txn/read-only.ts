@@ -15,8 +15,8 @@ import { type CompareScan, continueScan, type StepBudget, stepBudget } from './c
 import { checkRange } from './transaction.ts';
 
 /**
- * Stands in the place of an outcome's number of writes. A member of an earlier version refuses to build a response with
- * that many writes, so it never reports a wrong branch.
+ * Sentinel for an outcome's number of writes, which marks the compares as not yet evaluated. A member of an earlier
+ * version refuses to build a response with that many writes, so it never reports a wrong branch.
  */
 const UNEVALUATED = Number.MAX_SAFE_INTEGER;
 

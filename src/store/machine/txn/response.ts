@@ -72,7 +72,9 @@ export class ResponseBuilder {
     }
   }
 
-  /** Returns null if the operation reads keys. Most writes do not, and need no generator. */
+  /**
+   * Builds a response without a generator, as a fast path for most writes. Returns null if the operation reads keys.
+   */
   private buildAtOnce(operation: Operation): OperationResponse | null {
     if (operation.type === 'put' && !operation.previous) return this.putResponse(null);
     return operation.type === 'delete' && !operation.previous ? this.deleteResponse(this.take(), []) : null;

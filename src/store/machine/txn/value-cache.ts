@@ -5,16 +5,16 @@
 import type { Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
 
-/** Valid only while the store does not change. */
+/** Cache of compared values. It is valid only while the store does not change. */
 export interface ValueCache {
-  /** By key. Null while it is empty, as for most writes. */
+  /** Cached values by key. Null while the cache is empty, as it is for most writes. */
   values: Map<string, Uint8Array> | null;
   bytes: number;
 }
 
-/** Reading a smaller value again costs little more than finding its key. */
+/** Smallest value to cache. Reading a smaller value again costs little more than finding its key. */
 const VALUE_BYTES_MIN = 4_096;
-/** A full cache starts over. */
+/** Size limit of the cache. A full cache is cleared. */
 const CACHE_BYTES_MAX = 32 * 2 ** 20;
 
 export function emptyValueCache(): ValueCache {

@@ -15,7 +15,7 @@ import type { Watch } from './watches.ts';
 
 const describe = ({ key, modRevision, version }: KeyValue) => `${toByteString(key)} ${modRevision} ${version}`;
 
-/** Reads the watch's events as if there were no index. */
+/** Returns a watch's expected events, by a plain scan of the history that uses no index. */
 function scan(
   { versions }: StoreMachine,
   { span, request: { filters } }: Watch,
@@ -70,7 +70,7 @@ class Reader {
   }
 }
 
-test('watches that catch up get the events of a scan, amid writes and compactions, with the deletes at the compacted revision', () => {
+test('catching-up watches match a history scan amid writes and compactions, including deletes at the compacted revision', () => {
   let checked = 0;
   for (let seed = 1; seed <= seedCount(12, 500); seed += 1) {
     const random = new Random(seed);

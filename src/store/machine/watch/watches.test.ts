@@ -17,7 +17,9 @@ function machineOf(puts: number): StoreMachine {
   return machine;
 }
 
-/** Reads a watch until there is no more, and lists the revisions; or returns where the compaction is. */
+/**
+ * Drains a watch and returns the revisions of its events, or a text with the compaction revision if it was compacted.
+ */
 function revisionsOf(machine: StoreMachine, watch: Watch): number[] | string {
   const revisions: number[] = [];
   do {
@@ -34,7 +36,7 @@ function numbers(from: number, to: number): number[] {
   return Array.from({ length: to - from + 1 }, (_, index) => from + index);
 }
 
-test('a watch reads the past, then what comes, each revision once', () => {
+test('a watch delivers past events and then new events, each revision once', () => {
   const machine = machineOf(3_000);
   const watch = machine.openWatch(WatchCreate.of({ ...EVERY, startRevision: 100 }), () => {});
   assert.deepEqual(revisionsOf(machine, watch), numbers(100, 3_001));
@@ -42,7 +44,7 @@ test('a watch reads the past, then what comes, each revision once', () => {
   assert.deepEqual(revisionsOf(machine, watch), [3_002]);
 });
 
-test('a watch that is not read keeps little, and loses nothing', () => {
+test('a watch that is not read buffers little, and loses no events', () => {
   const machine = machineOf(1);
   let wakings = 0;
   const watch = machine.openWatch(WatchCreate.of(EVERY), () => {
@@ -54,7 +56,7 @@ test('a watch that is not read keeps little, and loses nothing', () => {
   assert.deepEqual(revisionsOf(machine, watch), numbers(3, 5_002));
 });
 
-test('a watch goes on at the compacted revision, deletions included, and not below', () => {
+test('a watch can resume at the compacted revision, including its deletes, but not below it', () => {
   const machine = machineOf(10);
   execute(machine, remove(Buffer.from('k1')));
   const late = machine.openWatch(WatchCreate.of({ ...EVERY, startRevision: 5 }), () => {});
@@ -66,7 +68,7 @@ test('a watch goes on at the compacted revision, deletions included, and not bel
   assert.deepEqual(revisionsOf(machine, there), [12]);
 });
 
-test('an idle watch goes on after a snapshot that has compacted only revisions which the watch has passed', () => {
+test('an idle watch survives a snapshot that compacts only revisions it has already passed', () => {
   const machine = machineOf(1);
   const [idle, lagging] = ['quiet', 'k'].map((key) =>
     machine.openWatch(WatchCreate.of({ key: Buffer.from(key) }), () => {}),
@@ -79,7 +81,7 @@ test('an idle watch goes on after a snapshot that has compacted only revisions w
   assert.equal(revisionsOf(machine, lagging), 'compacted at 10');
 });
 
-test('a watch sees a deletion once it is whole, whether it kept up, fell behind, or began in the middle of it', () => {
+test('a watch sees a multi-step delete only when complete, whether synced, unsynced or opened midway', () => {
   const machine = new StoreMachine(new MemoryStorage());
   for (let n = 0; n < 3_000; n += 1) execute(machine, put(Buffer.from(`k${n}`), Buffer.from('')));
   const begin = (request: Partial<WatchCreate>): Watch => machine.openWatch(WatchCreate.of(request), () => {});
@@ -95,7 +97,7 @@ test('a watch sees a deletion once it is whole, whether it kept up, fell behind,
   for (const watch of watches) assert.deepEqual(revisionsOf(machine, watch), [3_003]);
 });
 
-test('spans that include a key are found as by looking at each', () => {
+test('the interval tree finds the same ranges containing a key as a linear search', () => {
   const intervals = new Intervals<string>();
   const letters = 'abcdefgh';
   const spans = [...letters].flatMap((from) =>

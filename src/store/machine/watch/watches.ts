@@ -67,7 +67,10 @@ export class Watch {
    * buffer, or if the watch became synced partway through the revision and may have missed some.
    */
   pending: Change[] | null = [];
-  /** Set by the reader. Asks for the memory to return a large revision as one part, which takes `bytes` so far. */
+  /**
+   * Callback, set by the reader, that requests memory to return a large revision in one part. `bytes` is its size so
+   * far.
+   */
   mayHold: ((bytes: number) => boolean) | null = null;
 
   constructor(request: WatchCreate, nextRevision: number, wake: () => void) {
@@ -130,7 +133,8 @@ export class Watches {
       const note = (watch: Watch): void => {
         if (watch.buffer === null || !isWanted(watch, change)) return;
         this.touched.add(watch);
-        // If the buffer overflows, the watch must not need the revisions without events, which may be compacted.
+        // Skip past the revisions without events, so that after an overflow the watch does not need history that may be
+        // compacted.
         if (watch.isCaughtUp) watch.nextRevision = change.kv.modRevision;
         if (watch.pending === null) return;
         kept ??= { type: change.type, kv: unpooledKeyValue(change.kv) };
@@ -215,7 +219,7 @@ class HistoryScan {
     let rowsRead = 0;
     let bytesRead = 0;
     this.steps += 1;
-    // The rest of a partly delivered revision shares its part with no other revision.
+    // The remainder of a partly delivered revision is returned alone, without any later revision.
     const through = watch.nextSub > 0 ? watch.nextRevision : versions.revision;
     for (const [at, row, kv] of versions.rowsIn(watch.span, this.from, rowKey(through + 1, 0))) {
       const { revision, sub } = rowPosition(at);
@@ -261,7 +265,10 @@ class HistoryScan {
   }
 }
 
-/** The buffer's limit does not cover previous values. If they make a revision too large, the watch becomes unsynced. */
+/**
+ * Reads a synced watch's buffer. The buffer's size limit excludes previous values: if they make a revision too large,
+ * the watch becomes unsynced.
+ */
 function readBuffer(watch: Watch, buffer: readonly Change[], versions: Versions, compaction: Compaction): WatchPart {
   const found: (Event & Change)[] = [];
   let bytes = 0;
@@ -292,13 +299,16 @@ function keyValueBytes(kv: KeyValue | null): number {
   return kv === null ? 0 : kv.key.length + kv.value.length + KEY_VALUE_OVERHEAD_BYTES;
 }
 
-/** A buffered event must not keep alive the whole batch in which it arrived. */
+/** Copies a key and value, so that a buffered event does not keep the whole batch in which it arrived in memory. */
 export function unpooledKeyValue(kv: KeyValue): KeyValue {
   const bytes = kv.key.length + kv.value.length;
   return { ...kv, key: unpooled(kv.key, bytes), value: unpooled(kv.value, bytes) };
 }
 
-/** Previous values are slow to read from history and lost in a compaction, so one revision may exceed the usual limit. */
+/**
+ * Returns a watch's buffer limit in events. A single revision may exceed the usual limit if the watch wants previous
+ * values, because those are slow to read from history and are lost in a compaction.
+ */
 function bufferEventsMax(watch: Watch, { watchEventsMax }: StoreLimits): number {
   return watch.request.previous && watch.isCaughtUp ? SINGLE_REVISION_FACTOR * watchEventsMax : watchEventsMax;
 }
@@ -325,9 +335,11 @@ export function isWanted({ request: { filters }, nextRevision }: Watch, { type, 
   return kv.modRevision >= nextRevision && !filters.includes(type === 'put' ? 'noPut' : 'noDelete');
 }
 
-/** Moves a watch to sub-revision `nextSub` of revision `through + 1`, and returns the part that takes it there. */
+/**
+ * Advances a watch to sub-revision `nextSub` of revision `through + 1`, and returns `events` as the part to deliver.
+ */
 export function advance(watch: Watch, through: number, events: Event[], nextSub = 0): WatchPart {
-  // Never go back: the watch may have resumed from a member that is ahead.
+  // Never move the watch backwards: it may have resumed from a member that is ahead of this one.
   if (through >= watch.nextRevision || nextSub > 0) {
     watch.nextRevision = through + 1;
     watch.nextSub = nextSub;
