@@ -53,7 +53,7 @@ const kill = (store, group) => store.holdAll(({ to }) => processOf(to) === repli
 
 describe('leases that expire together', () => {
   for (const prefixes of [[], ['a'], ['a', 'n']]) {
-    test(`take fewer revisions than there are leases, with keys in ${prefixes.length} shards`, () => {
+    test(`leases that expire together share revisions, with keys in ${prefixes.length} shards`, () => {
       const store = storeOf();
       grant(store, { count: 200, prefixes });
       store.wait(1_000);
@@ -64,7 +64,7 @@ describe('leases that expire together', () => {
     });
   }
 
-  test('are not held up by those with keys in a failed shard, which lock nothing and end when it returns', () => {
+  test('leases with keys in a failed shard block no other expiry, lock nothing, and expire once it recovers', () => {
     const store = storeOf();
     grant(store, { count: 30, prefixes: ['a', 'n'] });
     grant(store, { first: 31, count: 30, prefixes: ['b'] });
@@ -77,7 +77,7 @@ describe('leases that expire together', () => {
     assert.equal(store.keys(), '');
   });
 
-  test('are not held up for long by one whose key is locked by a transaction in doubt', () => {
+  test('a lease whose key is locked by an in-doubt transaction delays other expiries only briefly', () => {
     const store = storeOf();
     grant(store, { count: 30, prefixes: ['a'] });
     store.hold(RIGHT, 'prepare');
@@ -87,7 +87,7 @@ describe('leases that expire together', () => {
     assert.deepEqual([...leasesOf(store).all.keys()], [7n]);
   });
 
-  test('lose no key of a lease that was granted again, and keep none that was attached meanwhile', () => {
+  test('batch expiry spares the keys of a lease granted again, and deletes keys attached meanwhile', () => {
     const store = storeOf();
     grant(store, { count: 10, prefixes: ['a'] });
     const prepares = store.holdAll(({ from, message }) => message.type === 'request' && from === router);
@@ -104,7 +104,7 @@ describe('leases that expire together', () => {
   });
 });
 
-describe('a request over many keys visits few of them in one step', () => {
+describe('a request over many keys visits only a few keys per step', () => {
   const KEYS = 300;
   const isWritten = Compare.of({ key: bytes('a'), ...ALL, target: 'version', relation: 'greater', version: 0 });
   const isFirstVersion = Compare.of({ key: bytes('a'), ...ALL, target: 'version', relation: 'equal', version: 1 });
@@ -167,7 +167,7 @@ describe('of concurrent compactions at one revision', () => {
     );
 
   for (const nodes of [['a', 'a', 'a'], NODES]) {
-    test(`one succeeds, at the nodes ${nodes.join(', ')}`, () => {
+    test(`exactly one compaction succeeds when sent to nodes ${nodes.join(', ')}`, () => {
       const store = storeOf();
       const { revision } = store.call(put(bytes('a'), bytes('')));
       const replies = nodes.map((node) => begin(store, revision, node)).map((id) => store.reply(id));
@@ -175,7 +175,7 @@ describe('of concurrent compactions at one revision', () => {
     });
   }
 
-  test('the one that succeeded also succeeds when its client retries it at another node', () => {
+  test('the successful compaction succeeds again when its client retries it at another node', () => {
     const store = storeOf();
     const { revision } = store.call(put(bytes('a'), bytes('')));
     const requestId = { client: 'client', sequence: 1, acknowledged: 0 };
@@ -183,7 +183,7 @@ describe('of concurrent compactions at one revision', () => {
     assert.equal(store.call(compact(revision)).code, 'compacted');
   });
 
-  test('the retry still succeeds after a compaction at a later revision', () => {
+  test('the retry of a successful compaction still succeeds after a compaction at a later revision', () => {
     const store = storeOf();
     const [first, second] = ['a', 'b'].map((key) => store.call(put(bytes(key), bytes(''))).revision);
     const requestId = { client: 'client', sequence: 1, acknowledged: 0 };
@@ -222,7 +222,7 @@ describe('a large delete', () => {
     'among other writes': [txn([], [removeAll('a'), put(bytes('c'), bytes('')), removeAll('b')]), 101],
   };
   for (const [name, [request, left]] of Object.entries(cases)) {
-    test(`${name} lets other writes pass, shows no partial result, and survives a crash of every node`, () => {
+    test(`a large delete ${name} blocks no other writes, shows no partial result, and survives a crash of every node`, () => {
       const store = filled();
       const before = revisionOf(store);
       const rest = interrupt(store);
@@ -245,7 +245,7 @@ describe('a large delete', () => {
     });
   }
 
-  test('returns the previous values', () => {
+  test('a large delete returns the previous values', () => {
     const { deleted, previous } = filled().call(removeAll('a', { previous: true }));
     assert.deepEqual([deleted, previous.length], [100, 100]);
   });

@@ -22,7 +22,7 @@ const MOMENT_MS = 80;
 
 type Arrival = { readonly from: Address; readonly to: Address; readonly message: RouterMessage };
 
-/** Messages that match do not arrive, until they are released or lost. */
+/** Holds back matching messages until the test releases or drops them. */
 class Hold {
   readonly held: Arrival[] = [];
   matches: (arrival: Arrival) => boolean;
@@ -84,7 +84,7 @@ export class ByHand extends SimulatedCluster {
     return this.holdAll(({ from, to }) => nodeOf(from) !== nodeOf(to) && (isIt(from) || isIt(to)));
   }
 
-  /** Waits until a group has a leader, other than this one. */
+  /** Waits until a group has a leader other than `deposed`, and returns it. */
   leaderOf(group: GroupId, deposed?: NodeId): NodeId {
     const find = () =>
       this.simulation
@@ -101,7 +101,7 @@ export class ByHand extends SimulatedCluster {
     return () => this.reply(id);
   }
 
-  /** Lists the keys that are there at a revision, or now. */
+  /** Lists the keys that exist at a revision, or at the latest one. */
   keys(revision = 0): string {
     return keysIn(this.call(range(fromByteString('a'), { end: fromByteString('z'), revision })));
   }

@@ -42,7 +42,7 @@ export class SimulatedCluster {
     });
   }
 
-  /** Lets a subclass do the work of a member's host. */
+  /** Hook with which a subclass handles process outputs, as a real member's host would. */
   protected onOutput(_output: unknown, _from: Address): void {}
 
   get map(): StoreMap {
@@ -56,7 +56,7 @@ export class SimulatedCluster {
     this.#change({ type: 'grow', bounds, replicas: Array.from({ length: shards + 1 }, () => NODES) });
   }
 
-  /** Begins a split, when those before it are over. */
+  /** Waits for earlier splits and merges to finish, and then starts a split. */
   split(at: string): void {
     this.settle();
     const [shard] = shardsForSpan(this.map, singleKeySpan(at));
@@ -64,7 +64,7 @@ export class SimulatedCluster {
     this.#change({ type: 'split', shard, at, replicas: NODES });
   }
 
-  /** Begins the merge that removes this boundary, when the splits and merges before it are over. */
+  /** Waits for earlier splits and merges to finish, and then starts the merge that removes the boundary `at`. */
   merge(at: string): void {
     this.settle();
     const [left, right] = [
@@ -102,7 +102,7 @@ export class SimulatedCluster {
     return this.#deliver(node, ROUTER, { type: 'route', job, timeoutMs });
   }
 
-  /** Runs jobs at a node until it crashes. */
+  /** Returns a function that runs router jobs at a node, until that node crashes. */
   runnerAt(node: NodeId): RunJob {
     const life = this.simulation.life(node);
     const isAlive = () => this.simulation.isUp(node) && this.simulation.life(node) === life;
@@ -120,12 +120,12 @@ export class SimulatedCluster {
     return this.#lastId;
   }
 
-  /** Calls back when a router's job has ended, in any way. */
+  /** Calls back when a router job has succeeded or failed. */
   onOutcome(id: number, callback: (outcome: CallOutcome) => void): void {
     this.#callbacks.set(id, callback);
   }
 
-  /** Waits until a job has ended, in any way. */
+  /** Waits until a router job has succeeded or failed, and returns its outcome. */
   outcome(id: number): CallOutcome {
     this.until(() => this.#outcomes.has(id));
     const outcome = this.#outcomes.get(id);

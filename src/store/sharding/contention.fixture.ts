@@ -25,9 +25,9 @@ export interface Contention {
 }
 
 export interface ContentionCost {
-  /** Commands for one commit. */
+  /** Average number of commands per commit. */
   readonly commands: number;
-  /** Queries that wait for a lock, for one commit. */
+  /** Average number of lock-wait queries per commit. */
   readonly queries: number;
   readonly commitsPerSecond: number;
   readonly slowestMs: number;

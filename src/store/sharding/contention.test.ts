@@ -34,9 +34,9 @@ const WORKLOADS = {
 };
 const LEASE_GRANTS = [1n, 2n].map((id) => ({ type: 'leaseGrant', id, ttlSeconds: 600 }));
 
-describe('a commit among forty contenders costs at most about one refused attempt', () => {
+describe('with forty contenders, each commit costs at most about one aborted attempt', () => {
   for (const [name, request] of Object.entries(WORKLOADS)) {
-    test(`with ${name}, and none waits much longer than its turn`, () => {
+    test(`with ${name}, commit cost stays bounded and no contender waits much longer than its fair share`, () => {
       const cost = measureContention({ request, setup: LEASE_GRANTS, callers: 40, routers: 8, commits: 80 });
       assert(cost.commands <= 11 && cost.queries <= 2, JSON.stringify(cost));
       assert(cost.slowestMs < (2 * 40 * 1_000) / cost.commitsPerSecond, JSON.stringify(cost));
@@ -44,7 +44,7 @@ describe('a commit among forty contenders costs at most about one refused attemp
   }
 });
 
-test('through one router no attempt is refused, and the lock changes hands as fast as one caller can commit', () => {
+test('contenders at one router abort no attempts, and commit as fast as a single caller', () => {
   const [alone, crowd] = [1, 40].map((callers) =>
     measureContention({ request: WORKLOADS['one hot key'], callers, routers: 1, commits: 80 }),
   );
@@ -88,8 +88,8 @@ function assertNothingIsLeft(store) {
   for (const [at, { machine }] of store.simulation.all(GroupReplica)) assert(machine.retryQueue.isEmpty, at);
 }
 
-describe('a transaction that waits at its router', () => {
-  test('is not held up by those ahead of it that need a failed shard, whose errors name that shard', () => {
+describe('a transaction queued at its router', () => {
+  test('a queued transaction is not blocked by earlier ones that need a failed shard, whose errors name that shard', () => {
     const store = sharded();
     stop(store, HIGH);
     store.wait(100);
@@ -106,7 +106,7 @@ describe('a transaction that waits at its router', () => {
     assertNothingIsLeft(store);
   });
 
-  test('names the failed shard if its key is locked by a transaction in doubt, and delays nobody on its other keys', () => {
+  test('a transaction blocked by an in-doubt lock names the failed shard, and does not block its other keys', () => {
     const store = sharded();
     const prepares = store.hold(HIGH, 'prepare');
     store.begin(job(setAll('a', 'z')));
@@ -120,7 +120,7 @@ describe('a transaction that waits at its router', () => {
     }
   });
 
-  test('is never executed if it is cancelled, or fails as overloaded before its timeout', () => {
+  test('a queued transaction is never executed if it is cancelled, or shed as overloaded before its timeout', () => {
     const store = sharded();
     const prepares = store.hold(MIDDLE, 'prepare');
     const first = store.begin(job(setAll('a', 'j')));
@@ -136,7 +136,7 @@ describe('a transaction that waits at its router', () => {
     assertNothingIsLeft(store);
   });
 
-  test('keeps its place however long it takes, until callers that have waited for seconds give up', () => {
+  test('queued transactions are shed only after a caller that waited for seconds has cancelled', () => {
     const store = sharded();
     const links = NODES.flatMap((from) => NODES.filter((to) => to !== from).map((to) => [from, to]));
     store.simulation.degrade(links, { loss: 0, extraMs: 40 });
@@ -152,7 +152,7 @@ describe('a transaction that waits at its router', () => {
     assert.deepEqual(new Set(failures), new Set(['overloaded']));
   });
 
-  test('commits once through a split and a merge, also if its client retries it at another router', () => {
+  test('a queued transaction commits once across a split and a merge, also if retried at another router', () => {
     const store = sharded();
     const ids = Array.from({ length: 60 }, (_, index) => {
       const requestId = { client: '7', sequence: index + 1, acknowledged: 0 };
@@ -167,14 +167,14 @@ describe('a transaction that waits at its router', () => {
   });
 });
 
-describe('transactions that a shard has refused', () => {
+describe('transactions that a shard has rejected for a lock conflict', () => {
   /** Router `a` holds the lock on the key `a`, and routers `b` and `c` wait for it in that order. */
   function refuseTwo() {
     const store = sharded();
     const commits = store.hold(LOW, 'commit');
     store.call(setAll('a', 'j'));
     const [second, third] = ['b', 'c'].map((node) => {
-      store.call(set('i'), node); // makes the router's next request younger than all before
+      store.call(set('i'), node); // makes the router's next request younger than all earlier requests
       const id = store.begin(job(setAll('a', 'k')), node);
       store.wait(30);
       return id;
@@ -182,7 +182,7 @@ describe('transactions that a shard has refused', () => {
     return { store, commits, second, third };
   }
 
-  test('retry one at a time, oldest first', () => {
+  test('conflicting transactions retry one at a time, oldest first', () => {
     const { store, commits, second, third } = refuseTwo();
     const senders = [];
     store.holdAll(({ from, to, message }) => {
@@ -195,7 +195,7 @@ describe('transactions that a shard has refused', () => {
     assert.deepEqual(senders, [address('b', ROUTER), address('c', ROUTER)]);
   });
 
-  test('do not wait for one whose caller has gone', () => {
+  test('a retry does not wait for an older transaction whose caller has cancelled', () => {
     const { store, commits, second, third } = refuseTwo();
     store.simulation.deliver('b', ROUTER, { type: 'cancel', id: second });
     commits.release();
@@ -204,7 +204,7 @@ describe('transactions that a shard has refused', () => {
     assertNothingIsLeft(store);
   });
 
-  test('do not wait for one whose caller has gone long before its turn', () => {
+  test('a retry does not wait for an older transaction whose caller cancelled long before its turn', () => {
     const { store, commits, second, third } = refuseTwo();
     store.simulation.deliver('b', ROUTER, { type: 'cancel', id: second });
     store.wait(1_200);
@@ -213,7 +213,7 @@ describe('transactions that a shard has refused', () => {
     assertNothingIsLeft(store);
   });
 
-  test('wait about one recovery timeout for one whose router has stopped', () => {
+  test('a retry waits about one recovery timeout for an older transaction whose router has stopped', () => {
     const { store, commits, third } = refuseTwo();
     store.holdAll(({ from, message }) => from === address('b', ROUTER) && commandsIn(message).length > 0);
     commits.release();

@@ -60,8 +60,8 @@ function raiseFormat(store) {
   store.until(() => NODES.every((each) => store.simulation.process(address(each, ROUTER)).usesStamps));
 }
 
-describe('after its record has expired', () => {
-  test("a late copy of a router's write is not executed", () => {
+describe("after a write's deduplication record has expired", () => {
+  test("a delayed duplicate of a router's write is not executed", () => {
     const store = new ByHand(LIMITS);
     const late = holdFirstWrite(store);
     store.call(setAll(['f'], 'old'));
@@ -72,7 +72,7 @@ describe('after its record has expired', () => {
     assert.equal(valueAt(store, 'f'), 'new');
   });
 
-  test('nor is one from before format 12', () => {
+  test('a delayed duplicate of a write from before format 12 is not executed', () => {
     const store = new ByHand(AT_BASE_FORMAT);
     const late = holdFirstWrite(store);
     store.call(setAll(['f'], 'old'));
@@ -84,7 +84,7 @@ describe('after its record has expired', () => {
   });
 
   for (const keys of [['f'], KEYS]) {
-    test(`a router that was suspended with a stopped clock does not repeat an unstamped write to ${keys}`, () => {
+    test(`a router suspended with a stopped clock does not execute a write to ${keys} twice, even without a revision stamp`, () => {
       const store = new ByHand(LIMITS);
       const requestId = { client: 'native', sequence: 1, acknowledged: 0 };
       const hold = store.holdAll(
@@ -117,14 +117,14 @@ describe('after its record has expired', () => {
   for (const [when, change] of Object.entries(CHANGES)) {
     for (const keys of [['f'], ['x'], KEYS]) {
       for (const order of ['before', 'after']) {
-        test(`a client's write to ${keys} has an unknown outcome ${when}, if the record expired ${order} that`, () => {
+        test(`a retried write to ${keys} has an unknown outcome ${when}, if its deduplication record expired ${order} that`, () => {
           const store = new ByHand(LIMITS);
           const requestId = nativeId(store);
           store.reply(begin(store, setAll(keys, 'old'), requestId));
           if (order === 'before') expireRecords(store);
           change(store);
           store.settle();
-          store.keys(); // waits for the groups' leaders and the commit, from which a record's time counts
+          store.keys(); // waits for the groups' leaders and for the commit, which starts the deduplication record's TTL
           if (order === 'after') expireRecords(store);
           assert.equal(store.outcome(begin(store, setAll(keys, 'old'), requestId, 'b')).type, 'unknownOutcome');
           store.wait(200);
@@ -141,7 +141,7 @@ describe('after its record has expired', () => {
     [GRANT, REVOKE],
     [REVOKE, GRANT],
   ]) {
-    test(`a late ${late.type} does not undo a ${between.type}`, () => {
+    test(`a delayed duplicate of a ${late.type} does not undo a later ${between.type}`, () => {
       const store = new ByHand(LIMITS);
       if (late === REVOKE) store.call(GRANT);
       const requestId = nativeId(store);
@@ -153,9 +153,9 @@ describe('after its record has expired', () => {
   }
 });
 
-describe('a first write succeeds although the horizon has passed all that its router knows', () => {
+describe("a new write succeeds although the deduplication horizon is above its router's last known revision", () => {
   for (const keys of [['f'], KEYS]) {
-    test(`to ${keys}, from a router that was suspended with a stopped clock`, () => {
+    test(`a write to ${keys} succeeds from a router that was suspended with a stopped clock`, () => {
       const store = new ByHand(LIMITS);
       store.call(setAll(keys, 'first'));
       store.wait(50);
@@ -171,7 +171,7 @@ describe('a first write succeeds although the horizon has passed all that its ro
     });
   }
 
-  test('from a client without stamps, through a router that was idle', () => {
+  test('a write from a client without revision stamps succeeds through a router that was idle', () => {
     const store = new ByHand(LIMITS);
     const leader = store.leaderOf(LOW);
     const idle = NODES.find((node) => node !== 'c' && node !== leader);
@@ -198,8 +198,8 @@ test('writes keep their order while an idle router learns a recent revision', ()
   );
 });
 
-describe('below format 12', () => {
-  test('a group stores neither a horizon nor the revision of a record', () => {
+describe('deduplication below format 12', () => {
+  test('a group stores neither a deduplication horizon nor the revisions of deduplication records', () => {
     const store = new ByHand(AT_BASE_FORMAT);
     store.call(setAll(KEYS, 'old'));
     expireRecords(store);
@@ -212,7 +212,7 @@ describe('below format 12', () => {
     }
   });
 
-  test('a stamped write waits for the format', () => {
+  test('a write with a revision stamp waits until the store has format 12', () => {
     const store = new ByHand(AT_BASE_FORMAT);
     const id = begin(store, setAll(KEYS, 'stamped'), nativeId(store));
     store.wait(500);

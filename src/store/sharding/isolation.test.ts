@@ -86,7 +86,7 @@ describe('while a shard is down', () => {
   });
 
   for (const group of [LOW, HIGH]) {
-    test(`requests behind a transaction in doubt name group ${group}, and a late copy of the write does nothing`, () => {
+    test(`requests blocked by an in-doubt transaction name group ${group}, and a delayed duplicate of the write has no effect`, () => {
       const store = sharded();
       const restart = leaveInDoubt(store, group);
       const copies: Parameters<typeof store.simulation.deliver>[] = [];
@@ -107,14 +107,14 @@ describe('while a shard is down', () => {
     });
   }
 
-  test('a transaction that another participant has not prepared is aborted without it', () => {
+  test('a transaction that another participant has not prepared is aborted without the failed shard', () => {
     const store = sharded();
     store.hold(MIDDLE, 'prepare');
     leaveInDoubt(store, HIGH);
     store.until(() => lockCount(store) === 0);
   });
 
-  test('a write that another router has executed is not fenced', () => {
+  test('a write that another router has already executed is not fenced off as unexecuted', () => {
     const store = sharded();
     const requestId = { client: '7', sequence: 1, acknowledged: 0 };
     store.call({ type: 'leaseGrant', id: 1n, ttlSeconds: 600 }, 'b');
@@ -126,7 +126,7 @@ describe('while a shard is down', () => {
     assert.equal(store.outcome(first).type, 'unknownOutcome');
   });
 
-  test('blocked requests beyond the budget fail at once, and the others keep waiting', () => {
+  test('blocked requests beyond the memory budget fail at once, and the others keep waiting', () => {
     const store = sharded();
     const restart = stop(store, HIGH);
     const ids = Array.from({ length: 20 }, () => store.begin(job(set('y'), { bytes: 1 << 20 })));
@@ -149,7 +149,7 @@ test('while the lease group is down, a put with a lease is unavailable and leave
   assert.equal(store.keys(), '');
 });
 
-test('the description of a blocking group gives its keys', () => {
+test('the description of a blocking group includes its key range', () => {
   const shard = { group: 3, epoch: 1, from: 'h', to: 'p', partition: null };
   assert.match(describeBlocker({ group: 3, shard, isBehindLock: false }), /^group 3 \(keys from "h" to "p"\) has no/);
   assert.match(describeBlocker({ group: 1, shard: null, isBehindLock: true }), /locked .* group 1 \(the leases\)/);

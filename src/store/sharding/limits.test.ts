@@ -18,7 +18,7 @@ import { type Cover, covers, extendCover } from './watch/cover.ts';
 
 const LONG_KEYS = [...'abc\xff'].map((letter) => letter.repeat(100_000));
 
-test("a client that acknowledges nothing loses its own oldest deduplication records and nobody else's, also after a split", () => {
+test('a client that never acknowledges evicts only its own oldest deduplication records, also after a split', () => {
   const ticket = (client: string, sequence: number) => ({ client, sequence, acknowledged: 0 });
   const long = Array(1_000).fill(1);
   const [source, heir] = [new DeduplicationTable(), new DeduplicationTable()];
@@ -32,7 +32,7 @@ test("a client that acknowledges nothing loses its own oldest deduplication reco
   assert.deepEqual(heir.find(ticket('modest', 1)), [7]);
 });
 
-test('a poll stays small however long the watched keys are', () => {
+test('a watch poll message stays small however long the watched keys are', () => {
   const cover = LONG_KEYS.map(singleKeySpan).reduce<Cover>(extendCover, []);
   assert(encode(cover).length < 20_000);
   assert.deepEqual(
@@ -41,7 +41,7 @@ test('a poll stays small however long the watched keys are', () => {
   );
 });
 
-test('a range of long keys splits at a short one', () => {
+test('a shard with long keys splits at a short boundary key', () => {
   const bounds = chooseBounds(
     LONG_KEYS.map((key) => [key, 1]),
     2,
@@ -52,7 +52,7 @@ test('a range of long keys splits at a short one', () => {
   );
 });
 
-test('many large reads at once are deferred until there is memory, and their values are not sent before', () => {
+test('many concurrent large reads are deferred until there is memory, and no values are sent before then', () => {
   const store = new ByHand({ defersLongResponses: true });
   const key = fromByteString('k');
   store.call(put(key, new Uint8Array(1_000_000)));
@@ -66,7 +66,7 @@ test('many large reads at once are deferred until there is memory, and their val
   assert.equal(store.call(range(key)).type, 'range');
 });
 
-test('a shard reads no values for ranges that it knows to be too large', (t) => {
+test('a shard reads no values for a range that its index shows to exceed the response limit', (t) => {
   const store = new ByHand({ defersLongResponses: true });
   for (const key of 'bcd') store.call(put(fromByteString(key), new Uint8Array(100_000)));
   const { mock } = t.mock.method(Versions.prototype, 'read');
@@ -76,7 +76,7 @@ test('a shard reads no values for ranges that it knows to be too large', (t) => 
   assert.equal(mock.callCount(), 0);
 });
 
-test('no number of other clients makes a group evict a deduplication record early', () => {
+test('a group never evicts a deduplication record early, however many other clients there are', () => {
   const receipts = new DeduplicationTable();
   const ticketOf = (client: number | string) => ({ client: String(client), sequence: 1, acknowledged: 0 });
   for (let client = 0; client <= CLIENTS_MAX; client += 1) receipts.add(ticketOf(client), [7], 7, 0, LIMITS);

@@ -6,7 +6,7 @@ import { DEDUPLICATION_TTL_MS } from '../api/deduplication-ttl.ts';
  * ones at random.
  */
 export interface ShardingLimits {
-  /** Rows that a shard reads, copies or purges in one step. */
+  /** Maximum number of rows that a shard reads, copies or purges in one step. */
   readonly pageRowsMax: number;
   /** Bytes in one page of history, for a split, a backup or a watch. */
   readonly historyPageBytesMax: number;
@@ -36,7 +36,10 @@ export interface ShardingLimits {
    * revocation locks ranges that contain them.
    */
   readonly leaseKeyLocksMax: number;
-  /** Keys that one command deletes in a shard. A larger delete locks its range and takes several commands. */
+  /**
+   * Maximum number of keys that one command deletes in a shard. A larger delete locks its range and takes several
+   * commands.
+   */
   readonly deleteKeysMax: number;
   /** Maximum number of expired leases that one transaction revokes, and of such transactions in flight. */
   readonly leaseBatchSizeMax: number;
@@ -93,7 +96,10 @@ export interface ShardingOptions {
   readonly limits?: Partial<ShardingLimits> | undefined;
 }
 
-/** A page is limited in rows as well as in bytes, so each row takes up this many of its bytes in addition to its own. */
+/**
+ * Returns the fixed cost in bytes that each row adds to its own size, so that a page's byte limit also enforces its row
+ * limit.
+ */
 export function rowCostBytes({ historyPageBytesMax, pageRowsMax }: ShardingLimits): number {
   return Math.ceil(historyPageBytesMax / pageRowsMax);
 }

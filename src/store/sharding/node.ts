@@ -17,7 +17,10 @@ import { GroupReplica } from './shard/replica.ts';
 /** Memory limits per group. They are lower than the core's because a node hosts many groups. */
 const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
 
-/** Routers count their timeouts in heartbeat intervals. With a longer interval, those would outlast a request. */
+/**
+ * Maximum heartbeat interval for routers. They count their timeouts in heartbeat intervals, so with a longer one the
+ * timeouts would outlast a request.
+ */
 const ROUTER_HEARTBEAT_MS_MAX = 250;
 
 export interface ShardableNodeOptions extends StoreNodeOptions {

@@ -31,7 +31,7 @@ function outcomeOf(store: ByHand, request: StoreRequest): string {
   return store.outcome(store.begin({ type: 'request', request, principal: TRUSTED }, 'b', 500)).type;
 }
 
-test('a revocation of 0.3 locks the whole shard if its lease has many keys there', (t) => {
+test('a lease revocation logged by version 0.3 locks the whole shard if the lease has many keys there', (t) => {
   omitFromCommands(t, 'skipsUnrelatedLocks');
   const store = new ByHand({});
   store.call({ type: 'leaseGrant', id: 1n, ttlSeconds: 600 });
@@ -46,7 +46,7 @@ test('a revocation of 0.3 locks the whole shard if its lease has many keys there
   assert.equal(store.keys(), 'c');
 });
 
-test('a large delete of 0.2 takes one command', (t) => {
+test('a large delete logged by version 0.2 executes as a single command', (t) => {
   omitFromCommands(t, 'deleteKeysMax');
   const store = new ByHand({ limits: { deleteKeysMax: 7 } });
   const puts = keysBelow('b').map((key) => set(key));
@@ -56,7 +56,7 @@ test('a large delete of 0.2 takes one command', (t) => {
   assert.deepEqual([store.keys(), commits.held], ['', []]);
 });
 
-test('a compaction of 0.2 succeeds at a revision that is already compacted', () => {
+test('a compaction logged by version 0.2 succeeds at a revision that is already compacted', () => {
   const store = new ByHand({});
   const { revision } = store.call(set('a'));
   store.call(compact(revision));

@@ -50,7 +50,7 @@ async function compareWithOneGroup(
   }
 }
 
-test('a store that is sharded and split answers every request as one group would at the same revisions', async () => {
+test('a range-sharded store gives the same responses as a single group at the same revisions, across splits', async () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     await compareWithOneGroup(seed, {
       40: (cluster) => cluster.grow(['b']),
@@ -61,6 +61,6 @@ test('a store that is sharded and split answers every request as one group would
   }
 });
 
-test('so does a store of hashed partitions', async () => {
+test('a hash-partitioned store gives the same responses as a single group at the same revisions', async () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) await compareWithOneGroup(seed, { 40: (cluster) => cluster.grow(3) });
 });

@@ -28,7 +28,7 @@ export function findExcess(size: ResponseSize, sizeMax: ResponseSize): Excess | 
   return size.keys > sizeMax.keys || size.estimatedBytes > sizeMax.estimatedBytes ? 'tooManyKeys' : null;
 }
 
-/** @param estimatedBytes  what `estimateBytes` returns for the keys. Default: the least that it can return */
+/** @param estimatedBytes  the result of `estimateBytes` for the keys. Default: its minimum for that number of keys */
 export function sizeOf(keys: number, estimatedBytes: number = keys * KEY_OVERHEAD_BYTES): ResponseSize {
   return { keys, bytes: estimatedBytes - keys * KEY_OVERHEAD_BYTES, estimatedBytes };
 }

@@ -18,7 +18,10 @@ import { EARLY, refusalOfQuery } from '../../replication/role.ts';
 import type { PreferenceMessage } from './leader-preference/messages.ts';
 import type { ManagerCommand } from './placement/replica-agent.ts';
 
-/** From the replica manager to a shard's replica, and from any replica to its host. */
+/**
+ * Announces that a quarantine has begun or ended. Sent from the replica manager to a shard's replica, and from any
+ * replica to its host.
+ */
 export interface QuarantineChange {
   readonly type: 'quarantine';
   readonly isActive: boolean;
@@ -41,7 +44,7 @@ export class Quarantine extends Part<PaxosMessage, 'flush', never, QuarantineCha
     replica.election.leader = null;
     replica.quiescence?.subscribe({});
     replica.learner.recordChosen(replica);
-    this.setTimer('flush', 0); // replaying the log after a restart might not give the same data
+    this.setTimer('flush', 0); // flush now, because replaying the log after a restart might not give the same data
   }
 
   /** Returns whether the replica may handle a message. If not, refuses a request so that its client goes elsewhere. */
@@ -55,7 +58,10 @@ export class Quarantine extends Part<PaxosMessage, 'flush', never, QuarantineCha
     return false;
   }
 
-  /** A slot that is partly executed must be finished before the state can be flushed. */
+  /**
+   * Returns whether a timer may fire. `execute` is allowed in quarantine, because a partly executed slot must finish
+   * before the state can be flushed.
+   */
   admitsTimer(timer: ReplicaTimer): boolean {
     return !this.isActive || timer === 'flush' || timer === 'execute';
   }

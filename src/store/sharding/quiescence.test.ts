@@ -10,7 +10,7 @@ import { CoreReplica } from './core/replica.ts';
 import { shardableNode } from './node.ts';
 import { GroupReplica } from './shard/replica.ts';
 
-test('the groups of a store become quiescent, fail over and serve again, while the learners of its core only listen', () => {
+test("idle groups become quiescent, fail over and serve again, while the core's learners stay passive", () => {
   const initial = { ...membershipOf([...'abc']), learners: [...'defghijk'], format: FORMAT };
   const cluster = new SimulatedCluster({
     nodes: new Map([...'abcdefghijk'].map((node) => [node, shardableNode({ initial })])),

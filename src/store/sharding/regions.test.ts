@@ -45,7 +45,7 @@ class Regions extends SimulatedCluster {
       .join();
   }
 
-  /** Returns the most round trips that a request takes, rounded down to halves. */
+  /** Returns the maximum number of round trips that a request takes, rounded down to a multiple of 0.5. */
   roundTrips(request: StoreRequest, node: NodeId): number {
     const times = Array.from({ length: 4 }, () => {
       const startMs = this.simulation.nowMs;
@@ -81,7 +81,7 @@ for (const [name, timing] of [
     });
   }
 
-  test(`with round trips of 100 ms, ${name} and quorum reads, a sharded store serves and expires leases`, (t) => {
+  test(`with round trips of 100 ms, ${name} and quorum reads, a sharded store serves requests and expires leases`, (t) => {
     const store = new Regions({ timing, reads: 'quorum' });
     store.grow(['m']);
     store.settle();

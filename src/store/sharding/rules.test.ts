@@ -54,8 +54,8 @@ const REVOKE = { type: 'leaseRevoke', id: 1n, grantedAt: 0 } as const;
 const timing = { leaseMs: 1_000 };
 
 /**
- * Sends commands without waiting for a sign of life from their groups, and recovers transactions whose coordinators are
- * alive. No rule may depend on failure detection.
+ * A router that sends commands without first probing their groups, and recovers transactions whose coordinators are
+ * alive. No safety rule may depend on failure detection.
  */
 class EagerRouter extends Router {
   override awaitLeaders() {
@@ -110,7 +110,10 @@ function locking(
   });
 }
 
-/** `a` is put while a transaction that compares it has not reached one of its groups. It sees `a` if, and only if, it is later. */
+/**
+ * Races a put of `a` against a transaction that compares `a`, whose prepare for group `late` is delayed. The
+ * transaction must see `a` if and only if its revision is the later one.
+ */
 function race(late: number, { holdsNumbers = false } = {}): Run {
   return (store) => {
     const prepare = store.hold(late, 'prepare');
@@ -126,9 +129,9 @@ function race(late: number, { holdsNumbers = false } = {}): Run {
   };
 }
 
-describe('revisions', () => {
+describe('safety rules for revisions', () => {
   rule(
-    'a new leader fetches no revision while the old one may hold its lease',
+    'a new leader fetches no revision while the old leader may hold its lease',
     (store) => {
       store.call(set('b'));
       const old = store.leaderOf(LOW);
@@ -155,7 +158,7 @@ describe('revisions', () => {
   );
 
   rule(
-    'a command gets no revision that was fetched before it arrived',
+    'a command never gets a revision that was fetched before the command arrived',
     (store) => {
       const numbers = store.hold(LOW, 'numbered');
       store.ask(set('a'));
@@ -182,7 +185,7 @@ describe('revisions', () => {
   );
 
   rule(
-    'a read uses no revision that was requested before it arrived',
+    'a read never uses a revision that was requested before the read arrived',
     (store) => {
       const writer = store.leaderOf(LOW);
       const reader = writer === 'a' ? 'b' : 'a';
@@ -208,7 +211,7 @@ describe('revisions', () => {
     },
   );
 
-  rule('a commit gets its own revision, and so overtakes nothing', race(HIGH, { holdsNumbers: true }), {
+  rule('a commit gets its own revision, so it cannot overtake an earlier write', race(HIGH, { holdsNumbers: true }), {
     groupReplica: class extends GroupReplica {
       protected override onCommand(command: Execute, leaderState: NonNullable<GroupReplica['leaderState']>) {
         const { fetch, lastAssignedRevision: position } = leaderState;
@@ -238,7 +241,7 @@ describe('revisions', () => {
   );
 
   rule(
-    'a new sequencer begins above the limit of the old one',
+    'a new sequencer starts above the revision limit that the old one logged',
     (store) => {
       store.call(set('a'));
       const old = store.leaderOf(CORE);
@@ -256,7 +259,7 @@ describe('revisions', () => {
   );
 
   rule(
-    'a sequencer assigns no revision without its lease',
+    'a sequencer assigns no revision without holding the leader lease',
     (store) => {
       const old = store.leaderOf(CORE);
       const cut = store.isolate(CORE, old);
@@ -275,7 +278,7 @@ describe('revisions', () => {
   );
 
   rule(
-    "a deposed leader's command is skipped, if a third finds what the second did not",
+    "a deposed leader's command is skipped if the next leader missed it and a later one recovers it",
     (store) => {
       store.call(set('c'));
       const first = store.leaderOf(LOW);
@@ -299,7 +302,7 @@ describe('revisions', () => {
   );
 });
 
-/** A transaction is answered, takes its second branch, and is read before it has committed. */
+/** A transaction takes its failure branch and is acknowledged, and its write is read before the commit arrives. */
 const readBeforeCommit: Run = (store) => {
   const commit = store.hold(LOW, 'commit');
   store.call(txn([exists('x')], [], [set('a')]));
@@ -308,15 +311,15 @@ const readBeforeCommit: Run = (store) => {
   return keysIn(read()) === 'a';
 };
 
-describe('locks', () => {
+describe('safety rules for locks', () => {
   rule(
-    'what is compared is locked',
+    'a prepare locks the keys that it compares',
     race(HIGH),
     locking(({ locks }) => locks.filter(({ isExclusive }) => isExclusive)),
   );
 
   rule(
-    'the keys of both branches are locked',
+    'a prepare locks the keys of both branches',
     readBeforeCommit,
     locking(({ locks }, { body }, machine) => {
       const request = decodeRequest(body);
@@ -325,13 +328,13 @@ describe('locks', () => {
   );
 
   rule(
-    'a write of one group waits for them',
+    'a single-shard write waits for conflicting locks',
     race(HIGH),
     locking(({ locks }, intent) => ('attempt' in intent ? locks : [])),
   );
 
   rule(
-    'of two that wait for each other the younger gives way, with no need for a recovery',
+    'wait-die aborts the younger of two deadlocked transactions, without a recovery',
     (store) => {
       const prepares = [store.hold(HIGH, 'prepare', 'a'), store.hold(LOW, 'prepare', 'b')];
       const inquiries = store.hold(LOW, 'inquire');
@@ -352,7 +355,7 @@ describe('locks', () => {
   );
 });
 
-describe('finishing', () => {
+describe('safety rules for commit and recovery', () => {
   const coordinatorDies: Run = (store) => {
     store.hold(HIGH, 'commit', 'c');
     const revision = revisionOf(store.ask(BOTH, 'c')());
@@ -361,7 +364,7 @@ describe('finishing', () => {
   };
 
   rule(
-    'a group that is asked again gives the same vote',
+    'a participant that is asked again returns the same vote',
     coordinatorDies,
     withParts({
       admission: class extends Admission {
@@ -374,7 +377,7 @@ describe('finishing', () => {
   );
 
   rule(
-    'a vote is kept until all have committed',
+    'a vote is kept until all participants have committed',
     coordinatorDies,
     withParts({
       participant: class extends Participant {
@@ -401,7 +404,7 @@ describe('finishing', () => {
     };
 
   rule(
-    'a refusal is logged',
+    'a refusal to vote is logged, so that a late prepare fails',
     latePrepare(({ refused }) => refused.size > 0),
     withParts({
       participant: class extends Participant {
@@ -413,7 +416,7 @@ describe('finishing', () => {
   );
 
   rule(
-    'a refusal holds when it is forgotten',
+    'a late prepare is still refused after its refusal record has expired',
     latePrepare(({ horizon }) => horizon > 0),
     withParts({
       participant: class extends Participant {
@@ -425,9 +428,9 @@ describe('finishing', () => {
   );
 });
 
-describe('reads', () => {
+describe('safety rules for reads', () => {
   rule(
-    'a read waits for what is prepared',
+    'a read waits for prepared transactions that write its keys',
     readBeforeCommit,
     withParts({
       participant: class extends Participant {
@@ -439,7 +442,7 @@ describe('reads', () => {
   );
 
   rule(
-    'a read waits for the revisions in flight',
+    'a read waits for writes whose revisions are still being fetched',
     (store) => {
       const numbers = store.hold(LOW, 'numbered');
       const [write, read] = [store.ask(set('a')), store.ask(get('a'))];
@@ -456,7 +459,7 @@ describe('reads', () => {
   );
 
   rule(
-    'a leader makes sure that it still leads before it says that nothing is to come',
+    'a leader confirms its leadership before it declares a read revision complete',
     (store) => {
       store.call(set('b'));
       const old = store.leaderOf(LOW);
@@ -476,7 +479,7 @@ describe('reads', () => {
   );
 
   rule(
-    'the watermark stays below what is prepared, so a slow commit is not compacted before it can be read',
+    'the watermark stays below prepared transactions, so a slow commit is not compacted before it can be read',
     (store) => {
       store.hold(LOW, 'commit');
       const revision = revisionOf(store.call(BOTH));
@@ -497,7 +500,7 @@ describe('reads', () => {
   );
 });
 
-describe('leases', () => {
+describe('safety rules for leases', () => {
   const tieDuringRevocation: Run = (store) => {
     store.call(GRANT);
     const prepare = store.hold(LEASES.group, 'prepare', 'c');
@@ -508,7 +511,7 @@ describe('leases', () => {
   };
 
   rule(
-    "the first put with a lease makes the lease's group a participant",
+    "a shard's first put with a lease makes the lease group a participant",
     tieDuringRevocation,
     withParts({
       admission: class extends Admission {
@@ -520,7 +523,7 @@ describe('leases', () => {
   );
 
   rule(
-    'a revocation that has missed a lease reference starts again',
+    'a revocation restarts if another shard has attached a key to the lease meanwhile',
     tieDuringRevocation,
     withParts({
       admission: class extends Admission {
@@ -531,7 +534,7 @@ describe('leases', () => {
     }),
   );
 
-  test('a lease that a prepared transaction has missed is not granted meanwhile', () => {
+  test('a lease is not granted while a prepared transaction has found it missing', () => {
     const store = new ByHand({ router: EagerRouter });
     const prepare = store.hold(LOW, 'prepare');
     const transaction = store.ask(txn([exists('a')], [set('x', GRANT.id)]));
@@ -544,7 +547,7 @@ describe('leases', () => {
   const RENEW = { type: 'leaseKeepAlive', id: GRANT.id } as const;
   const isRenewed = (response: StoreResponse) => response.type === 'leaseKeepAlive' && response.ttlSeconds > 0;
 
-  test('they do not expire while a new leader cannot renew them for lack of a revision', () => {
+  test('leases do not expire while a new leader cannot renew them because it has no revision yet', () => {
     const store = new ByHand({});
     store.call({ ...GRANT, ttlSeconds: 2 });
     const numbers = store.hold(LEASES.group, 'numbered');
@@ -557,7 +560,7 @@ describe('leases', () => {
   });
 
   for (const late of [LEASES.group, HIGH]) {
-    test(`they can be renewed as soon as their time runs, while enabling sharding waits for group ${late}`, () => {
+    test(`leases can be renewed as soon as their TTL runs, while enabling sharding waits for group ${late}`, () => {
       const store = new ByHand({}, { isGrown: false });
       store.call({ ...GRANT, ttlSeconds: 2 });
       const opening = store.hold(late, 'open');
@@ -570,13 +573,13 @@ describe('leases', () => {
   }
 
   for (const group of [CORE, LEASES.group]) {
-    test(`a deposed leader's expiry does not end a lease that its successor has renewed, in group ${group}`, () => {
+    test(`a deposed leader cannot expire a lease that the new leader has renewed, in group ${group}`, () => {
       const store = new ByHand({ timing }, { isGrown: group !== CORE });
       const first = store.leaderOf(group);
       store.call({ ...GRANT, ttlSeconds: 10 });
       store.wait(9_700);
       const cut = store.isolate(group, first);
-      store.ask({ ...GRANT, id: 2n }, first); // it takes the slot that the successor will use
+      store.ask({ ...GRANT, id: 2n }, first); // this grant takes the log slot that the new leader will use
       const second = store.leaderOf(group, first);
       assert(isRenewed(store.call(RENEW, second)));
       store.isolate(group, second);
@@ -586,9 +589,9 @@ describe('leases', () => {
   }
 });
 
-describe('splits', () => {
+describe('safety rules for splits', () => {
   rule(
-    'a group refuses a write of an earlier epoch',
+    'a group rejects a write that was routed with an earlier epoch',
     (store) => {
       const order = store.hold(LOW, 'write');
       const write = store.ask(set('b'));
@@ -628,7 +631,7 @@ describe('splits', () => {
   );
 
   rule(
-    'what was prepared before the handoff is copied, though it commits above it',
+    'a transaction prepared before the handoff is copied, although it commits at a later revision',
     (store) => {
       const prepare = store.hold(HIGH, 'prepare');
       store.hold(HIGH, 'inquire');

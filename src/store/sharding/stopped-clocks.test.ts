@@ -58,7 +58,7 @@ const CASES: Readonly<Record<string, Case>> = {
 };
 
 class Store extends SimulatedCluster {
-  /** Above the ids of the base class. */
+  /** Next call id. It starts above the ids that the base class uses. */
   #nextId = 1_000_000;
 
   constructor(optionsOf: (node: NodeId) => Partial<ShardableNodeOptions>, isSharded: boolean) {
@@ -97,7 +97,7 @@ class Store extends SimulatedCluster {
     const { simulation } = this;
     const reconnect = simulation.isolate((each) => each === node);
     const endMs = simulation.nowMs + SUSPENSION_MS;
-    simulation.clockMs(node); // a clock that is set back stands still at its last reading
+    simulation.clockMs(node); // read the clock first, because a clock that is set back stays at its last reading
     simulation.jumpClock(node, -SUSPENSION_MS);
     simulation.pause(node, SUSPENSION_MS);
     meanwhile();
@@ -122,7 +122,7 @@ function readsStale(store: Store, { write, read, isStale }: Case, idleMs = 0): b
 for (const isSharded of [false, true]) {
   describe(`after a suspension of the leader of ${isSharded ? 'all shards' : 'a single group'}`, () => {
     for (const [name, each] of Object.entries(CASES)) {
-      test(`${name} is stale with lease reads, and not with quorum reads`, () => {
+      test(`${name} at a suspended leader is stale with lease reads, but not with quorum reads`, () => {
         const run = (reads: ReadMode) => readsStale(new Store(() => ({ reads }), isSharded), each);
         assert.deepEqual({ lease: run('lease'), quorum: run('quorum') }, { lease: true, quorum: false });
       });

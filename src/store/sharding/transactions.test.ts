@@ -39,15 +39,15 @@ function contents(cluster: SimulatedCluster): string {
   return response.kvs.map(({ key, value }) => `${toByteString(key)}=${toByteString(value)}`).join(' ');
 }
 
-describe('a transaction over groups', () => {
-  test('is answered when all have prepared, and a read then waits for it', () => {
+describe('a cross-shard transaction', () => {
+  test('a transaction is acknowledged once all participants have prepared, and a later read waits for its commit', () => {
     const cluster = grown();
     cluster.call(both('1'));
     assert([LOW, HIGH].flatMap((group) => machinesOf(cluster, group)).every(({ versions }) => versions.rows === 0));
     assert.equal(contents(cluster), 'a=1 z=1');
   });
 
-  test('is all or nothing, at whichever step its coordinator dies, and leaves nothing behind', () => {
+  test('a transaction is atomic at whichever step its coordinator dies, and leaves no locks or votes behind', () => {
     const cluster = grown();
     const found = new Set<string>();
     for (let steps = 1; steps < 90; steps += 4) {
@@ -69,7 +69,7 @@ describe('a transaction over groups', () => {
     assert.deepEqual(found, new Set(['a=old z=old', 'a=new z=new']));
   });
 
-  test('that conflicts with many is executed once, and only one of those that compare succeeds', () => {
+  test('each of many conflicting transactions executes once, and only one compare-and-swap succeeds', () => {
     const cluster = grown();
     const isAbsent = Compare.of({ key: bytes('a'), target: 'version' });
     const request = txn([isAbsent], [set('a'), set('z')], [set('z')]);
@@ -80,10 +80,10 @@ describe('a transaction over groups', () => {
   });
 
   for (const [what, request] of [
-    ['an older one', both('1')],
-    ['a write of one group', set('a')],
+    ['an older transaction', both('1')],
+    ['a single-shard write', set('a')],
   ] as const) {
-    test(`does not starve ${what}, though it comes without end`, () => {
+    test(`a continuous stream of transactions does not starve ${what}`, () => {
       const cluster = grown();
       const reader = txn([], [range(bytes('a')), range(bytes('z')), set('n')]);
       const { simulation } = cluster;
@@ -98,7 +98,7 @@ describe('a transaction over groups', () => {
     });
   }
 
-  test('that is repeated at another node after a split has the same answer, and no second effect', () => {
+  test('a transaction retried at another node after a split gets the same response, and is not applied twice', () => {
     const cluster = grown();
     cluster.call(both('1'));
     const requests = [remove(EVERYTHING.key, { ...EVERYTHING, previous: true }), increment(bytes('y'), 5n)];
@@ -116,8 +116,8 @@ describe('a transaction over groups', () => {
   });
 });
 
-describe('a lease over groups', () => {
-  test('from before sharding is kept alive, and then takes its keys from all groups at one revision', () => {
+describe('a lease with keys in several shards', () => {
+  test('a lease granted before sharding can be renewed, and its keys in all shards are deleted at one revision', () => {
     const cluster = new SimulatedCluster();
     cluster.call(LeaseGrantRequest.of({ id: 7n, ttlSeconds: 3 }));
     for (const key of 'anz') cluster.call(set(key, '', 7n));
@@ -139,7 +139,7 @@ describe('a lease over groups', () => {
     assert.equal(codeOf(cluster.call(set('a', '', 7n))), 'leaseNotFound');
   });
 
-  test('needs its own group only for the first key in a shard, and leaves other shards alone when it ends', () => {
+  test("a put with a lease needs the lease group only for a shard's first key, and revocation skips other shards", () => {
     const cluster = grown();
     const numberOf = (group: GroupId) => Math.max(...machinesOf(cluster, group).map(({ state }) => state.revision));
     cluster.call(LeaseGrantRequest.of({ id: 7n, ttlSeconds: 60 }));
@@ -154,7 +154,7 @@ describe('a lease over groups', () => {
   });
 });
 
-describe('what the core decides', () => {
+describe('auth changes and alarms in the core', () => {
   const ANN = toPrincipal('ann');
 
   /** Ann may use the keys from a to b. */
@@ -170,7 +170,7 @@ describe('what the core decides', () => {
   }
 
   for (const request of [set('a'), range(bytes('a'))]) {
-    test(`holds for a ${request.type} at a node that has not heard of it: a role is taken, and given again`, () => {
+    test(`revoking and granting a role apply to a ${request.type} at a node that has not learned of the change`, () => {
       const cluster = withUsers();
       for (const [action, code] of [
         ['revokeRole', 'permissionDenied'],
@@ -185,7 +185,7 @@ describe('what the core decides', () => {
     });
   }
 
-  test("keeps a user from a lease that has another's key in another group", () => {
+  test("a user is denied a lease that has another user's key in another shard", () => {
     const cluster = withUsers();
     cluster.call(LeaseGrantRequest.of({ id: 7n, ttlSeconds: 60 }));
     cluster.call(set('z', '', 7n));
@@ -202,7 +202,7 @@ describe('what the core decides', () => {
     for (const request of requests) assert.equal(codeOf(cluster.call(request, 'b', ANN)), 'done', request.type);
   });
 
-  test('refuses puts in all groups while an alarm stands, and lets deletions and a compaction free space', () => {
+  test('an active alarm rejects puts in all shards, but lets deletes and a compaction free space', () => {
     const cluster = grown();
     cluster.call(both('1'));
     cluster.call({ type: 'setAlarm', member: 1n, raised: true });

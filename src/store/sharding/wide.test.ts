@@ -32,7 +32,7 @@ function sizesOf(store: ByHand, type: string): number[] {
 }
 
 for (const type of ['prepare', 'commit']) {
-  test(`a ${type} is about as long among twelve groups as among three`, () => {
+  test(`a ${type} message is about the same size with twelve participants as with three`, () => {
     const [few = 0, many = 0] = [['b', 'c'], BOUNDS].map((bounds) => {
       const store = grown(bounds);
       const sizes = sizesOf(store, type);
@@ -51,7 +51,7 @@ for (const [type, group, left] of [
   ['commit', LAST, ''],
   ['drop', LAST, ''],
 ] as const) {
-  test(`a transaction is finished whose coordinator dies before group ${group} has its ${type}`, () => {
+  test(`a transaction is recovered if its coordinator dies before group ${group} receives its ${type}`, () => {
     const store = grown();
     const { held } = store.hold(group, type, 'c');
     store.ask(CLEAR, 'c');
@@ -62,17 +62,17 @@ for (const [type, group, left] of [
   });
 }
 
-test('a lease from before sharding is revoked only where it has keys', () => {
+test('revoking a lease from before sharding involves only the shards that have its keys', () => {
   const store = grown();
   store.call(put(bytes('g'), bytes(''), { lease: 1n }));
-  store.wait(500); // a narrowing of the lease's references would make the revocation start again
+  store.wait(500); // pruning the lease's shard references during the revocation would restart it
   const prepares = sizesOf(store, 'prepare');
   store.call({ type: 'leaseRevoke', id: 1n, grantedAt: 0 });
   assert.equal(store.keys(), '');
   assert.equal(prepares.length, 5);
 });
 
-test('commands to many groups are sent a few at a time, and all in the end though none is answered', () => {
+test('commands to many groups are sent a few at a time, and all are eventually sent even without replies', () => {
   const store = grown([...'bcdefghijklmnopqrstuvwx']);
   const prepares = store.holdAll(({ message }) => typeOf(message) === 'prepare' && message.type === 'request');
   const reached = () => new Set(prepares.held.map(({ to }) => to)).size;

@@ -17,7 +17,9 @@ export const replicaIdV9: Schema<ReplicaId> = record<ReplicaId>({ group: ['group
 
 /** A replica whose data differs from that of another replica of its group. */
 export interface CorruptAlarm extends ReplicaId {
-  /** Id of the cluster that raised the alarm. A cluster that is forced from this data ignores the alarm. */
+  /**
+   * Id of the cluster that raised the alarm. A cluster created from this data by force-new-cluster ignores the alarm.
+   */
   readonly cluster: string;
   /** Whether a majority disagrees with the replica, which must then stop; see `quarantine.ts`. */
   readonly isQuarantined: boolean;
@@ -61,7 +63,7 @@ export function loadCorruptAlarms(storage: Storage): readonly CorruptAlarm[] {
   return row === undefined ? [] : decodeRow(alarmsRowV8, ALARMS_ROW, row);
 }
 
-/** Stores no row without an alarm, as the replicas of every release do. */
+/** Saves the alarms. Without any, it deletes the row, so that the stored state matches that of every release. */
 export function saveCorruptAlarms(storage: Storage, alarms: readonly CorruptAlarm[]): void {
   if (alarms.length === 0) storage.delete(ALARMS_ROW);
   else storage.set(ALARMS_ROW, encodeStored(alarmsRowV8, alarms));
@@ -77,7 +79,8 @@ export function applyCorruptAlarmCommand(
   const { cluster, group, suspects, majority } = command;
   const current = alarms.filter((alarm) => alarm.cluster === cluster);
   const isStopped = (node: NodeId): boolean => isQuarantined(quarantinedGroups(current, cluster, node), group);
-  // Two leaders may reach different verdicts at once. The second must not stop the replicas that the first has left.
+  // Two leaders may reach different verdicts at once. The second must not quarantine the replicas that the first found
+  // healthy.
   const isOutvoted = majority.length > 0 && !majority.some(isStopped);
   const decided = isOutvoted ? [...suspects, ...majority] : suspects;
   return [
@@ -92,19 +95,25 @@ export function withoutAlarmsOf(alarms: readonly CorruptAlarm[], replicas: reado
 
 const NO_GROUPS: readonly GroupId[] = [];
 
-/** Returns the groups for which an alarm stops a node's replica. It runs after every step of the core. */
+/**
+ * Returns the groups whose replica on `node` is quarantined. Must be cheap, because it runs after every step of the
+ * core.
+ */
 export function quarantinedGroups(alarms: readonly CorruptAlarm[], cluster: string, node: NodeId): readonly GroupId[] {
   if (alarms.length === 0) return NO_GROUPS;
   const own = alarms.filter((alarm) => alarm.isQuarantined && alarm.cluster === cluster && alarm.node === node);
   return own.map(({ group }) => group);
 }
 
-/** All replicas of a node get their shard map, users and revisions through its core replica, so they stop with it. */
+/**
+ * Returns whether a group's replica is quarantined. A quarantined core replica stops all replicas on its node, because
+ * they get their shard map, users and revisions through it.
+ */
 export function isQuarantined(quarantined: readonly GroupId[], group: GroupId): boolean {
   return quarantined.includes(group) || quarantined.includes(CORE);
 }
 
-/** An alarm ends when its member is removed. */
+/** Returns the alarms of this cluster's current members. Removing a member clears its alarms. */
 export function activeCorruptAlarms(alarms: readonly CorruptAlarm[], membership: Membership): CorruptAlarm[] {
   return alarms.filter(({ cluster, node }) => cluster === membership.cluster && isMember(membership, node));
 }

@@ -145,7 +145,7 @@ function takeBack(map: StoreMap, sources: readonly Shard[], { group, cooldownUnt
   };
 }
 
-/** A release replaces any earlier one of its group. */
+/** Adds shards to the map's pending `releases`. A new entry replaces any earlier entry for the same group. */
 function withReleases({ releases = [] }: StoreMap, shards: readonly Shard[]): Shard[] {
   return uniqueInMapOrder([...releases, ...shards]);
 }

@@ -23,8 +23,8 @@ type ChangeRequest = Extract<PaxosMessage, { readonly type: 'changeMembership' }
  */
 export class CoreMembers extends Reconfiguration {
   /**
-   * When this replica, as leader, first saw each member of a pair. A member's silence counts only from then, because it
-   * may have been sent no heartbeats before. Absent while there are no pairs.
+   * Time at which this replica, as leader, first saw each member of a predecessor-successor pair. A member counts as
+   * unresponsive only from then, because it may have been sent no heartbeats before. Absent while there are no pairs.
    */
   declare pairedAtMs?: ReadonlyMap<NodeId, number>;
 
@@ -56,7 +56,7 @@ export class CoreMembers extends Reconfiguration {
       isAlive: (node) => leader.isAlive(node, replica),
       silentMs: (node) => {
         const heardAtMs = term.progress.get(node)?.sentAtMs ?? Number.NEGATIVE_INFINITY;
-        // Counted up to the last heartbeat timer, which is what notices a stall of the leader itself.
+        // Measure only up to the last heartbeat timer, because that timer is what detects a stall of the leader itself.
         return liveness.isAlive(node) ? 0 : term.beatAtMs - Math.max(heardAtMs, term.awakeSinceMs, pairedAtMs(node));
       },
     };
@@ -65,7 +65,7 @@ export class CoreMembers extends Reconfiguration {
     this.beginFirstSafe(dueChanges(learner.membership, liveness, isSharded(replica)).filter(isAllowed), replica);
   }
 
-  /** A barrier also needs a fresh heartbeat from every predecessor. */
+  /** Also requires, for a deploy barrier, a recent heartbeat from every predecessor. */
   protected override checkLiveness(
     change: MembershipChange,
     isAlive: (node: NodeId) => boolean,
@@ -102,7 +102,7 @@ export class CoreMembers extends Reconfiguration {
   private reviewChange(change: MembershipChange, replica: CoreReplica): MembershipChange | string {
     const { membership } = replica.learner;
     const isAlive = (node: NodeId): boolean => replica.leader.isAlive(node, replica);
-    // A barrier that waited for a member known to be down would hold up that member's replacement.
+    // Fail a deploy barrier at once if a member is known to be down. Waiting would delay that member's replacement.
     if (change.type === 'barrier')
       return checkDrainsRun(change.node, replica) ?? checkPairs(membership, isAlive) ?? change;
     if (isSharded(replica)) return this.reviewShardedChange(change, replica);
@@ -153,7 +153,10 @@ export class CoreMembers extends Reconfiguration {
   }
 }
 
-/** In a sharded store a handover is a drain, so a deploy must not stop any predecessor while drains cannot run. */
+/**
+ * Returns an error if automatic moves are off. In a sharded store a handover is a drain, so a deploy must not stop any
+ * predecessor while drains cannot run.
+ */
 function checkDrainsRun(node: NodeId, { machine, learner }: CoreReplica): string | null {
   if (!learner.membership.successors?.has(node)) return null;
   return machine.state.map.settings?.movesMax === 0 ? `it could not take over, because ${AUTOMATIC_MOVES_OFF}` : null;

@@ -27,7 +27,7 @@ class Store extends ByHand {
     return this.simulation.process(address(this.leaderOf(CORE), REPLICA)).learner.machine;
   }
 
-  /** Writes the keys in one transaction, and returns the time before it. */
+  /** Writes the keys in one transaction, and returns the time just before the write. */
   write(keys, lease) {
     const { nowMs } = this.simulation;
     const puts = Array.from(keys, (key) => put(bytes(key), bytes('v'), { lease }));
@@ -59,7 +59,7 @@ for (const [ahead, process] of [
   ['core', replicaName(CORE)],
   ['lease group', replicaName(LEASES.group)],
 ]) {
-  test(`deadlines become leases of the remaining time if the clock of the ${ahead} is days ahead`, () => {
+  test(`key deadlines become leases with the remaining TTL, even if the clock of the ${ahead} is days ahead`, () => {
     const resumption = { offsetMs: 9 * DAY_MS, consultedByMs: Number.POSITIVE_INFINITY };
     const store = new Store({ resumptionOf: (name) => (name === process ? resumption : undefined) });
     const startMs = store.write('an', ttlId(20_000));
@@ -81,7 +81,7 @@ for (const [ahead, process] of [
   });
 }
 
-test('a slow transfer with a new leader neither separates the keys of a deadline nor prolongs them', () => {
+test('despite a slow transfer and a leader change, keys with one deadline share a lease and expire on time', () => {
   const store = new Store();
   const startMs = store.write('an', ttlId(30_000));
   store.write('c', ttlId(4_000));
@@ -104,7 +104,7 @@ test('a slow transfer with a new leader neither separates the keys of a deadline
   assert.equal(store.keys(), '');
 });
 
-test('keys end even if their leases expire before the shard map is published', () => {
+test('keys are deleted even if their leases expire before the shard map is published', () => {
   const store = new Store();
   store.write('an', ttlId(2_000));
   store.write('bo', ttlId(2_000));
@@ -122,7 +122,7 @@ for (const [length, ttlSeconds] of [
   ['shorter', 5],
   ['longer', 30],
 ]) {
-  test(`a ${length} lease that already has the id of a replacement ends no key early`, () => {
+  test(`an existing ${length} lease with the id of a replacement lease expires no key early`, () => {
     const store = new Store();
     const startMs = store.write('a', ttlId(20_300));
     const { id } = leaseForDeadline(store.leases().a, store.timeToLive(CLOCK_ID).clock.timeMs);
@@ -137,7 +137,7 @@ for (const [length, ttlSeconds] of [
   });
 }
 
-test('every key gets a lease that exists, and thousands of deadlines need few leases', () => {
+test('every key with a deadline gets an existing lease, and thousands of deadlines need few leases', () => {
   const store = new Store({ limits: {} });
   for (let revision = 0; revision < 20; revision += 1) {
     const puts = Array.from({ length: 100 }, (_, index) =>
@@ -153,7 +153,7 @@ test('every key gets a lease that exists, and thousands of deadlines need few le
   assert.ok(granted.size < 900, `${granted.size}`);
 });
 
-test('the history on the shards has no deadlines', () => {
+test('the history copied to the shards contains no deadline ids', () => {
   const store = new Store();
   store.write('an', ttlId(500));
   const { revision } = store.call(range(bytes('a')));
@@ -163,7 +163,7 @@ test('the history on the shards has no deadlines', () => {
   assert.deepEqual(Object.values(store.leases(revision)).map(isReservedId), [false, false]);
 });
 
-test('the store gives no deadlines during the transfer, and has no clock after it', () => {
+test('the store assigns no key deadlines during sharding, and reports no clock afterwards', () => {
   const store = new Store();
   store.write('a', ttlId(60_000));
   const deadline = store.leases().a;
@@ -178,7 +178,7 @@ test('the store gives no deadlines during the transfer, and has no clock after i
   for (const lease of [ttlId(1_000), deadline]) assert.equal(putWith(lease).code, 'leaseNotFound');
 });
 
-test('a backup of the sharded store does not claim to have deadlines', () => {
+test('a backup taken after sharding is not marked as having key deadlines', () => {
   const store = new Store();
   store.write('a', ttlId(60_000));
   const isMarked = () =>
@@ -191,7 +191,7 @@ test('a backup of the sharded store does not claim to have deadlines', () => {
   assert.equal(store.core.mayRest(), true);
 });
 
-test('a store without deadlines keeps its leases with reserved ids, and stores no time of conversion', () => {
+test('sharding a store without key deadlines keeps its leases with reserved ids, and records no conversion time', () => {
   const store = new Store({ initial: { ...membershipOf(NODES), format: 11 } });
   const id = deadlineIdAfter(0);
   store.call(LeaseGrantRequest.of({ id, ttlSeconds: 100 }));

@@ -20,7 +20,7 @@ export interface SkipRevision {
 }
 
 export class RevisionSkipper extends Part<SkipRevision, never, never, never> {
-  /** The revision that was requested last, or 0. */
+  /** The revision to which a jump was last requested, or 0. */
   revision = 0;
 
   onRequest(from: Address, message: SkipRevision, replica: Replica, machine: CoreMachine): void {
@@ -34,7 +34,7 @@ export class RevisionSkipper extends Part<SkipRevision, never, never, never> {
     replica.leader.proposeWhenIdle();
   }
 
-  /** Call it only while no command is in flight. */
+  /** Returns the commands that make the revision jump. Must be called only while no command is in flight. */
   commands(machine: CoreMachine): Uint8Array[] {
     if (!isNext(this.revision, machine)) return [];
     return jumpCommands(this.revision, machine.corruptAlarms).map((command) => encodeEnvelope(coreCommandV6, command));

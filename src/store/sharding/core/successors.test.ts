@@ -1,5 +1,8 @@
 // Slow: the quick run omits this file.
-/** When the core's leader moves a vote to a successor, in virtual time. Requests go through a, which never stops. */
+/**
+ * Tests, in virtual time, when the core's leader hands a member's vote to its successor. Requests go through node a,
+ * which never stops.
+ */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { address } from '../../../exports/kernel.ts';
@@ -61,7 +64,10 @@ class Deploy extends PlacedCluster {
     this.assertNever(() => this.members !== before || successors.some((node) => this.held(node) > 0), ms);
   }
 
-  /** Waits until these are the members, and checks that only the voters have replicas, with all the data. */
+  /**
+   * Waits until the membership has these voters and learners, and checks that only the voters have replicas, with all
+   * the data.
+   */
   assertEndsWith(voters: string[], learners: string[] = []): void {
     const roles = () => [this.members.voters.toSorted(), this.members.learners.toSorted()];
     const isDone = () => roles().join(' ') === [voters, learners].join(' ');
@@ -77,7 +83,7 @@ for (const isSharded of [false, true]) {
   describe(isSharded ? 'successors in a sharded store' : 'successors in an unsharded store', () => {
     const paired = () => new Deploy(isSharded).addSuccessor('c.2', 'c');
 
-    test('nothing moves while both run, whoever leads', () => {
+    test('no handover happens while predecessor and successor are both up, whichever member leads', () => {
       const deploy = paired();
       for (const leader of 'acb') {
         deploy.lead(leader);
@@ -86,9 +92,9 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c'], ['c.2']);
     });
 
-    test('a leader does not count its own pause as the silence of others', () => {
+    test('a leader that was paused does not count that pause as its peers being unresponsive', () => {
       const deploy = paired();
-      // Nobody can take over, and the predecessor is the last to answer again.
+      // No other member can be elected, and the predecessor is the last to respond again.
       for (const node of ['a', 'b', 'c.2']) deploy.simulation.pause(node, 70_000);
       deploy.simulation.pause('c', 72_000);
       deploy.assertNothingMoves(74_000);
@@ -96,7 +102,7 @@ for (const isSharded of [false, true]) {
       deploy.assertNothingMoves(6_000);
     });
 
-    test('the vote moves after three seconds of silence, and not before', () => {
+    test('the successor gets the vote after its predecessor is unreachable for three seconds, and not before', () => {
       const deploy = paired();
       deploy.simulation.pause('c', 2_500);
       deploy.assertNothingMoves(4_000);
@@ -108,7 +114,7 @@ for (const isSharded of [false, true]) {
       assert.ok(!('successors' in deploy.members));
     });
 
-    test('a predecessor that dies as the leader gets three seconds from the next leader', () => {
+    test('if the predecessor dies as leader, the next leader waits three seconds before the handover', () => {
       const deploy = paired();
       deploy.lead('c');
       deploy.wait(3_000);
@@ -126,7 +132,7 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c']);
     });
 
-    test('while both are down, neither is removed, and the first to return gets the vote', () => {
+    test('while predecessor and successor are both down neither is removed, and the first to return gets the vote', () => {
       const deploy = paired();
       for (const node of ['c', 'c.2']) deploy.simulation.crash(node);
       deploy.assertNothingMoves(62_000);
@@ -134,7 +140,7 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c.2']);
     });
 
-    test('of several successors, the newest that runs takes over, and the others succeed it', () => {
+    test('the newest running successor takes over, and the remaining successors become its successors', () => {
       const deploy = paired().addSuccessor('c.3', 'c.2').addSuccessor('c.4', 'c');
       for (const node of ['c', 'c.4']) deploy.simulation.crash(node);
       deploy.assertEndsWith(['a', 'b', 'c.3'], ['c.2', 'c.4']);
@@ -146,7 +152,7 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c.2'], ['c.4']);
     });
 
-    test('a barrier fails from the moment that a predecessor dies until it has been replaced', () => {
+    test("a deploy barrier fails from a predecessor's death until its successor has replaced it", () => {
       const deploy = paired().addSuccessor('b.2', 'b');
       assert.equal(deploy.barrier(), null);
       deploy.simulation.crash('c');
@@ -176,7 +182,7 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c.2']);
     });
 
-    test('a successor that dies while taking over gives way to another', () => {
+    test('a successor that dies while taking over is superseded by another successor', () => {
       interrupted().addSuccessor('c.3', 'c').assertEndsWith(['a', 'b', 'c.3']);
     });
 
@@ -198,13 +204,13 @@ for (const isSharded of [false, true]) {
   });
 }
 
-test('a member that an operator drains gives its replicas and its vote to its own successor', () => {
+test('a member that an operator drains hands its replicas and its vote to its own successor', () => {
   const deploy = new Deploy(true).addSuccessor('b.2', 'b').addSuccessor('c.2', 'c');
   assert.equal(deploy.wish({ type: 'drain', node: 'c' }), null);
   deploy.assertEndsWith(['a', 'b', 'c.2'], ['b.2']);
 });
 
-test('a passive learner is not taken for silent when it gets a successor, which is passive after the handover', () => {
+test('a passive learner that gets a successor is not presumed dead, and the successor becomes passive after the handover', () => {
   const deploy = new Deploy(true, ['d', 'e'], PASSIVE);
   const passive = () =>
     everyone(deploy.members).filter((node) => deploy.core('a').passiveLearners?.isPassive(node, deploy.members));
@@ -220,7 +226,7 @@ test('a passive learner is not taken for silent when it gets a successor, which 
   deploy.assertWhole();
 });
 
-test('a barrier is refused while a sharded store could not drain the predecessor', () => {
+test('a deploy barrier fails while a sharded store would be unable to drain the predecessor', () => {
   const deploy = new Deploy(true).addSuccessor('c.2', 'c');
   deploy.growBy({ movesMax: 0 });
   assert.equal(deploy.barrier(), null, 'a closing member need not wait');

@@ -3,14 +3,17 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { isVoter, type Membership, type MembershipChange } from '../../../replication/membership/membership.ts';
 import { type Pair, pairsIn, pairsOf } from '../../../replication/membership/succession.ts';
 
-/** A predecessor that has been silent for this long loses its place to a successor. */
+/** Time for which a predecessor must be unreachable before its successor replaces it. */
 const PREDECESSOR_SILENCE_MS = 3_000;
-/** A successor that has been silent for this long was probably rolled back. It has no vote, so there is no hurry. */
+/**
+ * Time after which an unreachable successor is removed, since its deploy was probably rolled back. It has no vote, so
+ * there is no hurry.
+ */
 const SUCCESSOR_SILENCE_MS = 60_000;
 
 export interface Liveness {
   isAlive(node: NodeId): boolean;
-  /** How long the leader has tried in vain to reach a member. 0 if the member is alive. */
+  /** Returns how long a member has been unreachable from the leader, or 0 if it is alive. */
   silentMs(node: NodeId): number;
 }
 
@@ -36,7 +39,9 @@ export function dueChanges(membership: Membership, liveness: Liveness, isSharded
   ];
 }
 
-/** Only one pair at a time has two votes. */
+/**
+ * Returns the changes that finish handovers. At most one predecessor-successor pair at a time has both members voting.
+ */
 function completeHandovers(pairs: readonly Pair[], membership: Membership): MembershipChange[] {
   const promoted = pairs.filter(({ successor }) => isVoter(membership, successor));
   if (promoted.length > 0) return promoted.map(({ predecessor }) => ({ type: 'remove', node: predecessor }));
@@ -46,8 +51,8 @@ function completeHandovers(pairs: readonly Pair[], membership: Membership): Memb
 }
 
 /**
- * Returns why a deploy must not stop another host yet, or null. The host that it stopped last may still hold its vote,
- * and the next one would then cost the quorum.
+ * Returns why a deploy must not stop another host yet, or null. The host that was stopped last may still be a voter,
+ * and stopping the next would then lose the quorum.
  */
 export function checkPairs(membership: Membership, isAlive: (node: NodeId) => boolean): string | null {
   for (const { predecessor, successor, isTakingOver } of pairsIn(membership)) {

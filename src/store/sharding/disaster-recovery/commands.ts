@@ -29,7 +29,10 @@ export type CoreRecoveryCommand =
       readonly revision: number;
       /** The new groups of the splits and merges whose cancellation the core has lost. Since format 8. */
       readonly canceled?: readonly GroupId[];
-      /** The quarantines that the survivors know of, and that stay. Without it, all end. Since format 9. */
+      /**
+       * The quarantines that the survivors know of, which remain in force. If absent, all quarantines are lifted. Since
+       * format 9.
+       */
       readonly quarantines?: readonly CorruptAlarm[];
     }
   /** Ends the quarantine of replicas that are the last of their group. Since format 9. */
@@ -69,7 +72,8 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
   const { state } = core;
   const { revision } = command;
   if (command.type === 'beginRecovery') {
-    // Without a shard map, a restart forgets `state`. Such a store has only the jump to make, so it records no recovery.
+    // Without a shard map, `state` is not persisted. Such a store only needs the revision jump, so it records no
+    // recovery.
     if (revision <= Math.max(state.compacted, core.versions.revision)) return;
     if (state.map.version > 0) state.recovery = revision;
     for (const group of command.canceled ?? [])
@@ -80,7 +84,7 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
     core.setCorruptAlarms(quarantines === undefined ? [] : [...withoutAlarmsOf(known, quarantines), ...quarantines]);
     state.compacted = revision; // the sequencer continues above the compaction revision
     if (core.isSharded) return;
-    // The core has not handed off its keys yet, so it still numbers its own writes.
+    // The core has not handed off its keys yet, so it still assigns the revisions of its own writes.
     core.revisionBeforeJump = core.versions.revision;
     core.setRevision(revision);
     core.beginCompaction(revision);
@@ -92,7 +96,10 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
   else if (command.version > state.map.version) state.map = placeSurvivors(state.map, command);
 }
 
-/** No survivor loses a replica here. As in any move, that happens only once the new membership is durable. */
+/**
+ * Removes the lost nodes from the map and starts the moves. No survivor loses a replica here: as in any move, that
+ * happens only once the new membership is durable.
+ */
 function placeSurvivors(map: StoreMap, { version, survivors, moves }: PlaceSurvivors): StoreMap {
   const isSurvivor = (node: NodeId): boolean => survivors.includes(node);
   const groups = new Map(map.groups);

@@ -29,11 +29,14 @@ export interface ForceQuorum {
   readonly survivors: readonly NodeId[];
   /** For the core: the splits and merges to cancel before a router can finish them; see `RecoveryPlan.canceled`. */
   readonly canceled?: readonly GroupId[];
-  /** For the core; see `RecoveryPlan.quarantines`. */
+  /** For the core: the quarantines that remain in force; see `RecoveryPlan.quarantines`. */
   readonly quarantines?: readonly CorruptAlarm[];
 }
 
-/** The core keeps the other survivors as learners, and records the lost nodes as removed so that they are refused. */
+/**
+ * Makes this replica the core's only voter. The other survivors stay as learners, and the lost nodes are recorded as
+ * removed so that they are rejected.
+ */
 export function forceCoreQuorum(replica: Replica, map: StoreMap, message: ForceQuorum): void {
   const { revision, survivors, canceled, quarantines } = message;
   const command = () =>
@@ -69,7 +72,10 @@ function withoutCanceled(value: Value, map: StoreMap, canceled: readonly GroupId
   return { type: 'commands', timeMs: value.timeMs, commands: commands.filter((command) => !finishesCanceled(command)) };
 }
 
-/** The group's other surviving replicas rejoin it through the move that the shard map has started. */
+/**
+ * Makes this replica its group's only voter. The other surviving replicas rejoin through the move that the shard map
+ * has started.
+ */
 export function forceGroupQuorum(replica: Replica, machine: GroupMachine, message: ForceQuorum): void {
   const { revision, mapVersion } = message;
   const envelope = encodeEnvelope(groupCommandV6, { type: 'recovered' });
@@ -94,7 +100,8 @@ function forceQuorum(
 ): void {
   const { acceptor, catchUp, election, leader, learner, node } = replica;
   const { log } = acceptor;
-  if (acceptor.promised.round >= round || catchUp.receiving !== null) return; // a duplicate, or no complete state
+  // a duplicate message, or this replica is still receiving a snapshot
+  if (acceptor.promised.round >= round || catchUp.receiving !== null) return;
   replica.resign('outvoted');
   const ballot = { round, node };
   const executeLog = (): void => {

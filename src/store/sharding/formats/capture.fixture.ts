@@ -29,7 +29,7 @@ export async function capture(root: string): Promise<string[]> {
     if (!samples.has(key)) samples.set(key, `${kind} ${Buffer.from(encoded).toString('hex')}`);
   }
   const keepSealed = (kind: string, sealed: Uint8Array) => keep(kind, sealed, decode(sealed.subarray(SEAL_BYTES)));
-  // A batch of commands is positional, and has a test of its own.
+  // Command batches are excluded: they have no field names, and a test of their own.
   const isSealed = (body: Uint8Array) => body[0] === 0 && batchLength(body) === 0;
 
   const { spawn, checkpoint } = ReplicaManager.prototype;

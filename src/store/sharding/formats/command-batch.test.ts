@@ -35,7 +35,7 @@ const GOLDEN =
   '0067726206c9410081630504c60000000000001a4007c8010802c1c00081630504c60000000000001a4007c8010802907065726d697373696f6e44656e6965640b0181630504c60000000000001a4007c80108836120310a0302020180816dc1030480817a08010283612031c109c500876e6f537061636502c3c1010301cd0102c10c03836120310ac003836120310a0d';
 const HEAD_BYTES = 5;
 
-test('a batch keeps the bytes of format 7, and is read back', () => {
+test('a command batch encodes to the golden bytes of format 7, and round-trips', () => {
   const bytes = encodeBatch(COMMANDS);
   assert.equal(Buffer.from(bytes).toString('hex'), GOLDEN);
   assert.equal(batchLength(bytes), COMMANDS.length);
@@ -55,7 +55,7 @@ test('a batch with a missing, extra or mistyped field, or with another length, i
   assert.equal(decodeBatch(bytes.subarray(0, -1)), null);
 });
 
-test('a reply is read back, unless it is malformed', () => {
+test('a batch reply round-trips, and a malformed reply is rejected', () => {
   const reply = batchReply(RESULTS, (index) => RESULTS[index].response);
   assert.deepEqual(readBatchReply(decode(encode(reply)), RESULTS.length), RESULTS);
   for (const index of reply.keys()) assert.equal(readBatchReply(reply.with(index, {}), RESULTS.length), null);

@@ -32,7 +32,10 @@ const [EXECUTED, PREPARED, DONE, OTHER] = [0, 1, 2, 3];
 
 export type BatchedCommand = GroupCommand & { readonly type: 'write' | 'prepare' | 'commit' | 'drop' };
 
-/** A batch has no place for the rare fields of a prepare: those for leases, and for deletes across hash partitions. */
+/**
+ * Returns whether a command can be batched. The batch format lacks the rare fields of a prepare: those for leases, and
+ * for deletes across hash partitions.
+ */
 export function isBatchable(command: GroupCommand | CoreCommand): command is BatchedCommand {
   if (command.type !== 'prepare')
     return command.type === 'write' || command.type === 'commit' || command.type === 'drop';
@@ -137,7 +140,7 @@ export function batchReply(
 
 // ------------------------------------------------------------------------------------------------------- reading
 
-/** Returns null unless the bytes are a well-formed batch. Every replica then skips all of its commands. */
+/** Decodes a batch. Returns null for malformed bytes, in which case every replica skips all of the batch's commands. */
 export function decodeBatch(bytes: Uint8Array): BatchedCommand[] | null {
   const length = batchLength(bytes);
   if (length === 0) return null;

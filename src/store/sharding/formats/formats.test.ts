@@ -47,12 +47,12 @@ function savedBy(machine) {
 }
 
 for (const kind of ['core', 'group']) {
-  test(`the ${kind} state that 0.2 stored is loaded whole and saved as the same bytes`, () => {
+  test(`the ${kind} state stored by version 0.2 loads completely, and is saved as the same bytes`, () => {
     for (const row of samplesOf(`${kind}:gparts`)) assert.equal(hex(savedBy(reloaded(kind, row))), hex(row));
   });
 }
 
-test('a field that a runtime class gains is not stored', () => {
+test('a field added to a runtime class is not stored', () => {
   const [row] = samplesOf('group:gparts');
   const machine = reloaded('group', row);
   for (const part of [machine.state, machine.splitState, machine.participant, machine.deduplication]) part.cache = 1;
@@ -103,7 +103,7 @@ test('the replies and Paxos messages of 0.2 are accepted', () => {
 const HORIZON = { revision: 5, routerSequences: new Map([['a/router', 6]]) };
 const STAMPED_ID = { client: 'c', sequence: 2, acknowledged: 1, stamp: 3 };
 
-test('a horizon and the revision of a record keep the bytes of format 12, and a snapshot without them removes them', () => {
+test("the deduplication horizon and record revision have format 12's bytes, and a snapshot without them clears them", () => {
   const machine = new GroupMachine(new MemoryStorage(), 9, address('a', 'router'));
   const rowOf11 = savedBy(machine);
   machine.deduplication.add(STAMPED_ID, [7], 8, 9, machine.shardingLimits);
@@ -119,7 +119,7 @@ test('a horizon and the revision of a record keep the bytes of format 12, and a 
   assert.equal(hex(savedBy(machine)), hex(rowOf11));
 });
 
-test('commands with a stamp or a horizon keep the bytes of format 12', () => {
+test('commands with a request stamp or a deduplication horizon encode to the golden bytes of format 12', () => {
   const receipts = new Map([['c', { acknowledged: 1, outcomes: new Map([[2, [7]]]), revision: 8 }]]);
   const inherited = { through: 9, compacted: -1, reprieves: [], receipts, horizon: HORIZON, leases: [] };
   const routed = { requestId: STAMPED_ID, age: 4, authRevision: 0, body: Uint8Array.of(1) };
@@ -142,7 +142,7 @@ test('commands with a stamp or a horizon keep the bytes of format 12', () => {
   assert.deepEqual(decodeBatch(encodeBatch([write])), [write]);
 });
 
-test('the time at which deadlines become leases keeps its stored name, and a snapshot without it removes it', () => {
+test('the time of converting deadlines to leases keeps its stored name, and a snapshot without it clears it', () => {
   const [rowOf11] = samplesOf('core:gparts');
   const machine = reloaded('core', rowOf11);
   machine.state.convertedAtMs = 5;
@@ -154,7 +154,7 @@ test('the time at which deadlines become leases keeps its stored name, and a sna
   assert.equal(hex(savedBy(machine)), hex(rowOf11));
 });
 
-test('a retention setting and its command keep the bytes of format 12', () => {
+test('a retention setting and its command encode to the golden bytes of format 12', () => {
   for (const [policy, golden] of [
     ['all', '83616c6c'],
     [{ revisions: 5 }, 'b1097265766973696f6e7305'],

@@ -19,7 +19,7 @@ type HoldLeadership = { readonly type: 'holdLeadership'; readonly round: number 
 
 export type PreferenceMessage = LeaderProbe | LeaderProbeReply | HoldLeadership;
 
-/** From the replica manager to a shard's replica; see `LeaderPreference.isDeclining`. It never leaves its node. */
+/** Local message from the replica manager to a shard's replica; see `LeaderPreference.isDeclining`. */
 export type DeclineLeadership = { readonly type: 'declineLeadership'; readonly isDeclining: boolean };
 
 export const preferenceMessageV10: Schema<PreferenceMessage> = union<PreferenceMessage>({

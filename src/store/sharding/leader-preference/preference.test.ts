@@ -50,7 +50,7 @@ for (const [name, setUp, home] of [
   ['a single group', (store) => store, /^a$/],
   ['a sharded store', sharded, /^aaaa$/],
 ]) {
-  test(`the latency of ${name} falls when its leaders return`, (t) => {
+  test(`the latency of ${name} falls when leadership returns to the preferred domain`, (t) => {
     const measure = (store) => ({
       putEastMs: medianMs(store, PUT, 'a'),
       getEastMs: medianMs(store, range(PUT.key), 'a'),
@@ -67,7 +67,7 @@ for (const [name, setUp, home] of [
   });
 }
 
-test('leadership returns under load, and no write fails', (t) => {
+test('leadership returns to the preferred domain under load, and no write fails', (t) => {
   const store = new TwoRegions('east').elect('c');
   store.call(PUT);
   const endMs = store.simulation.nowMs + 7_000;
@@ -88,10 +88,10 @@ for (const [name, settings, options] of [
   ['if each region prefers itself', ['east', 'east', 'west'], {}],
   ['if only the leader has the setting', [undefined, undefined, 'east'], {}],
 ]) {
-  test(`leadership stays ${name}`, () => assertStays(new TwoRegions(settings, options).elect('c')));
+  test(`leadership does not move ${name}`, () => assertStays(new TwoRegions(settings, options).elect('c')));
 }
 
-test('another domain leads while the preferred one is down, and idle shards return with it', () => {
+test('another domain leads while the preferred domain is down, and idle shards move back when it recovers', () => {
   const store = sharded(new TwoRegions('west')).elect('c');
   store.simulation.crash('c');
   assert(store.msUntilLeaders(/^[ab]{4}$/, 2_000) <= 2_000);
@@ -165,7 +165,7 @@ for (const [name, begin, end] of [
   });
 }
 
-test('transfers back off while the transferee keeps losing leadership, until one lasts', () => {
+test('leadership transfers back off while the transferee keeps losing leadership, until a transfer sticks', () => {
   const store = new TwoRegions('east/1');
   const secondsToReturn = () => Math.floor(store.elect('c').msUntilLeaders(/^a$/, 60_000) / 1_000);
   store.elect('b');
@@ -175,14 +175,14 @@ test('transfers back off while the transferee keeps losing leadership, until one
   assert(secondsToReturn() <= 6);
 });
 
-test("an operator's choice holds for ten minutes", () => {
+test('a leader chosen by an operator overrides the preferred domain for ten minutes', () => {
   const store = new TwoRegions('east', { timing: { heartbeatMs: 200, electionMs: 1_000 } }).elect('a');
   moveLeader(store, 'c');
   assertStays(store, 599_000);
   assertReturns(store, /^[ab]$/);
 });
 
-test('an operator can choose the current leader, and the next leader ends that choice', () => {
+test('an operator can pin the current leader, and the next leader change ends the pin', () => {
   const store = new TwoRegions('east').elect('c');
   moveLeader(store, 'c');
   assertStays(store);
@@ -190,14 +190,14 @@ test('an operator can choose the current leader, and the next leader ends that c
   assertReturns(store.elect('c'), /^[ab]$/);
 });
 
-test('the balancer spreads leaders within the domain, and then leaves them alone', () => {
+test('the balancer spreads leaders within the preferred domain, and then stops moving them', () => {
   const store = sharded(new TwoRegions('east'), { partitions: 7 }).elect('a');
   store.wait(20_000);
   assert.equal([...store.leaders.slice(1)].sort().join(''), 'aaaabbbb');
   assertStays(store);
 });
 
-test('the balancer comes to rest when members disagree', () => {
+test('leader balancing converges when members disagree on the preferred domain', () => {
   for (const settings of [
     ['east', undefined, 'east'],
     ['west', 'east', 'west'],
@@ -208,7 +208,7 @@ test('the balancer comes to rest when members disagree', () => {
   }
 });
 
-test('the leader explains a misspelled domain', () => {
+test('the leader reports a preferred domain that matches no voter, such as a misspelled one', () => {
   const store = new TwoRegions(['eas', 'east', 'eas']).elect('c');
   assert.equal(describeAbsentDomain(store.core('c')), null);
   assertStays(store);

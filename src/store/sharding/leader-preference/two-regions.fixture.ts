@@ -22,7 +22,7 @@ function latencyOf(roundTripMs: number) {
 
 /** Members a and b are 2 ms apart in the east, and c is 70 ms away in the west. */
 export class TwoRegions extends SimulatedCluster {
-  /** @param leaderDomains  the setting of all members, or that of each */
+  /** @param leaderDomains  the preferred leader domain of all members, or a list with one for each member */
   constructor(
     leaderDomains: string | readonly (string | undefined)[],
     { seed = 1, ...options }: TwoRegionsOptions = {},
@@ -37,7 +37,9 @@ export class TwoRegions extends SimulatedCluster {
     super({ seed, nodes: new Map(nodes), domains: { east: ['a', 'b'] }, network, paranoid: false });
   }
 
-  /** Tells the gateway of a new leader, as a real member does. It would otherwise wait for its retry timer. */
+  /**
+   * Notifies the gateway of a new leader, as a real member does. The gateway would otherwise wait for its retry timer.
+   */
   protected override onOutput(output: ReplicaOutput, from: Address): void {
     if (output.type !== 'following' || processOf(from) !== REPLICA) return;
     const node = nodeOf(from);
@@ -53,12 +55,12 @@ export class TwoRegions extends SimulatedCluster {
     return [...this.simulation.all(CoreReplica), ...this.simulation.all(GroupReplica)];
   }
 
-  /** One letter for each leader, starting with the core's. */
+  /** The leader of each group, as one letter per group, starting with the core. */
   get leaders(): string {
     return this.#replicas.map(([, { isLeader, node }]) => (isLeader ? node : '')).join('');
   }
 
-  /** Changes with every election in any group. */
+  /** The ballot rounds of all groups' leaders. The string changes with every election in any group. */
   get rounds(): string {
     return this.#replicas.flatMap(([, { leader }]) => leader.term?.ballot.round ?? []).join();
   }

@@ -58,7 +58,7 @@ for (const [group, step] of [
   [LEASES.group, 'widenReferences'],
   [CORE, 'mergeDone'],
 ] as const) {
-  test(`a merge finishes although all nodes crash before '${step}'`, () => {
+  test(`a merge finishes although all nodes crash before its step '${step}'`, () => {
     const store = new ByHand({});
     store.call(txn([], [set('b'), set('x')]));
     const hold = store.hold(group, step);
@@ -131,7 +131,7 @@ function keysAfterRecovery(): string {
   return store.keys();
 }
 
-test('a source is deleted only after the transactions that it has committed are committed everywhere', (t) => {
+test('a merged-away group is deleted only after its committed transactions are committed in every participant', (t) => {
   assert.equal(keysAfterRecovery(), 'bx');
   t.mock.getter(Participant.prototype, 'hasVotes', () => false);
   assert.equal(keysAfterRecovery(), 'b', 'the run does not need the rule');
@@ -179,7 +179,7 @@ test('a revocation finds the keys that a merged shard attached to the lease befo
   assert.equal(keysAfterRevocation(), 'x1x2x3', 'the run does not need the rule');
 });
 
-test('a backup reads each key once across a merge, and its hold delays compaction in the merged group', () => {
+test('a backup reads each key once across a merge, and its compaction hold carries over to the merged group', () => {
   const store = new ByHand({ limits: { pageRowsMax: 2 } });
   const revision = Math.max(...[...'axbycwd'].map((key) => revisionOf(store.call(set(key)))));
   const shards = store.reply<Shard[]>(

@@ -12,9 +12,12 @@ import { DEFAULT_MERGE_AFTER_MS } from '../placement/settings.ts';
  */
 const SPLIT_THRESHOLD_SHARE = 1 / 4;
 
-/** Chooses automatic merges for the placer. Its state is not logged, so a new leader of the core starts waiting anew. */
+/**
+ * Chooses automatic merges for the placer. Its state is not logged, so its timers restart when the core gets a new
+ * leader.
+ */
 export class MergePlanner {
-  /** For each boundary whose two ranges are small and idle, the time since which they have been. */
+  /** For each boundary between two small, idle ranges: the time since which both have been small and idle. */
   sinceMs: Map<string, number> = new Map();
 
   /**

@@ -10,8 +10,8 @@ const REFUSED: CommandResult = { type: 'refused', number: 0, behind: null };
 const DONE: CommandResult = { type: 'done', number: 0 };
 
 /**
- * Returns null for the steps of a split or merge. Their task is canceled by the same map that shows the group as
- * deleted.
+ * Returns the reply that a deleted group would have given. Returns null for the steps of a split or merge, whose task
+ * is canceled by the same map that shows the group as deleted.
  */
 export function replyOfRetiredGroup(call: GroupCall): CommandResult | 'outdated' | true | null {
   if (call.type === 'question') {

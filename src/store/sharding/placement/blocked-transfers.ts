@@ -12,14 +12,23 @@ import { type ClusterView, Layout } from './layout.ts';
 import type { TransferStatus } from './messages.ts';
 import { type BlockedTransfer, type Transfer, transfersIn } from './transfers.ts';
 
-/** Report intervals for which a transfer must be blocked before it counts as such. An election takes less. */
+/**
+ * Number of report intervals for which a split or merge must be stuck before it counts as blocked. An election takes
+ * less.
+ */
 const BLOCKED_REPORTS = 1;
-/** Report intervals after which a blocked transfer is canceled although it stops no keys. The copy is lost then. */
+/**
+ * Number of report intervals after which a blocked split or merge is canceled even if its keys are still available. Its
+ * copy is then discarded.
+ */
 const CANCEL_REPORTS = 10;
 
 type Statuses = ReadonlyMap<GroupId, TransferStatus>;
 
-/** The placer's record of blocked transfers. It is not logged, so a new leader of the core starts waiting anew. */
+/**
+ * The placer's record of blocked splits and merges. It is not logged, so its timers restart when the core gets a new
+ * leader.
+ */
 export class BlockedTransfers {
   /** The transfers that were blocked at the last update, however briefly. */
   suspects: readonly BlockedTransfer[] = [];

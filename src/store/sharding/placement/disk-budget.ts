@@ -17,7 +17,10 @@ import type { GroupId, Shard } from '../../api/shard.ts';
 import type { ClusterView } from './layout.ts';
 import type { GroupView, NodeView } from './messages.ts';
 
-/** A replica's rows also need an index and partly filled pages, and pass through the write-ahead log. */
+/**
+ * Disk bytes per byte of a replica's rows, which also need an index and partly filled pages, and pass through the
+ * write-ahead log.
+ */
 const DISK_BYTES_PER_BYTE = 2;
 /**
  * The margin is this share of the disk. A small store on a large, shared disk needs less, so the margin is at most
@@ -25,10 +28,13 @@ const DISK_BYTES_PER_BYTE = 2;
  */
 const MARGIN_SHARE = 0.1;
 const MARGIN_BASE_BYTES = 2 ** 31;
-/** A node with this share of the free space of the roomiest node is about as good a place for a replica. */
+/**
+ * A node with at least this fraction of the highest free space of any node counts as an equally good place for a
+ * replica.
+ */
 const COMPARABLE_SHARE = 0.75;
 
-/** How many margins must remain free on a node that gets a replica. */
+/** Number of free-space margins that must remain on a node after it gets a replica. */
 export type Margins = 0 | 1 | 2;
 
 export function diskBytesFor(bytes: number): number {
@@ -112,7 +118,10 @@ export function isLowOnSpace(view: NodeView | undefined): boolean {
   return view?.isLowOnSpace ?? false;
 }
 
-/** A group rejects writes unless a majority of its voters has disk space. Returns those without it, or else no nodes. */
+/**
+ * Returns the voters that are low on disk space, if they keep the group from accepting writes, and otherwise an empty
+ * list. Writes need a majority with space.
+ */
 export function findFullVoters(voters: readonly NodeId[], nodes: ReadonlyMap<NodeId, NodeView>): NodeId[] {
   const low = voters.filter((node) => isLowOnSpace(nodes.get(node)));
   return 2 * low.length >= voters.length ? low : [];

@@ -25,14 +25,14 @@ function assertBecomesEven(cluster, nodes) {
 }
 
 for (const count of [3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 16]) {
-  test(`each of ${count} nodes leads one of ${count} shards, and holds three`, () => {
+  test(`each of ${count} nodes leads one of ${count} shards, and hosts three replicas`, () => {
     const nodes = LETTERS.slice(0, count);
     assertBecomesEven(grow(nodes, { partitions: count }), nodes);
     assertBecomesEven(grow(nodes, { bounds: nodes.slice(1) }, count < 5 ? 3 : 5), nodes);
   });
 }
 
-test('shards are even over three zones', () => {
+test('leaders and replicas are balanced over three zones', () => {
   const nodes = 'a b c a2 b2 c2 a3 b3 c3'.split(' ');
   assertBecomesEven(grow(nodes, { partitions: 9 }), nodes);
 });
@@ -41,7 +41,7 @@ for (const [event, downMs] of [
   ['restarts', 1_000],
   ['returns after its replicas were replaced', 6_000],
 ]) {
-  test(`shards are even again after a node ${event}`, () => {
+  test(`leaders and replicas are rebalanced after a node ${event}`, () => {
     const nodes = LETTERS.slice(0, 7);
     const cluster = grow(nodes, { partitions: 7 });
     for (const node of nodes) {
@@ -53,7 +53,7 @@ for (const [event, downMs] of [
   });
 }
 
-test('shards are even again after a join and a split, in either order', () => {
+test('leaders and replicas are rebalanced after a join and a split, in either order', () => {
   const nodes = LETTERS.slice(0, 3);
   const cluster = grow(nodes, { bounds: nodes.slice(1) });
   for (const node of LETTERS.slice(3, 8)) {
@@ -67,7 +67,7 @@ test('shards are even again after a join and a split, in either order', () => {
   }
 });
 
-test('a node that restarts is given one shard, even if the placer decides again before that is reported', () => {
+test('a restarted node gets only one leadership, even if the placer runs again before the transfer is reported', () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const cluster = new PlacedCluster([...'abc'], [], { paranoid: false, seed });
     cluster.growBy({ partitions: 3, reportMs: 1_000, deadMs: 60_000 }).wait(20_000);

@@ -19,7 +19,7 @@ function setDisk(store, node, freeBytes, totalBytes = 1e6) {
   for (const process of [REPLICA, REPLICA_MANAGER]) store.simulation.deliver(node, process, room);
 }
 
-test('with two of five disks full, every shard takes writes again, and the replicas then stay where they are', () => {
+test('with two of five disks full, replicas move until every shard accepts writes, and then stay put', () => {
   const store = new PlacedCluster([...'ade'], [...'bc']).growBy({ bounds: ['m'], movesMax: 0 });
   store.move(2, [...'abc']);
   store.move(3, [...'cde']);
@@ -39,7 +39,7 @@ test('with two of five disks full, every shard takes writes again, and the repli
   store.assertNever(() => store.map.version !== version, 5_000);
 });
 
-test('small disks lose replicas before they fill, and no write fails', () => {
+test('replicas move off small disks before they fill, and no write fails', () => {
   // With about one seed in thirty, the moves fall behind these writes, which fill a small disk within seconds.
   const store = new PlacedCluster([...'abc'], [...'de'], { seed: 2 }).growBy({ partitions: 10 });
   const sizes = { a: 1e7, b: 1e7, c: 1e7, d: 150_000, e: 150_000 };
@@ -56,7 +56,7 @@ test('small disks lose replicas before they fill, and no write fails', () => {
   assert(store.held('d') > 0);
 });
 
-test('no move, split or merge puts a replica where it does not fit', () => {
+test('no move, split or merge places a replica on a disk without space for it', () => {
   const store = new PlacedCluster([...'abc'], ['d']).growBy({ bounds: ['m'], movesMax: 0 });
   store.move(3, [...'abc']);
   store.put('x', 'v'.repeat(100_000));
@@ -74,7 +74,7 @@ test('no move, split or merge puts a replica where it does not fit', () => {
   assert.match(store.overview().obstacles.join(), /group 3 .* no other node has the 200\.\d kB/);
 });
 
-test('sharding waits until the copies fit, and says so', () => {
+test('enabling sharding waits until there is disk space for the copies, and reports why', () => {
   const store = new PlacedCluster([...'abc']);
   store.put('x', 'v'.repeat(100_000));
   for (const node of 'abc') setDisk(store, node, 50_000);
@@ -86,7 +86,10 @@ test('sharding waits until the copies fit, and says so', () => {
   store.assertWhole();
 });
 
-/** A null capacity stands for a node of version 0.3. Each replica takes `overhead` times its size. */
+/**
+ * Builds a cluster view. A null capacity simulates a node of version 0.3, which reports none. Each replica takes
+ * `overhead` times its size.
+ */
 function viewOf(capacities, groups, overhead = 1) {
   const nodes = capacities.map((totalBytes, index) => {
     const node = `${index}`;
@@ -100,7 +103,7 @@ function viewOf(capacities, groups, overhead = 1) {
   return { settings: DEFAULT_SETTINGS, nodes, groups: views, splits: [] };
 }
 
-test('nodes that report no free space get replicas, and lose them only when they are low on space', () => {
+test('nodes that do not report their free space get replicas, and lose them only when low on space', () => {
   assert.equal(new Layout(viewOf([null, null, null], [])).placeNewGroup(1e12).length, 3);
   const view = viewOf([null, null, null, null], [{ replicas: [...'012'], bytes: 1e12 }]);
   view.nodes[0].isClosed = true;
@@ -109,7 +112,7 @@ test('nodes that report no free space get replicas, and lose them only when they
   assert.deepEqual(planMoves(view, NONE).get(0).to, [...'123']);
 });
 
-test('a group whose disks are all full gets a majority with space in one move', () => {
+test('a single move gives a group whose disks are all full a majority of replicas with free space', () => {
   const view = viewOf([100, 100, 100, 1e6, 1e6], [{ replicas: [...'012'], bytes: 100 }]);
   assert.deepEqual(planMoves(view, NONE).get(0).to, [...'234']);
 });
@@ -142,7 +145,7 @@ for (const freeBytes of [3e9, 1e9]) {
   });
 }
 
-test('on any disks, the moves come to an end, and fill no disk', async () => {
+test('with any disk sizes, replica moves converge and fill no disk', async () => {
   const capacities = fc.array(fc.option(fc.integer({ min: 100, max: 3_000 })), { minLength: 5, maxLength: 7 });
   const group = fc.record({
     replicas: fc.shuffledSubarray([...'01234'], { minLength: 3, maxLength: 3 }),

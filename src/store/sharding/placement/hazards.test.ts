@@ -20,7 +20,7 @@ const FOUNDED = applyMapChange(NO_MAP, { type: 'grow', bounds: [], replicas: [['
 const LEFT = moved(moving(FOUNDED, ['a']));
 const RETURNING = moving(LEFT, ['c']);
 
-test('a replica manager whose map goes back in a crash neither bootstraps a group again nor removes a live replica', () => {
+test('a replica manager whose shard map regresses in a crash neither bootstraps a group again nor removes a live replica', () => {
   const boot = () => new ReplicaManager({ node: 'c', domain: 'c', timing: DEFAULT_TIMING });
   const self = address('c', 'steward');
   let [steward, records]: [ReplicaManager, readonly unknown[]] = [boot(), []];
@@ -49,7 +49,7 @@ test('a replica manager whose map goes back in a crash neither bootstraps a grou
   assert.deepEqual([start(), show(LEFT), show(RETURNING)], [[], [], []]);
 });
 
-test('a group does not admit a node whose map is so old that it will yet retire the replica', () => {
+test('a group does not add a node whose stale shard map would still make it delete the replica', () => {
   const placer = new Placer();
   const statuses = [{ type: 'status', group: 2, lead: null, stored: null }] as const;
   const report = (node: string, { version }: StoreMap) =>
@@ -74,7 +74,7 @@ function lead(cluster: PlacedCluster, heir: string): void {
   cluster.put('k');
 }
 
-test('a lagging replica forms no quorum with the successor of a removed replica, neither as the old leader nor as a candidate', () => {
+test('a lagging replica, as old leader or as candidate, forms no quorum with a removed and recreated replica', () => {
   const cluster = new PlacedCluster(['a'], ['b', 'c', 'd', 'e', 'f'], { relays: false }).growBy({
     movesMax: 0,
     replicas: 1,
@@ -101,7 +101,7 @@ test('a lagging replica forms no quorum with the successor of a removed replica,
   cluster.assertWhole();
 });
 
-test('late plans and changes of members do nothing, moves leave no names behind, and no id is used twice in an incarnation', () => {
+test('stale move plans and membership changes are ignored, moves leave no member names, and no id is reused in an incarnation', () => {
   const cluster = new PlacedCluster(['a'], ['b']).growBy({ movesMax: 0, replicas: 1 });
   const { simulation } = cluster;
   cluster.move(2, ['a', 'b']);
@@ -133,7 +133,7 @@ test('late plans and changes of members do nothing, moves leave no names behind,
   assert(second.lastSequence >= first.lastSequence && second.reader.nextReadIndexId >= first.reader.nextReadIndexId);
 });
 
-test('nothing is lost, and every move ends, though nodes crash and moves are diverted at any moment', async () => {
+test('no data is lost and every move finishes, despite crashes and redirected moves at any moment', async () => {
   const nodes = ['a', 'b', 'c', 'd', 'e'];
   for (let seed = Number(process.env['FIRST'] ?? 1); seed <= seedCount(1, 4); seed += 1) {
     const cluster = new PlacedCluster(

@@ -101,7 +101,10 @@ export class Layout {
     return next === undefined ? nodes : this.fillUp([...nodes, next], count, bytes);
   }
 
-  /** Chooses a node for a replica that is needed. Takes one that the replica nearly fills only if there is no other. */
+  /**
+   * Chooses a node for a required replica. Picks a node whose disk the replica would nearly fill only if there is no
+   * other.
+   */
   bestCandidate(others: readonly NodeId[], bytes: number): NodeId | undefined {
     return this.candidateWithRoom(others, bytes, 1) ?? this.candidateWithRoom(others, bytes, 0);
   }
@@ -155,7 +158,7 @@ export class Layout {
     return this.nodes.get(node)?.health === 'live';
   }
 
-  /** Says how a group can get its quorum back, as in "start b or c". */
+  /** Describes how an operator can restore a group's quorum, as in "start b or c". */
   describeRemedy({ group, replicas }: GroupView): string {
     const down = replicas.filter((node) => !this.isLive(node) && !this.isQuarantined(node, group));
     return down.length === 0 ? "run 'coterie recover'" : `start ${down.sort().join(' or ')}`;

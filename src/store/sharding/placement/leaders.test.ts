@@ -7,7 +7,7 @@ import { planLeaderTransfers } from './leaders.ts';
 import { PlacedCluster } from './placed.fixture.ts';
 import { planMoves } from './policy.ts';
 
-test('a leader that has learned of its own removal hands over to a voter, and the move goes on', () => {
+test('a leader that learns of its own removal transfers leadership to a voter, and the move continues', () => {
   const cluster = new PlacedCluster([...'abc'], [...'de'], { paranoid: false }).growBy({ movesMax: 0 });
   cluster.move(2, [...'abc']);
   const replicas = () => [...'abc'].flatMap((node) => cluster.replica(node, 2) ?? []);
@@ -20,7 +20,7 @@ test('a leader that has learned of its own removal hands over to a voter, and th
   cluster.until(() => cluster.isAt(2, [...others, 'd']));
 });
 
-test('the leases keep their leader, as each new one gives them their full time again', () => {
+test("the lease group's leader is never rebalanced, because a leader change resets lease TTLs", () => {
   const overview = new PlacedCluster([...'abc']).growBy({ partitions: 5 }).overview();
   const transferees = planLeaderTransfers(
     { ...overview, groups: overview.groups.map((group) => ({ ...group, leader: 'a' })) },
@@ -77,20 +77,20 @@ function viewOf(replicaSets, loads = []) {
 
 const transfersIn = (view, recent = []) => Object.fromEntries(planLeaderTransfers(view, new Set(recent)));
 
-test("the lease group takes a shard's place only if it is busy", () => {
+test('the lease group counts like a shard in leader balancing only if it is busy', () => {
   const groups = ['abc', 'bac', 'bac', 'cab'];
   assert.deepEqual(transfersIn(viewOf(groups)), { 2: 'a' });
   assert.deepEqual(transfersIn(viewOf(groups, [100, 1_000, 1_000, 1_000])), { 2: 'a' });
   assert.deepEqual(transfersIn(viewOf(groups, [1_000, 1_000, 1_000, 1_000])), {});
 });
 
-test("the lease group's replicas do not follow a small difference in load", () => {
+test("the lease group's replicas do not move for a small difference in load", () => {
   assert.equal(planMoves(viewOf(['abc', 'abc', 'def'], [0, 1_000, 0]), new Set()).size, 0);
 });
 
 const CHAIN = ['dbc', 'abc', 'abc', 'bcd', 'cab'];
 
-test('a chain of transfers reaches a node that shares no shard with the heavy node, and is planned whole or not at all', () => {
+test('a chain of leadership transfers reaches a node that shares no shard with the overloaded node, and is all-or-nothing', () => {
   const view = viewOf(CHAIN);
   assert.deepEqual(transfersIn(view), { 2: 'b', 4: 'd' });
   assert.deepEqual(transfersIn(viewOf(CHAIN, [0, 1_000, 1_050, 950, 1_000])), { 2: 'b', 4: 'd' });
@@ -98,13 +98,13 @@ test('a chain of transfers reaches a node that shares no shard with the heavy no
   assert.deepEqual(transfersIn({ ...view, settings: { ...view.settings, movesMax: 1 } }), {});
 });
 
-test('a chain does not leave the leader domain', () => {
+test('a chain of leadership transfers stays within the preferred leader domain', () => {
   const view = viewOf(CHAIN);
   const nodes = view.nodes.map((one) => ({ ...one, domain: one.node === 'd' ? 'west' : 'east', leaderDomain: 'east' }));
   assert.deepEqual(transfersIn({ ...view, nodes }), {});
 });
 
-test('from any layout transfers come to an end, and loads that waver a little keep none going', async () => {
+test('leadership transfers converge from any layout, and small load fluctuations cause no further transfers', async () => {
   const group = fc.tuple(fc.shuffledSubarray([...'abcdefgh'], { minLength: 3, maxLength: 3 }), fc.nat(3_000));
   const holds = fc.property(fc.array(group, { maxLength: 16, size: 'max' }), (groups) => {
     const view = viewOf(groups.map(([replicas]) => replicas.join('')));
@@ -118,13 +118,13 @@ test('from any layout transfers come to an end, and loads that waver a little ke
   await fc.assert(holds, { seed: 1, numRuns: 40 });
 });
 
-test('a search for light nodes that no chain reaches does not visit every node again from each other node', (t) => {
+test('the search for a transfer chain to unreachable light nodes is not quadratic in the number of nodes', (t) => {
   const names = [...'abcdefghijklmnop'];
   const ring = names.map((name, at) => `${name}${names.at(at - 1)}${names.at(at - 5)}`);
   const view = viewOf(['yxz', 'xyz', ...ring, ...ring, ...ring]);
   const { mock: lookups } = t.mock.method(Map.prototype, 'get');
   planLeaderTransfers(view, new Set());
-  // A visit looks up the list of the node's transfers.
+  // Each visit of a node looks up its list of transfers, so these lookups count the visits.
   const count = lookups.calls.filter(({ result }) => Array.isArray(result)).length;
   assert(count <= 3 * names.length, `${count} visits`);
 });

@@ -6,17 +6,20 @@ import { type GroupId, LEASES } from '../../api/shard.ts';
 import { type ClusterView, idleWeight, Layout, MARGIN } from './layout.ts';
 import type { GroupView } from './messages.ts';
 
-/** The sequencer works for every group, so it weighs this share of all leaders together, in whole leaders. */
+/**
+ * Weight of the sequencer, as a fraction of the total weight of all leaders, because it serves every group. The result
+ * is rounded down.
+ */
 const SEQUENCER_SHARE = 0.1;
 /**
- * The sequencer counts only where it weighs twice a node's even share. In a smaller cluster, a node that took over the
- * shards of the sequencer's node would be the next bottleneck.
+ * Minimum cluster size at which the sequencer's weight counts: it then weighs twice a node's even share. In a smaller
+ * cluster, a node that took over the shards of the sequencer's node would be the next bottleneck.
  */
 const SEQUENCER_NODES_MIN = 2 / SEQUENCER_SHARE;
 
 /**
- * The lease group's node gives up a leadership at a difference that is smaller by this, so that it gets the smaller
- * share if the shards do not divide evenly. The way back needs the whole margin.
+ * Reduction of the transfer threshold for the node that leads the lease group, so that it gets the smaller share if the
+ * shards do not divide evenly. A transfer back to that node needs the full margin.
  */
 const LEASE_NODE_DISCOUNT = MARGIN - 1;
 
@@ -89,7 +92,7 @@ function findChain(
   for (const source of [...byLeader.keys()].sort((a, b) => nodeWeight(b) - nodeWeight(a))) {
     const discount = source === leaseNode ? LEASE_NODE_DISCOUNT : 0;
     const weightMax = (nodeWeight(source) + discount - lightest) / MARGIN;
-    // Also the search's queue, because iteration visits the entries that are added meanwhile.
+    // This map is also the breadth-first search's queue, because iteration visits the entries that are added meanwhile.
     const chains = new Map<NodeId, readonly LeaderTransfer[]>([[source, []]]);
     for (const [node, before] of chains) {
       const candidates = (byLeader.get(node) ?? []).filter(({ weight }) => weight < weightMax);
@@ -107,8 +110,9 @@ function findChain(
 }
 
 /**
- * For one transfer, this is the rule of `MARGIN`. A chain must gain as much as that rule asks of its heaviest group.
- * The gain is half the decrease in the sum of the nodes' squared weights, so transfers cannot go round in a circle.
+ * Returns whether a chain of leadership transfers improves the balance enough. For one transfer, this is the rule of
+ * `MARGIN`. A chain must gain as much as that rule requires of its heaviest group. The gain is half the decrease in the
+ * sum of the nodes' squared weights, so transfers cannot cycle.
  */
 function isWorthTransferring(
   chain: readonly LeaderTransfer[],
@@ -125,8 +129,8 @@ function isWorthTransferring(
 }
 
 /**
- * Returns the replicas that may get a group's leadership for balance. It never leaves the leader domain, and only the
- * group's `LeaderPreference` moves it there.
+ * Returns the replicas to which the balancer may transfer a group's leadership. The balancer never moves it out of the
+ * preferred leader domain, and only the group's `LeaderPreference` moves it into that domain.
  */
 function balancingTargets(leader: NodeId, replicas: readonly NodeId[], layout: Layout): NodeId[] {
   const settingsOf = (node: NodeId) => layout.nodes.get(node) ?? {};

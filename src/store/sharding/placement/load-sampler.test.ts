@@ -26,7 +26,10 @@ const numbered = (number) => String(number).padStart(5, '0');
 const checkout = (prefix, id) =>
   putAll(`${prefix}orders/${id}`, `${prefix}_coterie/index/${id}`, `${prefix}queue/${id}`, `${prefix}stock/${id}`);
 
-/** Returns the distinct decisions of ten periods, each with 1,200 requests: a bound, or the reason for having none. */
+/**
+ * Runs ten periods of 1,200 requests each, and returns the distinct decisions: a split key, or the reason for not
+ * splitting.
+ */
 function decisionsUnder(draw, { shard = SHARD, sampler = new LoadSampler(), periods = 10 } = {}) {
   const random = new Random(1);
   const machine = { shard, splitState: { phase: 'settled' }, versions: { bytes: 0 } };
@@ -49,15 +52,15 @@ function assertAllMatch(decisions, pattern) {
   for (const decision of decisions) assert.match(decision, pattern);
 }
 
-describe('a split for load', () => {
-  test('divides independent keys near their median', () => {
+describe('a load-based split', () => {
+  test('a load-based split divides independent keys near their median', () => {
     assertAllMatch(
       decisionsUnder((random) => putAll(`users/${numbered(random.integer(1_000))}`)),
       /^users\/00[3-6]\d\d$/,
     );
   });
 
-  test('counts and samples every range of a read that is sent whole', () => {
+  test('a multi-range read that is sent as one query is counted and sampled once per range', () => {
     const sampler = new LoadSampler();
     const getMany = (random) =>
       txn(
@@ -68,7 +71,7 @@ describe('a split for load', () => {
     assert.equal(sampler.load, 4 * 1_200);
   });
 
-  test('refuses a bound that a quarter of the writes straddle, and accepts one that fewer do', () => {
+  test('a split key is rejected if a quarter of the writes straddle it, and accepted if fewer do', () => {
     const withShare = (percent) =>
       decisionsUnder((random) => {
         const key = numbered(random.integer(1_000));
@@ -78,7 +81,7 @@ describe('a split for load', () => {
     assertAllMatch(withShare(15), /^\d+$/);
   });
 
-  test('does not cut off the edges of a load of transfers between random accounts', () => {
+  test('transfers between random accounts do not cause splits near the ends of the shard', () => {
     const account = (random) => `accounts/${numbered(random.integer(1_000))}/balance`;
     assert.deepEqual(
       decisionsUnder((random) => putAll(account(random), account(random))),
@@ -86,7 +89,7 @@ describe('a split for load', () => {
     );
   });
 
-  test('counts the ranges that a write reads', () => {
+  test('the ranges that a write reads count when choosing a split key', () => {
     const scan = range(fromByteString('0'), { end: fromByteString('1') });
     assert.deepEqual(
       decisionsUnder((random) => txn([], [put(fromByteString(numbered(random.integer(1_000))), VALUE), scan])),
@@ -94,25 +97,25 @@ describe('a split for load', () => {
     );
   });
 
-  test('ignores keys in other shards', () => {
+  test('keys in other shards are ignored when choosing a split key', () => {
     const draw = (random) => putAll('a', `m${numbered(random.integer(1_000))}`, 'z');
     assertAllMatch(decisionsUnder(draw, { shard: { ...SHARD, from: 'm', to: 'n' } }), /^m\d+$/);
   });
 
-  test('does not cut the rare writes of a read-heavy load', () => {
+  test('a read-heavy shard is not split if that would make its rare writes cross-shard', () => {
     const draw = (random, count) =>
       count % 2_000 === 0 ? checkout('', count) : read(`orders/${numbered(random.integer(1_000))}`);
     assert.deepEqual(decisionsUnder(draw), ['transactions']);
   });
 
-  test('happens once the transactions have ended', () => {
+  test('a load-based split happens once the transactions that prevented it have stopped', () => {
     const sampler = new LoadSampler();
     decisionsUnder((random) => checkout('', random.integer(1_000)), { sampler });
     const reads = (random) => read(`orders/${numbered(random.integer(1_000))}`);
     assert.match(decisionsUnder(reads, { sampler, periods: 32 }).at(-1), /^orders\/\d+$/);
   });
 
-  test('does not count the writes of keys that an earlier split has given away', () => {
+  test('writes to keys that an earlier split has moved away are not counted', () => {
     const sampler = new LoadSampler();
     decisionsUnder((random) => putAll(`t08/${random.integer(1_000)}`), { sampler });
     const draw = (random, count) =>
@@ -128,19 +131,19 @@ describe('a split for load', () => {
       ['a busy first tenant and a second', (percent) => (percent < 65 ? 7 : 8)],
       ['a first tenant and a busy second', (percent) => (percent < 35 ? 7 : 8)],
     ])
-      test(`falls between ${name} under "${parent}"`, () => {
+      test(`the split key falls between ${name} under "${parent}"`, () => {
         const draw = (random) => checkout(`${parent}t${numbered(tenantAt(random.integer(100)))}/`, random.integer(999));
         assertAllMatch(decisionsUnder(draw), new RegExp(`^${parent}t\\d+/$`));
       });
 
-  test('leaves a single tenant whole', () => {
+  test("a load-based split does not divide a single tenant's keys", () => {
     assert.deepEqual(
       decisionsUnder((random) => checkout('t07/', random.integer(1_000))),
       ['transactions'],
     );
   });
 
-  test('does not happen for one hot key, nor for ascending keys or prefixes', () => {
+  test('a shard is not split for one hot key, nor for ascending keys or prefixes', () => {
     assert.deepEqual(
       decisionsUnder((random) => putAll(random.integer(20) === 0 ? 'a/cold' : 'b/hot')),
       ['hotKey'],
@@ -153,7 +156,7 @@ describe('a split for load', () => {
   });
 });
 
-describe('in a cluster', () => {
+describe('load sampling in a simulated cluster', () => {
   const boundsOf = (cluster) => cluster.map.shards.slice(1).map(({ from }) => from);
 
   /** Sends `together` requests at once, every 20 ms. */
@@ -167,7 +170,7 @@ describe('in a cluster', () => {
     }
   }
 
-  test('a cross-shard transaction counts once in each shard, however often it is retried', () => {
+  test("a cross-shard transaction counts once in each shard's load, however often it is retried", () => {
     const cluster = new PlacedCluster(['a']).growBy({ bounds: ['m'] });
     const startMs = cluster.simulation.nowMs;
     runLoad(cluster, () => putAll('a', 'z'), { rounds: 30, together: 4 });
@@ -176,7 +179,7 @@ describe('in a cluster', () => {
       if (shard !== null) assert(Math.abs(load / rate - 1) < 0.3, `the load is ${load} at ${rate} requests a second`);
   });
 
-  test('the overview says why a busy shard stays whole, until its load ends', () => {
+  test('the overview reports why a busy shard is not split, until its load ends', () => {
     const cluster = new PlacedCluster(['a']).growBy({ splitLoad: 30 });
     runLoad(cluster, (round) => putAll(`k${round % 4}`, 'a', 'z'));
     assert.deepEqual(boundsOf(cluster), []);
@@ -189,7 +192,7 @@ describe('in a cluster', () => {
     ['automaticSplitsOff', { movesMax: 0 }],
     ['groupLimit', { bounds: [...'abcdef'] }],
   ])
-    test(`the overview gives the placer's reason "${reason}"`, () => {
+    test(`the overview reports the placer's reason "${reason}" for not splitting a busy shard`, () => {
       const cluster = new PlacedCluster(['a']).growBy({ splitLoad: 30, ...settings });
       runLoad(cluster, (round) => putAll(`k${round % 4}`));
       assert.deepEqual(
@@ -198,13 +201,13 @@ describe('in a cluster', () => {
       );
     });
 
-  test('a split for size cuts transactions if it must', () => {
+  test('a size-based split happens even if it makes transactions cross-shard', () => {
     const cluster = new PlacedCluster(['a']).growBy({ splitLoad: 30, splitBytes: 150_000 });
     runLoad(cluster, (round) => checkout('t07/', round));
     assertAllMatch(boundsOf(cluster), /^t07\/\w+\/$/);
   });
 
-  test('the first ranges, and splits for size, end between tenants', () => {
+  test('initial ranges and size-based splits put their boundaries between tenants', () => {
     const cluster = new PlacedCluster(['a']);
     const fill = (from, to) => {
       for (let id = from; id < to; id += 1)

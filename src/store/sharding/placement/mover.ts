@@ -53,7 +53,7 @@ export class Mover extends Reconfiguration {
     const isReady = (node: NodeId) => this.isReady(node, replica);
     const step = stepTowards(plan, membership, replica.node, isReady);
     if (step === null || 2 * step.voters.filter(isReady).length <= step.voters.length) return;
-    // Prefer the oldest voter that stays: other copies may still fill the link to a new one.
+    // Prefer the oldest voter that remains as transferee: other copies may still saturate the link to a new voter.
     const ready = step.voters.filter((node) => membership.voters.includes(node) && isReady(node));
     const transferee = ready.find((node) => plan.voters.includes(node)) ?? ready.at(-1);
     if (!step.voters.includes(replica.node)) return leader.transferLeadership(replica, transferee);

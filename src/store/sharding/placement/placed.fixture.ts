@@ -33,8 +33,8 @@ class Inbox extends Process<PaxosMessage> {
 }
 
 /**
- * Simulates a store that places its groups by itself. A node's domain is the first letter of its name, and node `a` is
- * asked.
+ * Simulates a store with automatic placement. A node's failure domain is the first letter of its name, and requests go
+ * to node `a`.
  */
 export class PlacedCluster extends SimulatedCluster {
   readonly written: Map<string, string> = new Map();

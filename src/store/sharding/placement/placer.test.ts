@@ -11,7 +11,7 @@ import { PlacedCluster } from './placed.fixture.ts';
 const ABC = ['a', 'b', 'c'];
 const numbered = (at: number) => `k${String(at).padStart(4, '0')}`;
 
-test('a store of one node grows, gains replicas and voters as nodes join, and later nodes stay learners', () => {
+test('a sharded single-node store gains replicas and voters as nodes join, and later nodes stay learners', () => {
   const cluster = new PlacedCluster(['a']);
   cluster.put('k');
   cluster.growBy({ partitions: 3 });
@@ -23,7 +23,7 @@ test('a store of one node grows, gains replicas and voters as nodes join, and la
   cluster.assertWhole();
 });
 
-test("a dead node's replicas and vote come back in its domain, and when it returns it drops what it held", () => {
+test("a dead node's replicas and vote are replaced within its domain, and it deletes its old replicas on return", () => {
   const cluster = new PlacedCluster(ABC, ['a2', 'c2']).growBy({ bounds: ['m'] });
   for (const key of ['k', 'x']) cluster.put(key);
   const held = [1, 2, 3].filter((group) => cluster.replica('c', group));
@@ -39,7 +39,7 @@ test("a dead node's replicas and vote come back in its domain, and when it retur
   cluster.assertWhole();
 });
 
-test('a move whose target dies is taken back, and a split ends though an initial voter of its new group dies', () => {
+test('a move is reverted if its target dies, and a split finishes although an initial voter of its new group dies', () => {
   const cluster = new PlacedCluster(ABC, ['d', 'e']).growBy({ movesMax: 0 });
   cluster.put('x');
   for (const group of [1, 2]) cluster.move(group, ABC);
@@ -56,7 +56,7 @@ test('a move whose target dies is taken back, and a split ends though an initial
   cluster.assertWhole();
 });
 
-test('a node drains and leaves; too few nodes are a reason not to, and a drain can be undone', () => {
+test('a drained node is removed; a drain is denied if too few nodes would remain, and can be undone', () => {
   const cluster = new PlacedCluster(ABC).growBy({ movesMax: 0 });
   cluster.put('k');
   assert.match(cluster.wish({ type: 'drain', node: 'b' }) ?? '', /only 2 of the nodes would remain; add a node first/);
@@ -70,7 +70,7 @@ test('a node drains and leaves; too few nodes are a reason not to, and a drain c
   cluster.assertWhole();
 });
 
-test('no member is removed that a group needs, and one that is replaced drains first', () => {
+test('a member that a group needs cannot be removed, and a replaced member is drained first', () => {
   const cluster = new PlacedCluster(ABC, ['d', 'e']).growBy({ movesMax: 0 });
   cluster.put('k');
   cluster.move(2, ['c', 'd', 'e']);
@@ -89,7 +89,7 @@ test('no member is removed that a group needs, and one that is replaced drains f
   cluster.assertWhole();
 });
 
-test('a large store grows into several ranges, which split in halves; the history of one key does not', () => {
+test("a large store is sharded into several ranges, which split in half, but one key's history is never split", () => {
   const cluster = new PlacedCluster(['a']);
   const value = 'v'.repeat(1_000);
   for (let at = 0; at < 36; at += 1) cluster.put(numbered(at), value);
@@ -105,7 +105,7 @@ test('a large store grows into several ranges, which split in halves; the histor
   cluster.assertWhole();
 });
 
-test('a busy range splits where its load halves, but not for one hot key, nor for keys that are appended', () => {
+test('a busy range splits at its load median, but not for one hot key or for appended keys', () => {
   const boundsUnder = (keyAt: (at: number) => number) => {
     const cluster = new PlacedCluster(['a']).growBy({ splitLoad: 70 });
     for (let at = 0; at < 130; at += 1) {
@@ -137,7 +137,7 @@ test('a short burst of load moves no replica', () => {
   cluster.assertNever(() => cluster.map.version !== version, 3_000);
 });
 
-test('leaders spread, and then the groups stay quiescent through all reports; a replica manager forwards a leadership transfer and low disk space', () => {
+test('leaders spread and groups then stay quiescent despite reports; a replica manager forwards leadership transfers and low disk space', () => {
   const cluster = new PlacedCluster(ABC).growBy({ partitions: 5 });
   const replicasAt = (node: string) => [...cluster.map.groups.keys()].map((group) => cluster.replica(node, group));
   const led = (node: string) => replicasAt(node).filter((replica) => replica?.isLeader).length;

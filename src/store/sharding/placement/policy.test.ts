@@ -46,7 +46,7 @@ function changing(survey: ClusterView, change: (group: GroupView) => Partial<Gro
   return { ...survey, groups: survey.groups.map((group) => ({ ...group, ...change(group) })) };
 }
 
-/** Makes moves until none is wanted, and lists their reasons. */
+/** Applies planned moves until no more are planned, and lists their reasons. */
 function settled(
   survey: ClusterView,
   reasons: readonly string[] = [],
@@ -66,13 +66,13 @@ function founded(nodes: string, count: number): string[] {
 const heldIn = ({ nodes, groups }: ClusterView) =>
   nodes.map(({ node }) => groups.filter(({ replicas }) => replicas.includes(node)).length);
 
-test('healing comes before draining, that before diversity, and balance last', () => {
+test('moves are prioritized in this order: repair, drain, domain diversity, balance', () => {
   const groups = ['a b c', 'a b c', 'a a2 b', 'a b y', 'a b x'];
   const { reasons } = settled(surveyOf('a a2 b c d x y', groups, { x: DEAD, y: { isDraining: true } }, 1));
   assert.deepEqual([...new Set(reasons)], ['heal', 'drain', 'diversity', 'balance']);
 });
 
-test('moves in progress count against the limit, and one whose target has died is diverted in spite of it', () => {
+test('moves in progress count against the limit, but a move whose target died is redirected regardless', () => {
   const move = { from: ['a', 'b', 'x'], to: ['a', 'b', 'c'], why: 'heal' } as const;
   const movesWith = (c: Partial<NodeView>) =>
     planMoves(
@@ -85,7 +85,7 @@ test('moves in progress count against the limit, and one whose target has died i
   assert.deepEqual([...movesWith(DEAD)], [[0, { to: ['a', 'b', 'd'], why: 'heal' }]]);
 });
 
-test('a group of three is not diverted down to one replica', () => {
+test('a move of a three-replica group is not redirected so that only one replica remains', () => {
   const move = { from: ['a', 'b', 'c'], to: ['a', 'b'], why: 'heal' } as const;
   assert.equal(
     planMoves(
@@ -96,12 +96,12 @@ test('a group of three is not diverted down to one replica', () => {
   );
 });
 
-test('a node that is only silent keeps its replicas, and one that is low on disk space gets none', () => {
+test('a briefly unreachable node keeps its replicas, and a node low on disk space gets no new ones', () => {
   assert.deepEqual(settled(surveyOf('a b c d', ['a b c'], { c: { health: 'silent' } })).reasons, []);
   assert.deepEqual(settled(surveyOf('a b c d', ['a b c'], { c: DEAD, d: { isClosed: true } })).reasons, []);
 });
 
-test('nothing heals while a whole zone is silent, until an operator gives its nodes up', () => {
+test('no replica is replaced while a whole zone is unreachable, until an operator drains its nodes', () => {
   const nodes = 'a1 a2 a3 b1 b2 b3 c1 c2 c3';
   const zone = (view: Partial<NodeView>) => surveyOf(nodes, founded(nodes, 6), { c1: view, c2: view, c3: view });
   assert.deepEqual(settled(zone(DEAD)).reasons, []);
@@ -109,7 +109,7 @@ test('nothing heals while a whole zone is silent, until an operator gives its no
   assert.deepEqual(heldIn(settled(zone({ ...DEAD, isDraining: true }))), [3, 3, 3, 3, 3, 3, 0, 0, 0]);
 });
 
-test('a new node takes its share, and nothing else moves', () => {
+test('a new node gets its share of replicas, and nothing else moves', () => {
   for (const nodes of ['a b c', 'a b c d', 'a b c d e f g']) {
     for (const count of [5, 16, 41]) {
       const after = settled(surveyOf(`${nodes} z`, founded(nodes, count)));
@@ -119,7 +119,7 @@ test('a new node takes its share, and nothing else moves', () => {
   }
 });
 
-test('from any layout moves come to an end with all domains used, and loads that waver a little keep none going', async () => {
+test('moves converge from any layout and use all domains, and small load fluctuations cause no further moves', async () => {
   const nodes = 'a1 a2 a3 b1 b2 c1 c2 d1';
   const group = fc.tuple(fc.shuffledSubarray(nodes.split(' '), { minLength: 1, maxLength: 5 }), fc.nat(20_000));
   const holds = fc.property(fc.array(group, { maxLength: 20 }), (groups) => {
@@ -139,7 +139,7 @@ test('from any layout moves come to an end with all domains used, and loads that
   await fc.assert(holds, { seed: 1 });
 });
 
-test('leaders spread by their load', () => {
+test('leaders are balanced by load', () => {
   const idle = surveyOf('a b c', ['a b c', 'a b c', 'b a c', 'b a c', 'c a b', 'c a b']);
   assert.equal(planLeaderTransfers(idle, NONE).size, 0);
   assert.deepEqual(
@@ -153,7 +153,7 @@ test('leaders spread by their load', () => {
   );
 });
 
-test('the core gets a voter in a new domain before it loses one in a crowded one', () => {
+test('the core adds a voter in a new failure domain before it removes one from a crowded domain', () => {
   const voters = { a1: VOTER, a2: VOTER, b: VOTER };
   assert.deepEqual(planCoreChange(surveyOf('a1 a2 b b2 c', [], voters)), { type: 'promote', node: 'c' });
   assert.deepEqual(planCoreChange(surveyOf('a1 a2 b b2 c', [], { ...voters, c: VOTER })), {
@@ -163,7 +163,7 @@ test('the core gets a voter in a new domain before it loses one in a crowded one
   assert.equal(planCoreChange(surveyOf('a1 a2 b b2', [], voters)), null);
 });
 
-test('settings that cannot work are refused by name', () => {
+test('invalid settings are rejected with an error that names the setting', () => {
   assert.equal(checkSettings({ ...DEFAULT_SETTINGS, replicas: 0 }), 'replicas must be an integer from 1 to 9 (got 0)');
   assert.match(checkSettings({ ...DEFAULT_SETTINGS, bounds: ['b', 'a'] }) ?? '', /ascending/);
 });

@@ -68,7 +68,8 @@ export function planMoves(view: ClusterView, recent: ReadonlySet<GroupId>, layou
     begin(group, isRepair ? 'heal' : move.why, isRepair ? (to ?? move.to) : to);
   }
   const live = ({ group, replicas }: GroupView) => replicas.filter((node) => layout.isUsable(node, group)).length;
-  withQuorum.sort((a, b) => live(a) - live(b) || b.bytes - a.bytes); // the largest free a disk in the fewest moves
+  // largest first, because they free a disk in the fewest moves
+  withQuorum.sort((a, b) => live(a) - live(b) || b.bytes - a.bytes);
   for (const [why, repair] of REPAIRS)
     for (const group of withQuorum)
       if (isFree(group))
@@ -110,7 +111,10 @@ function divertMove(group: GroupId, { from, to }: Move, bytes: number, layout: L
   return 2 * others.length > from.length ? others : null;
 }
 
-/** Also replaces a quarantined replica. A dead node keeps its replica until another node can take it, because the dead node may come back. */
+/**
+ * Replaces a dead or quarantined replica. A dead node keeps its replica until another node can take it, because the
+ * dead node may come back.
+ */
 function replaceDeadReplica(
   nodes: readonly NodeId[],
   count: number,
@@ -130,8 +134,8 @@ function replaceDeadReplica(
 }
 
 /**
- * Lets a group that rejects writes accept them again. One move gives it a majority with space, because a move ends only
- * when a majority has flushed the new membership.
+ * Moves replicas off full disks, so that a group that rejects writes accepts them again. A single move must give it a
+ * majority with space, because a move finishes only when a majority has flushed the new membership.
  */
 function replaceFullReplica(
   nodes: readonly NodeId[],
@@ -226,7 +230,8 @@ function findRebalanceMove(
   layout: Layout,
 ): { group: GroupView; to: readonly NodeId[] } | null {
   const { lowestWeight: lightest } = layout;
-  // The lease group gets at least a shard's margin, or it would follow every small change in the shards' load.
+  // The lease group needs at least a shard's margin to move, or it would move after every small change in the shards'
+  // load.
   const isWorth = (group: GroupView, node: NodeId, targetWeight: number) =>
     layout.nodeWeight(node) - targetWeight - layout.weight(group) > (MARGIN - 1) * Math.max(1, layout.weight(group));
   const heavy = groups.flatMap((group) =>

@@ -26,7 +26,7 @@ export type ManagerCommand = MovePlan | StatusPoll | RemoveReplica;
 export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
   /** Settings of the manager's pending status poll, or null if there is none. */
   pollSettings: Settings | null = null;
-  /** What the last status reported. Null forces a new status. */
+  /** The contents of the last status sent to the replica manager. Null forces a new status. */
   lastStatus: { readonly isLeader: boolean; readonly isStored: boolean; readonly chosen: Slot } | null = null;
   membership: Membership | null = null;
   isRemoved = false;

@@ -5,7 +5,10 @@ import { BOUND_BYTES_MAX } from '../map.ts';
 
 const SAMPLES = 64;
 const FIRST_RANGES_MAX = 64;
-/** Limits the work for a key with very many slashes. */
+/**
+ * Maximum number of slash-terminated prefixes of a key to consider as bounds. It limits the work for keys with very
+ * many slashes.
+ */
 const PREFIX_DEPTH_MAX = 16;
 /** Estimated size of a row, in addition to its key and value. */
 const ROW_OVERHEAD_BYTES = 24;

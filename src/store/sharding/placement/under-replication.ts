@@ -6,7 +6,10 @@ import type { GroupView } from './messages.ts';
 
 export const AUTOMATIC_MOVES_OFF = "automatic moves are turned off: turn them on with 'shards set --moves 8'";
 
-/** Replicas that are quarantined or on removed nodes do not count. Those that a move in progress is adding do. */
+/**
+ * Returns the groups with too few replicas. Replicas that are quarantined or on removed nodes do not count, and those
+ * that a move is adding do.
+ */
 export function findUnderReplicated(view: ClusterView): GroupView[] {
   const layout = new Layout(view);
   return view.groups.filter((group) => keptReplicas(group, layout).length < view.settings.replicas);

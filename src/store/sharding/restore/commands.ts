@@ -29,7 +29,7 @@ import type { GroupMachine } from '../shard/machine.ts';
 /** One run of a restore. `revision` is where the restored store starts, and is the same in all runs. */
 export interface RestoreRun {
   readonly revision: number;
-  /** Counts from 1. A later run supersedes the earlier ones. */
+  /** Number of this run, from 1. A later run supersedes the earlier ones. */
   readonly run: number;
 }
 
@@ -74,7 +74,7 @@ export function executeCoreRestore(core: CoreMachine, command: CoreRestoreComman
     if (!mayBegin) return;
     state.restore = { source, revision, run };
     state.compacted = Math.max(state.compacted, revision);
-    // Only now, because the empty ranges could otherwise have merged again before the restore began.
+    // Allow merges only now, because the empty ranges could otherwise have merged again before the restore began.
     state.map = allowMerges(state.map, bounds);
     return;
   }
@@ -136,7 +136,8 @@ function replaceVersion(versions: Versions, at: string, row: Uint8Array): void {
   const kv = KeyValue.decode(row);
   const key = toByteString(kv.key);
   const existing = versions.index.oldest(key);
-  if (existing !== undefined && rowKey(existing.modRevision, existing.sub) >= at) return; // from an earlier run
+  // an earlier run has already restored this version or a newer one
+  if (existing !== undefined && rowKey(existing.modRevision, existing.sub) >= at) return;
   versions.purgeOldest(key);
   if (kv.version > 0) versions.append(key, kv, rowPosition(at).sub, undefined);
 }

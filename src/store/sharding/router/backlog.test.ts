@@ -35,21 +35,21 @@ function callSlowly(store, request) {
   assert.equal(response().type, 'txn');
 }
 
-test('a quick transaction leaves the send window with its answer', () => {
+test('a fast transaction frees its send window slot when it gets its response', () => {
   const store = new ByHand({});
   holdCommits(store);
   store.call(BOTH);
   assert.equal(countPlaces(store), 0);
 });
 
-test('a slow transaction leaves the send window with its answer too', () => {
+test('a slow transaction also frees its send window slot when it gets its response', () => {
   const store = new ByHand({});
   holdCommits(store);
   callSlowly(store, BOTH);
   assert.equal(countPlaces(store), 0);
 });
 
-test('a slow transaction whose caller has gone stays in the send window until it is decided', () => {
+test('a slow transaction whose caller has cancelled stays in the send window until it is decided', () => {
   const store = new ByHand({});
   const prepares = store.hold(HIGH, 'prepare');
   holdCommits(store);
@@ -75,7 +75,7 @@ test('a committed transaction stays in the send window while it reads its respon
   assert.equal(countPlaces(store), 0);
 });
 
-test('an aborted attempt holds no place while its request waits for a lock, nor after the next attempt', () => {
+test('an aborted attempt holds no send window slot while its request waits for a lock, nor after the next attempt', () => {
   const store = new ByHand({});
   const commits = store.hold(LOW, 'commit');
   store.call(BOTH, 'b');
@@ -89,7 +89,7 @@ test('an aborted attempt holds no place while its request waits for a lock, nor 
   assert.equal(countPlaces(store), 0);
 });
 
-test("a commit that outlives its queue does not free another transaction's place", () => {
+test("a commit that outlives its send queue does not free another transaction's window slot", () => {
   const store = new ByHand({});
   const commits = store.hold(HIGH, 'commit', 'a');
   callSlowly(store, BOTH);
@@ -100,7 +100,7 @@ test("a commit that outlives its queue does not free another transaction's place
   assert.equal(countPlaces(store), 1);
 });
 
-test('the retry of an executed transaction frees its place, and does not count as a quick commit', () => {
+test('the retry of an executed transaction frees its window slot, and does not count as a fast commit', () => {
   const store = new ByHand({});
   const requestId = { client: '7', sequence: 1, acknowledged: 0 };
   for (const node of ['b', 'a']) store.ask(BOTH, node, requestId)();

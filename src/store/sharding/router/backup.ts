@@ -10,7 +10,10 @@ import { type Continuation, done, PAUSE, sendCommand, sendQuery, Task, type Task
 /** How long a step of a backup waits for a group that is down. It outlasts an election. */
 const BLOCKED_MS_MAX = 8_000;
 
-/** Makes the router give up a step of a backup, and name the group, if a group that is down blocks the step. */
+/**
+ * Returns the `Caller` for a step of a backup. If a group that is down blocks the step, the router fails it with an
+ * error that names the group.
+ */
 export function backupCaller(nowMs: number): Caller {
   return {
     principal: TRUSTED,

@@ -14,7 +14,7 @@ const LEFT = 2;
 const set = (key, value = '') => put(bytes(key), bytes(value));
 const many = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 
-/** `messages` has the commands of each message that has reached a group. */
+/** Creates a store. `messages` collects the commands of each message that reaches a group. */
 function storeOf(options = {}) {
   const store = new ByHand({ initial: { ...membershipOf(NODES), format: FORMAT }, ...options });
   store.call(txn([], [set('b'), set('y')]));
@@ -45,7 +45,7 @@ test('concurrent puts take one message per shard, and each gets its own revision
   );
 });
 
-test('concurrent transactions take three messages per shard in all', () => {
+test('concurrent transactions take a total of three messages per shard', () => {
   const { store, messages, callAll } = storeOf();
   callAll(many(50, (n) => txn([], [set(`a${n}`), set(`x${n}`)])));
   store.wait(100);
@@ -53,7 +53,7 @@ test('concurrent transactions take three messages per shard in all', () => {
   assert.equal(messages.flat().length, 300);
 });
 
-test('a batch is limited in commands and in bytes', () => {
+test('a command batch is limited by the number and the total size of its commands', () => {
   const { messages, callAll } = storeOf();
   callAll(many(300, (n) => set(`a${n}`)));
   callAll(many(3, (n) => set(`a${n}`, 'v'.repeat(100_000))));
@@ -72,7 +72,7 @@ test('each response in a batch has the keys as they were at its own revision', (
   );
 });
 
-test('a batch whose reply is lost is repeated as one message, and executed once', () => {
+test('a batch whose reply is lost is resent as one message, and executed once', () => {
   const { store, messages, begin, versionOf } = storeOf();
   const replies = store.holdAll(({ to, message }) => processOf(to) === ROUTER && message.type === 'reply');
   const ids = many(10, () => begin(set('a')));
@@ -86,7 +86,7 @@ test('a batch whose reply is lost is repeated as one message, and executed once'
   assert.equal(versionOf('a'), 10);
 });
 
-test('a command that has timed out is left out when its batch is repeated', () => {
+test('a command that has timed out is left out when its batch is resent', () => {
   const { store, begin, versionOf } = storeOf();
   const writes = store.hold(LEFT, 'write');
   const [impatient, patient] = [begin(set('a'), 60), begin(set('c'))];
@@ -96,7 +96,7 @@ test('a command that has timed out is left out when its batch is repeated', () =
   assert.deepEqual([versionOf('a'), versionOf('c')], [0, 1]);
 });
 
-test('a command that is cancelled before its batch leaves is never sent', () => {
+test('a command that is cancelled before its batch is sent is never sent', () => {
   const { store, messages, begin } = storeOf();
   store.simulation.deliver('a', ROUTER, { type: 'cancel', id: begin(set('a')) });
   store.wait(1_000);

@@ -20,16 +20,22 @@ import { transfersIn } from '../placement/transfers.ts';
 import type { PendingCall } from './links.ts';
 import type { Router } from './router.ts';
 
-/** Memory for requests that one group blocks, and for all blocked requests. The total is at most 8,192 requests. */
+/**
+ * Memory budget for the requests that one group blocks, and for all blocked requests. The total allows at most 8,192
+ * requests.
+ */
 const BLOCKED_BYTES_MAX = { perGroup: 16 << 20, total: 32 << 20 };
-/** A call that is unanswered for this many heartbeat intervals makes the router check its group. */
+/** Number of heartbeat intervals without a reply to a call after which the router checks the health of its group. */
 const SLOW_HEARTBEATS = 2;
-/** A request that has waited this long for the handoff of its keys makes the router check the groups involved. */
+/** Time that a request waits for the handoff of its keys before the router checks the health of the groups involved. */
 const SLOW_HANDOFF_MS = 1_000;
-/** A stale read needs no leader, so it is blocked only after it has been sent this many times, to replicas in turn. */
+/**
+ * Number of times that a stale read is sent, to one replica after another, before it counts as blocked. It needs no
+ * leader.
+ */
 const STALE_SENDS_MAX = 3;
 
-/** What the router knows about the caller of a client request. */
+/** The router's metadata about the caller of a client request. */
 export interface Caller extends FlowControl {
   readonly principal: string;
   /** Memory that the request takes while it waits. */
@@ -37,7 +43,7 @@ export interface Caller extends FlowControl {
   /** When the request arrived, and when its client stops waiting. */
   readonly sinceMs: number;
   readonly deadlineMs: number;
-  /** From this time on, the request is given up if it is blocked. */
+  /** Time from which the request fails if it is blocked. */
   readonly giveUpAtMs: number;
   /** Whether the client retries a blocked request by itself, and wants to know at once that it is blocked. */
   readonly retriesWhenBlocked: boolean;
@@ -115,7 +121,7 @@ class CauseSearch {
     this.nowMs = nowMs;
   }
 
-  /** Requests that wait for a split or merge to hand off their keys. */
+  /** Adds the requests that have waited long for a split or merge to hand off their keys. */
   addSlowHandoffs(): void {
     const { router, nowMs } = this;
     for (const [root, { caller, outdated }] of router.roots.byId) {
@@ -127,7 +133,10 @@ class CauseSearch {
     }
   }
 
-  /** Requests that wait at the router: for a sign of life from a group, or for their turn in its queue. */
+  /**
+   * Adds the requests that wait at the router: for a group's reply to a health probe, or for admission from its send
+   * queue.
+   */
   addUnsentRequests(): void {
     const { router } = this;
     for (const [group, { waiters }] of router.health.groups) {
@@ -137,7 +146,7 @@ class CauseSearch {
     for (const [id, group] of router.backlog.listHeldForDownGroups(router)) this.addWaiter(id, group);
   }
 
-  /** Requests that wait for a group's reply. */
+  /** Adds the requests that have waited long for a group's reply. */
   addSlowCalls(): void {
     const { router } = this;
     for (const [id, call] of router.links.calls) {
@@ -191,7 +200,8 @@ function groupsNeededForHandoff(map: StoreMap, source: GroupId): GroupId[] {
 }
 
 function isBlockedBy({ replyType, isStale, sendCount }: PendingCall, cause: Cause): boolean {
-  // Only queries wait for locks. A command that meets a lock is answered with `waiting`, and a batch omits the key.
+  // Only queries wait for locks. A command that meets a lock gets the reply `waiting`, and a batch of gets omits the
+  // locked key.
   if (cause.isBehindLock) return replyType !== 'verdict' && replyType !== 'credit' && replyType !== 'gets';
   return !isStale || sendCount > STALE_SENDS_MAX;
 }

@@ -18,7 +18,10 @@ export interface EventBatch {
   readonly events: readonly OrderedEvent[];
   readonly through: number;
   readonly stuck: readonly Span[];
-  /** Above 0 if a history read ends within a large revision. The events are then those of `through + 1` below this sub-revision. */
+  /**
+   * Above 0 if a history read stopped within a large revision. `events` then has the events of revision `through + 1`
+   * below this sub-revision.
+   */
   readonly nextSub: number;
   /** The keys whose events a feed has left out, because their revision is too large. */
   readonly skipped: Span | null;
@@ -29,7 +32,10 @@ export type Compacted = { readonly type: 'compacted'; readonly compactRevision: 
 /** `outdated` means that the shard has split or merged, and that this node's map already lists its successors. */
 export type FeedResult = EventBatch | Compacted | { readonly type: 'outdated' };
 
-/** etcd's order: by revision, then by operation, then by key. Each shard stores its own events in this order. */
+/**
+ * Compares events in etcd's order: by revision, then by operation, then by key. Each shard stores its own events in
+ * this order.
+ */
 export function compareEvents(a: OrderedEvent, b: OrderedEvent): number {
   return a.kv.modRevision - b.kv.modRevision || operationSub(a) - operationSub(b) || compareBytes(a.kv.key, b.kv.key);
 }

@@ -36,13 +36,13 @@ for (const type of ['prepare', 'commit', 'drop']) {
   });
 }
 
-test('a commit that never arrives is recovered, although its router lives', () => {
+test('a transaction whose commit never arrives is recovered, although its coordinator is alive', () => {
   const { store, node } = delay('commit');
   const other = NODES.find((name) => name !== node);
   assert.equal(store.call(put(bytes('x1'), bytes('')), other).type, 'put');
 });
 
-test('a commit gets more time while its group answers everything slowly, but is recovered in the end', () => {
+test('recovery of a commit is postponed while its group is slow to respond, but happens eventually', () => {
   const { store, node, ofType } = delay('commit');
   const { links } = store.simulation.process(address(node, ROUTER));
   links.queueTimeoutMs = (group) => (group === RIGHT ? 3_000 : 0);
@@ -80,7 +80,7 @@ function prepareHalf({ isOnLeader = false } = {}) {
 
 const holdHeartbeats = (store) => store.holdAll(({ message }) => message.type === 'coordinating');
 
-test('a transaction is not recovered while its heartbeats may be in a queue, and is after three seconds', () => {
+test("a transaction is not recovered while its coordinator's heartbeats may be queued, but is after three seconds", () => {
   const { store, waitForRecovery } = prepareHalf();
   holdHeartbeats(store);
   const ms = waitForRecovery();
@@ -95,27 +95,27 @@ test("a transaction is recovered after one second if the connection to its coord
   assert(ms >= 1_000 && ms <= 1_300, `recovered after ${ms} ms`);
 });
 
-test('a closed connection to another node hastens no recovery', () => {
+test("a closed connection to a node other than the coordinator's does not speed up recovery", () => {
   const { store, node, waitForRecovery, closeConnections } = prepareHalf();
   holdHeartbeats(store);
   for (const other of NODES.filter((name) => name !== node)) closeConnections(other);
   assert(waitForRecovery() >= 3_000);
 });
 
-test('a transaction whose heartbeats arrive is not recovered because a connection has closed', () => {
+test("a closed connection does not trigger recovery while the coordinator's heartbeats still arrive", () => {
   const { store, node, inquiries, closeConnections } = prepareHalf();
   closeConnections(node);
   store.wait(4_000);
   assert.deepEqual(inquiries.held, []);
 });
 
-test("recovery does not wait for heartbeats from the participant's own node, which cross no link", () => {
+test("recovery does not wait for delayed heartbeats if the coordinator is on the participant's own node", () => {
   const { store, waitForRecovery } = prepareHalf({ isOnLeader: true });
   holdHeartbeats(store);
   assert(waitForRecovery() <= 1_300);
 });
 
-test('one heartbeat names all slow attempts, and passes the check that a member makes of messages from its peers', () => {
+test('one heartbeat lists all slow attempts, and passes the validation of peer messages', () => {
   const heartbeats = delay('commit').ofType('coordinating');
   assert(heartbeats.some(({ message }) => message.attemptIds.length === 3));
   for (const { to, message } of heartbeats) assert(isMemberMessage(message, processOf(to)));

@@ -43,14 +43,14 @@ for (const how of ['cancels', 'times out']) {
     return call;
   }
 
-  describe(`if its caller ${how}`, () => {
+  describe(`a write that is abandoned because its caller ${how}`, () => {
     const requests = {
       transaction: [BOTH, 'bxy'],
       'put with a lease': [set('x', 2n), 'xy'],
       revocation: [{ type: 'leaseRevoke', id: 1n }, ''],
     };
     for (const [name, [request, keys]] of Object.entries(requests)) {
-      test(`a ${name} that has sent a prepare finishes, and takes memory until then`, () => {
+      test(`an abandoned ${name} that has sent a prepare finishes, and counts against request memory until then`, () => {
         const store = new ByHand({});
         for (const earlier of [grant(1n, 60), grant(2n, 60), set('y', 1n)]) store.call(earlier);
         store.wait(SOON_MS);
@@ -67,7 +67,7 @@ for (const how of ['cancels', 'times out']) {
       });
     }
 
-    test('a put that waits for a lock leaves its queue, and is not executed', () => {
+    test('an abandoned put that waits for a lock is dequeued, and is not executed', () => {
       const store = new ByHand({});
       const commits = store.hold(LOW, 'commit');
       store.call(BOTH);
@@ -77,7 +77,7 @@ for (const how of ['cancels', 'times out']) {
       assert.equal(store.call(range(bytes('b'))).kvs[0].version, 1);
     });
 
-    test('a transaction that is refused is not attempted again', () => {
+    test('an abandoned transaction that a shard rejects is not retried', () => {
       const store = new ByHand({});
       const commits = store.hold(LOW, 'commit');
       store.call(BOTH);
@@ -87,7 +87,7 @@ for (const how of ['cancels', 'times out']) {
       assert.equal(store.keys(), 'bx');
     });
 
-    test('a transaction that has sent nothing is dropped', () => {
+    test('an abandoned transaction that has sent no command is dropped', () => {
       const store = new ByHand({});
       store.wait(1_000);
       const probes = store.holdAll(({ message }) => typeOf(message) === 'consult');
@@ -101,7 +101,7 @@ for (const how of ['cancels', 'times out']) {
       assert.equal(store.keys(), '');
     });
 
-    test('a transaction whose participant stays down is left to recovery, which frees its memory', () => {
+    test('an abandoned transaction whose participant stays down is left to recovery, which frees its memory', () => {
       const store = new ByHand({});
       store.hold(HIGH, 'prepare');
       const call = giveUp(store, BOTH);
@@ -114,7 +114,7 @@ for (const how of ['cancels', 'times out']) {
   });
 }
 
-test('a retry at another node, which meets the locks of the abandoned attempt, does not wait for itself', () => {
+test('a retry at another node does not deadlock on the locks of its own abandoned attempt', () => {
   const store = new ByHand({});
   store.call(grant(1n, 60));
   const commits = store.hold(HIGH, 'commit');

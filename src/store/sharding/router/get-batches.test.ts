@@ -28,7 +28,10 @@ const queryIn = (message) => (message.type === 'consult' ? decodeEnvelope(groupQ
 const isBatch = ({ message }) => queryIn(message)?.type === 'gets';
 const isBatchReply = ({ message }) => message.acceptsBatches === true && Array.isArray(message.reply);
 
-/** The replicas on the nodes in `old` act as those of 0.8: they announce nothing, and cannot decode a batch. */
+/**
+ * Makes the replicas on the nodes in `old` behave like version 0.8: they neither announce support for batches nor
+ * decode them.
+ */
 function replicaWith(old) {
   return class extends GroupReplica {
     onMessage(from, message) {
@@ -43,7 +46,10 @@ function replicaWith(old) {
   };
 }
 
-/** The keys a, b, c, x and y have their capitals as values. Gets go to a node that leads neither `LOW` nor the core. */
+/**
+ * Creates a store whose keys a, b, c, x and y have uppercase values. Gets go to a node that leads neither `LOW` nor the
+ * core.
+ */
 function setUp(options = {}) {
   const old = new Set();
   const store = new ByHand({ groupReplica: replicaWith(old), ...options });
@@ -64,7 +70,7 @@ function setUp(options = {}) {
   const values = (ids) => ids.map((id) => toByteString(store.reply(id).kvs[0]?.value ?? bytes('-'))).join('');
   /** Checks the queries that have reached a replica since the last check. A number is the size of a batch. */
   const assertQueries = (...expected) => assert.deepEqual(arrived.splice(0).sort(), expected.sort());
-  /** Begins gets, and runs until a message that matches has been held back. */
+  /** Starts gets, and runs until a matching message has been held back. */
   const beginHeld = (keys, matches = isBatch) => {
     const hold = store.holdAll(matches);
     const ids = begin(keys);
@@ -77,7 +83,7 @@ function setUp(options = {}) {
 }
 
 for (const reads of ['lease', 'quorum']) {
-  test(`concurrent gets take one query per shard, and have the responses of lone gets, with ${reads} reads`, () => {
+  test(`concurrent gets take one query per shard, and return the same as unbatched gets, with ${reads} reads`, () => {
     const { store, begin, assertQueries } = setUp({ reads });
     const responses = begin('axbyda').map((id) => store.reply(id));
     assertQueries(4, 2);
@@ -100,7 +106,7 @@ test('a get that is alone in its shard takes one query, even if its key is large
   assertQueries('read', 'read');
 });
 
-test('a stale get, a get in the past and one without its value join no batch', () => {
+test('stale, historical and keys-only gets are not batched', () => {
   const { store, begin, values, assertQueries } = setUp();
   const { revision } = store.call(set('a', '1'));
   store.call(set('a', '2'));
@@ -112,7 +118,7 @@ test('a stale get, a get in the past and one without its value join no batch', (
   assertQueries(...ids.map(() => 'read'));
 });
 
-test('a batch is limited in keys, and in the bytes of its keys', () => {
+test('a batch of gets is limited by the number and the total size of its keys', () => {
   const { begin, values, assertQueries } = setUp();
   values(begin('a'.repeat(130)));
   assertQueries(64, 64, 2);
@@ -129,7 +135,7 @@ test('the reply to a batch is limited to one page', () => {
   assertQueries(5, 'read', 'read');
 });
 
-test('a shard reads no more than a page of large rows whose size it does not know', (t) => {
+test('a shard reads at most one page of large rows whose size its index does not know', (t) => {
   const { store, machine } = setUp({ limits: { rangePageBytesMax: 2_000 } });
   const { revision } = store.call(set('a', 'v'.repeat(1_000)));
   const version = machine.versions.index.find('a', revision);
@@ -142,7 +148,7 @@ test('a shard reads no more than a page of large rows whose size it does not kno
   assert.equal(rows.callCount(), 2);
 });
 
-test('a locked key waits in its own query, and counts once as load', (t) => {
+test('a get of a locked key waits in a separate query, and counts once as load', (t) => {
   const { store, machine, begin, values, assertQueries } = setUp();
   const commit = store.hold(LOW, 'commit');
   store.call(set('ax', '1'));
@@ -158,7 +164,7 @@ test('a locked key waits in its own query, and counts once as load', (t) => {
   );
 });
 
-test('a large value takes its own query, which keeps to the memory limit for responses', () => {
+test('a get of a large value takes a separate query, which respects the memory limit for responses', () => {
   const { store, begin, values, assertQueries } = setUp({ defersLongResponses: true });
   store.call(set('a', 'v'.repeat(20_000)));
   assert.equal(values(begin('abc')).length, 20_002);
@@ -170,7 +176,7 @@ test('a large value takes its own query, which keeps to the memory limit for res
   assert.equal(store.reply(large).type, 'unfinished');
 });
 
-test('a damaged row holds up no other get', (t) => {
+test('a damaged row does not block the other gets of its batch', (t) => {
   const { begin, values, assertQueries } = setUp();
   t.mock.method(Versions.prototype, 'readEncoded').mock.mockImplementationOnce(() => {
     throw new DamagedRowError('row', 'damaged');
@@ -202,7 +208,7 @@ test('a lost batch is resent as one query, also after one of its gets is cancell
   assertQueries(4, 4);
 });
 
-test('a batch whose gets are all cancelled is forgotten', () => {
+test('a batch whose gets are all cancelled is discarded', () => {
   const { store, node, router, beginHeld, assertQueries } = setUp();
   for (const id of beginHeld('abc').ids) store.simulation.deliver(node, ROUTER, { type: 'cancel', id });
   store.wait(3_000);
@@ -210,7 +216,7 @@ test('a batch whose gets are all cancelled is forgotten', () => {
   assert.deepEqual([router.gets.sent.size, router.links.calls.size], [0, 0]);
 });
 
-test('flow control counts each row of a slow reply, and the retry timeout counts them together', (t) => {
+test('flow control measures each row of a slow batch reply, and the retry timeout measures the whole reply', (t) => {
   const { store, router, beginHeld, values } = setUp();
   store.call(set('abc', 'v'.repeat(10_000)));
   store.wait(200);
@@ -227,7 +233,7 @@ test('flow control counts each row of a slow reply, and the retry timeout counts
   assert.equal(kilobytes(router.links.links.get(LOW).timeout.largeReply.bytes), 30);
 });
 
-test('a large value stays in the send window when the rest of its batch is answered, but a locked key does not', () => {
+test('a get of a large value keeps its send window slot after its batch is answered, but a get of a locked key does not', () => {
   const { store, router, beginHeld, values } = setUp();
   store.call(set('a', 'v'.repeat(50_000)));
   store.hold(LOW, 'commit');
@@ -242,7 +248,7 @@ test('a large value stays in the send window when the rest of its batch is answe
   assert.deepEqual(['bc', 'ac'].map(flightsLeftBy), [0, 1]);
 });
 
-test('gets join no batch while large values arrive slowly from their shard', () => {
+test('gets are not batched while large values arrive slowly from their shard', () => {
   const { store, router, begin, beginHeld, values, assertQueries } = setUp();
   const getSlowly = (keys) => {
     const { hold, ids } = beginHeld(keys, ({ message }) => message.acceptsBatches === true);
@@ -290,7 +296,7 @@ for (const [change, at] of [
     assert.equal(values(ids), '111');
   });
 
-  test(`a ${change} ends a batch that the old shard never answers`, () => {
+  test(`a ${change} cancels a batch to which the old shard never responds`, () => {
     const { store, beginHeld, values } = setUp();
     const { ids } = beginHeld('abc');
     store[change](at);
@@ -298,7 +304,7 @@ for (const [change, at] of [
   });
 }
 
-test('gets whose revision is compacted meanwhile read a newer one', () => {
+test('gets whose revision is compacted meanwhile retry at a newer revision', () => {
   const { store, machine, beginHeld, values } = setUp({ limits: { compactionGraceMs: 0 } });
   const { hold, ids } = beginHeld('abc');
   const { revision } = store.call(set('abc', '1'));
@@ -319,7 +325,7 @@ test('after a malformed reply, each get sends its own query', () => {
   }
 });
 
-test('a former leader that cannot answer a batch is not taken for the leader again', () => {
+test('a former leader that cannot answer a batch is not mistaken for the leader again', () => {
   const { store, leader, node, router, beginHeld, values } = setUp();
   store.simulation.deliver(leader, replicaName(LOW), { type: 'abdicate' });
   const successor = store.leaderOf(LOW, leader);
@@ -336,7 +342,7 @@ test('a former leader that cannot answer a batch is not taken for the leader aga
   assert.equal(toFormer.held.length, 0);
 });
 
-test('a leader that restarts as 0.8 gets no batch until it is upgraded again', () => {
+test('a leader that restarts as version 0.8 gets no batch until it is upgraded again', () => {
   const { store, old, leader, node, begin, values, assertQueries } = setUp();
   old.add(leader);
   store.simulation.deliver(node, ROUTER, { type: 'disconnected', node: leader });
@@ -349,7 +355,7 @@ test('a leader that restarts as 0.8 gets no batch until it is upgraded again', (
   assertQueries(2);
 });
 
-test('a leader that has gone back to 0.8 unnoticed gets one batch, whose gets wait for no timeout', () => {
+test('a leader that was downgraded to 0.8 unnoticed gets one batch, whose gets fall back without a timeout', () => {
   const { store, old, leader, router, begin, values, assertQueries } = setUp();
   old.add(leader);
   const startMs = store.simulation.nowMs;

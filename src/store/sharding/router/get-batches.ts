@@ -33,7 +33,10 @@ import type { Get } from './task.ts';
 const BATCH_KEYS_MAX = 64;
 /** Limit on the total size of a batch's keys. */
 const BATCH_BYTES_MAX = 8 << 10;
-/** A larger row gets a query of its own, because the rest of its batch would wait for its transfer. */
+/**
+ * Maximum size of a row in a batch. A larger row gets a separate query, because the rest of the batch would wait for
+ * its transfer.
+ */
 const ROW_BYTES_MAX = 16 << 10;
 
 interface UnsentBatch {
@@ -46,9 +49,9 @@ interface UnsentBatch {
 }
 
 export class GetBatches {
-  /** The nodes that have announced that they accept batches. */
+  /** The nodes that have announced support for batched gets. */
   readonly accepting: Set<NodeId> = new Set();
-  /** Empty between two events. */
+  /** The batch being collected for each group. The map is empty between events. */
   unsent: Map<GroupId, UnsentBatch> = new Map();
   /** The effects of each batch in flight, by the id of its call. Some may have been cancelled. */
   sent: Map<number, readonly number[]> = new Map();
@@ -90,7 +93,7 @@ export class GetBatches {
     return this.sent.has(callId) && !this.accepting.has(node);
   }
 
-  /** Notes what the reply to a `read` or `gets` query announces. */
+  /** Records whether the sender supports batched gets, as its reply to a `read` or `gets` query announces. */
   noteAnnouncement(from: Address, { acceptsBatches }: ReadReply): void {
     if (acceptsBatches === true) this.accepting.add(nodeOf(from));
     else this.accepting.delete(nodeOf(from));
@@ -101,7 +104,7 @@ export class GetBatches {
   }
 
   onReply(callId: number, from: Address, reply: unknown, router: Router): void {
-    // A follower's refusal must not reach the links, which would take its sender for the leader.
+    // A follower's refusal must not reach `GroupLinks`, which would mistake its sender for the leader.
     if (!isReply('gets', reply)) return this.settleAll(callId, null, router);
     const isMeasured = router.links.onReply(callId, from, reply, router) > 0;
     if (typeof reply === 'string') return this.settleAll(callId, reply, router);
@@ -117,19 +120,19 @@ export class GetBatches {
     }
   }
 
-  /** Ends a batch without rows. With null, each of its gets sends its own query. */
+  /** Completes all gets of a batch with a failure, or with null, which makes each get send its own query. */
   settleAll(callId: number, result: ReadFailure | null, router: Router): void {
     for (const effect of this.take(callId, router)) router.settle(effect, result);
   }
 
-  /** Cancels the batches whose gets have all ended. */
+  /** Cancels the batches for which no get is waiting any more. */
   onTick(router: Router): void {
     this.sent = renewed(this.sent);
     for (const [callId, effects] of this.sent)
       if (!effects.some((effect) => router.scheduler.waiters.has(effect))) this.take(callId, router);
   }
 
-  /** Ends a batch's call, and returns its effects. */
+  /** Removes a batch's pending call, and returns the effect ids of its gets. */
   private take(callId: number, router: Router): readonly number[] {
     const effects = this.sent.get(callId);
     assert(effects !== undefined, 'a batch of gets must end only once');

@@ -6,17 +6,20 @@ import type { Router } from './router.ts';
 
 /** On a fast network, a group counts as down once a probe has been unanswered for this many heartbeat intervals. */
 const DOWN_HEARTBEATS = 4;
-/** On a slow one, a probe may take this multiple of the time of a recent probe, or of a large call ahead of it. */
+/**
+ * On a slow network, a probe's timeout is this multiple of the response time of a recent probe, or of a large call
+ * ahead of it.
+ */
 const RESPONSE_TIMES = 2;
 const DOWN_MS_MAX = 4_000;
-/** A slow probe is remembered for this time. */
+/** How long a slow probe's response time keeps extending the probe timeout. */
 const SLOW_PROBE_MEMORY_MS = 10_000;
 /**
- * A group that answers after it has counted as down needs no further probe for this time. Otherwise a group whose round
- * trip is merely slow would be found down again by every retry of a request.
+ * Grace period without probes for a group that replies after it was marked as down. Otherwise a group whose round trip
+ * is merely slow would be marked as down again by every retry of a request.
  */
 const SLOW_GROUP_GRACE_MS = 2_000;
-/** A probe is cancelled, and its verdict forgotten, when no request has needed the group for this time. */
+/** Time without any request for a group after which its probe is cancelled, and it no longer counts as down. */
 const UNUSED_MS = 2_000;
 
 interface GroupStatus {
@@ -63,14 +66,14 @@ export class GroupHealth extends Part<never> {
     return this.now() - atMs < SLOW_PROBE_MEMORY_MS ? ms : 0;
   }
 
-  /** For how long the group has sent no reply although it is being probed. */
+  /** Returns how long a group that is being probed has not replied, or 0 if it is not being probed. */
   silenceMs(group: GroupId): number {
     const status = this.groups.get(group);
     if (status === undefined || status.probe === null) return 0;
     return this.now() - Math.max(status.probedAtMs, status.heardAtMs);
   }
 
-  /** Settles the effect when the group next replies. */
+  /** Probes the group, and resolves the effect when the group next replies. */
   wait(effectId: number, group: GroupId, router: Router): void {
     const status = this.statusOf(group);
     status.waiters.push(effectId);
@@ -88,7 +91,7 @@ export class GroupHealth extends Part<never> {
 
   onProbeReply(id: number, group: GroupId, reply: QueryReplies['released'], router: Router): void {
     const status = this.statusOf(group);
-    // The delay may have been an outage, so one probe can at most double the limit.
+    // The delay may have been an outage, so one slow probe can at most double the probe timeout.
     const ms = Math.min(this.now() - status.probedAtMs, this.downAfterMs(group, router));
     this.onHeard(group, router);
     if (ms >= this.slowestProbeMs(status)) status.slowestProbe = { ms, atMs: this.now() };
@@ -99,7 +102,7 @@ export class GroupHealth extends Part<never> {
     if (status.waiters.length > 0) this.probe(group, status, router);
   }
 
-  /** Keeps the verdict on a group current, because a request is slow. Returns whether the group is down. */
+  /** Returns whether the group is down, and probes it if a probe is due. Called when a request to the group is slow. */
   check(group: GroupId, router: Router): boolean {
     const status = this.statusOf(group);
     status.neededAtMs = this.now();

@@ -35,12 +35,15 @@ export interface HistoryJob {
 
 /** The events up to the revision `through`, or, if `nextSub` is above 0, the next events of the revision `through + 1`. */
 export interface HistoryBatch extends Pick<EventBatch, 'type' | 'events' | 'through'> {
-  /** With `partitionSubs`, the position at which the next job starts. */
+  /** Sub-revision at which the next history job starts, in the shards that `partitionSubs` does not list. */
   readonly nextSub: number;
   readonly partitionSubs?: PartitionSubs;
 }
 
-/** Reads a page from each shard. The batch ends at the earliest end of any page, whose shard may have the next event. */
+/**
+ * Reads a page from each shard. The batch ends where the shortest page ends, because that page's shard may have the
+ * next event.
+ */
 export class HistoryTask extends Task<HistoryBatch | Compacted> {
   readonly history: HistoryJob;
   /** The shards that are being read, in the order of their results. */

@@ -11,7 +11,7 @@ import { BatchedRangesTask, type NumberedRange } from './whole-read.ts';
 
 /** Memory that the ranges of one batch share equally. */
 const BATCH_BYTES = 16 * 1024 * 1024;
-/** The ranges that do not fit into their share are read again in batches that are this many times smaller. */
+/** Factor by which a batch shrinks when ranges that exceeded their share of its memory are read again. */
 const BATCH_DIVISOR = 16;
 
 export type LargeResponse = StoreResult | Excess;
@@ -26,11 +26,11 @@ export type LargeResponse = StoreResult | Excess;
 export class LargeResponseTask extends Task<LargeResponse> {
   readonly request: StoreRequest;
   readonly outcome: Outcome;
-  /** What `results` leave of the limit. */
+  /** The part of the size limit that `results` have not used. */
   sizeLeft: ResponseSize;
   /** The results so far, by the position of their range. */
   readonly results: Map<number, RangeResponse> = new Map();
-  /** A stack. The batch on top is being read. */
+  /** Stack of the batches still to read. The batch on top is being read. */
   readonly batches: (readonly NumberedRange[])[] = [];
 
   constructor(request: StoreRequest, outcome: Outcome, sizeMax: ResponseSize) {

@@ -17,17 +17,18 @@ import { Part } from '../../../kernel/process.ts';
 import type { Lock } from '../../api/read-write-set.ts';
 import type { Router } from './router.ts';
 
-/** Transactions that are resumed in one step. */
+/** Maximum number of transactions to resume in one step. */
 const RESUMED_MAX = 256;
 /**
- * A transaction is refused if it still waits this long before its timeout, or this fraction of the timeout if that is
- * less. An overloaded queue would otherwise serve only callers that are about to give up. A write that is cross-shard
- * only because of its lease is not refused, and so ends as `unknownOutcome` if its timeout passes in the queue.
+ * A queued transaction is rejected this long before its timeout, or this fraction of the timeout if that is less. An
+ * overloaded queue would otherwise serve only callers that are about to give up. A write that is cross-shard only
+ * because of its lease is not rejected, and so ends as `unknownOutcome` if its timeout passes in the queue.
  */
 const TIMEOUT_MARGIN = { ms: 1_500, fraction: 0.3 };
 /**
- * Older native clients send no timeout. So for all native clients the margin applies to the default, but only once a caller
- * has waited longer than that and then given up, so that patient callers keep their places.
+ * Queueing time after which a native client's transaction may be shed: the default timeout less the margin, because
+ * older native clients send no timeout. Shedding starts only once a caller has waited longer and then cancelled, so
+ * that callers with long timeouts stay queued.
  */
 const NATIVE_WAIT_MS = 3_500;
 
@@ -37,7 +38,7 @@ type LatchModes = ReadonlyMap<string, boolean>;
 interface Latch {
   holderCount: number;
   isExclusive: boolean;
-  /** The top-level tasks that wait, oldest first. Null until there has been one. */
+  /** The top-level tasks that wait for this latch, oldest first. Null until a task has had to wait. */
   queue: Set<number> | null;
 }
 
@@ -52,16 +53,19 @@ interface Waiter {
 export class Latches extends Part<never, 'batch'> {
   /** The latches that are held, by name. A latch with a queue is always held. */
   latches: Map<string, Latch> = new Map();
-  /** By top-level task, oldest first. */
+  /** The latches that each top-level task holds, oldest holder first. */
   holders: Map<number, { readonly names: readonly string[]; readonly sinceMs: number }> = new Map();
-  /** By top-level task. */
+  /** The queued transactions, by the id of their top-level task. */
   readonly waiters: Map<number, Waiter> = new Map();
   /** Maps each top-level task that has left its queue, and has yet to be resumed, to the effect that it waits for. */
   readonly ready: Map<number, number> = new Map();
   /** The latches in whose queues a caller has given up since the last tick, after more than `NATIVE_WAIT_MS`. */
   readonly overloaded: Set<string> = new Set();
 
-  /** Settles the effect with `root` once the task may send its prepares, which is at once if all its latches are free. */
+  /**
+   * Acquires a task's latches, and resolves the effect with `root` once the task may send its prepares, which is at
+   * once if all are free.
+   */
   acquire(effectId: number, root: number, locks: readonly Lock[], router: Router): void {
     const modes = latchModes(locks);
     const name = this.findBusiest(modes);
@@ -97,8 +101,9 @@ export class Latches extends Part<never, 'batch'> {
   }
 
   /**
-   * Called for a task that a failed group blocks. All that wait behind it go on to the shards, so that each either
-   * commits or finds out what blocks it. One at a time, each would take as long to find out as this task did.
+   * Releases the latches of a task that a failed group blocks. All tasks queued behind it proceed to the shards at
+   * once, so that each either commits or discovers what blocks it. One at a time, each would take as long to find out
+   * as this task did.
    */
   onBlocked(root: number): void {
     const names = this.holders.get(root)?.names;
@@ -112,7 +117,7 @@ export class Latches extends Part<never, 'batch'> {
     if (waiter !== undefined && this.now() - waiter.sinceMs > NATIVE_WAIT_MS) this.overloaded.add(waiter.name);
   }
 
-  /** Refuses the tasks that have waited too long, and takes the latches from those that have held them too long. */
+  /** Rejects the tasks that have waited too long for a latch, and releases latches that have been held too long. */
   onTick(router: Router): void {
     this.latches = renewed(this.latches);
     this.holders = renewed(this.holders);

@@ -17,7 +17,7 @@ const putAll = (keys, value) =>
   );
 
 for (const keys of [['a'], KEYS])
-  test(`a router that was paused until the shards forgot its write to ${keys} does not repeat it`, () => {
+  test(`a router paused until its deduplication records expired does not repeat its write to ${keys}`, () => {
     const cluster = new SimulatedCluster({ paranoid: false });
     const [paused, other] = NODES;
     cluster.grow(['m']);

@@ -65,7 +65,10 @@ export class RangeTask extends Task<RangeResult> {
     return this.readNext(context);
   }
 
-  /** If the response has all keys of the range, a count finds at once that they are too many. */
+  /**
+   * Returns whether the response must contain all keys of the range, so that a cheap count can show at once that they
+   * exceed the limit.
+   */
   private mayBeRefusedByCount(): boolean {
     const { request } = this;
     return this.sizeMax !== null && request.limit <= 0 && !request.countOnly && !isFiltered(request);
@@ -169,7 +172,7 @@ function mayKeepFewOfEachPage({ limit, sortBy }: RangeRequest): boolean {
   return limit > 0 && sortBy !== 'key';
 }
 
-/** A key from another node is a view of its whole page, which it would keep in memory. */
+/** Copies a key and value. Those from another node are views of their whole page, which they would keep in memory. */
 function detach(kv: KeyValue): KeyValue {
   return { ...kv, key: unpooled(kv.key), value: unpooled(kv.value) };
 }

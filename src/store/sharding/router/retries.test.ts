@@ -71,7 +71,7 @@ describe('a router that has missed a split', () => {
     });
   }
 
-  test('adds nothing to the load of the shard with its refused queries', () => {
+  test("a router with a stale map does not add to a shard's measured load with rejected queries", () => {
     const { store } = withOldMapAtC();
     const { machine } = store.simulation.process(address(store.leaderOf(LOW), replicaName(LOW)));
     const replies = store.holdAll(

@@ -31,7 +31,7 @@ class SlowSequencer extends ByHand {
     return this.begin({ type: 'request', request, principal: TRUSTED }, this.node);
   }
 
-  /** Lets the query in flight be answered after `ms`. */
+  /** Delivers the reply to the in-flight sequencer query after `ms`. */
   answerAfter(ms) {
     this.until(() => this.replies.held.length > 0);
     this.wait(ms);
@@ -56,7 +56,7 @@ class SlowSequencer extends ByHand {
   }
 }
 
-test('all writes that reach a leader during one query get their revisions from the next', () => {
+test('all writes that reach a leader during one sequencer query get their revisions from the next query', () => {
   const store = new SlowSequencer();
   store.send(range(bytes('a')));
   store.until(() => store.client.inFlight !== null);
@@ -73,28 +73,28 @@ test('all writes that reach a leader during one query get their revisions from t
   assert.equal(keysIn(store.reply(read)), '');
 });
 
-test('a busy node pauses between queries from the second slow reply on, for a bounded time', () => {
+test('a busy node pauses between sequencer queries, for a bounded time, from the second slow reply on', () => {
   const [first, ...later] = new SlowSequencer().pausesAfter([30, 30, 30], { isBusy: true });
   assert(first < 10, `paused for ${first} ms after one slow reply`);
   assert.deepEqual(later, [20, 20]);
 });
 
-test('a node whose queries wait behind large messages does not pause', () => {
+test('a node does not pause between sequencer queries that are slow because of large messages', () => {
   assert.deepEqual(new SlowSequencer().pausesAfter([90, 90, 90], { isBusy: true }).slice(1), [0, 0]);
 });
 
-test('a node with one caller never pauses', () => {
+test('a node with a single caller never pauses between sequencer queries', () => {
   assert.deepEqual(new SlowSequencer().pausesAfter([30, 30, 30], { isBusy: false }), [0, 0, 0]);
 });
 
-test('the distance to a new sequencer causes no pause', () => {
+test('a longer round trip to a new sequencer causes no pause between queries', () => {
   const store = new SlowSequencer();
   store.client.roundTrips = { node: 'former leader', shortestMs: 0, latestMs: 0 };
   const pausesMs = store.pausesAfter([30, 30, 30], { isBusy: true });
   assert(Math.max(...pausesMs) < 10, `paused for ${pausesMs} ms`);
 });
 
-test('a read is answered although a waiting leader never fetches', () => {
+test('a read completes although a shard leader that is waiting to fetch revisions never does so', () => {
   const store = new SlowSequencer();
   store.send(range(bytes('x')));
   store.until(() => store.client.inFlight !== null);

@@ -7,14 +7,18 @@ import type { FetchNow, RevisionsAssigned, SequencerReply } from '../messages.ts
 import type { Router } from './router.ts';
 
 /**
- * The queueing delays that cause a pause. A shorter one may be jitter. A longer one fills the next query anyway, and
- * often means a slow link, on which that query must leave ahead of the local leaders' proposals.
+ * Range of queueing delays that cause a pause between sequencer queries. A shorter delay may be jitter. A longer one
+ * fills the next query anyway, and often means a slow link, on which that query must be sent ahead of the local
+ * leaders' proposals.
  */
 const QUEUEING_DELAY_MS = { min: 1, max: 50 };
 /** The pause between two queries is this multiple of the queueing delay. */
 const PAUSE_FACTOR = 2;
 const PAUSE_MS_MAX = 20;
-/** How long a query waits for the local leaders' answers to `fetchNow`. They answer at once, unless they no longer lead. */
+/**
+ * How long a sequencer query waits for the local leaders' replies to `fetchNow`. They reply at once, unless they no
+ * longer lead.
+ */
 const LEADERS_TIMEOUT_MS = 1;
 /** A sequencer whose shortest round trip takes longer counts as being in another region. */
 const NEAR_ROUND_TRIP_MS_MAX = 5;
@@ -90,7 +94,7 @@ export class SequencerClient extends Part<RevisionsAssigned | FetchNow, Sequence
   private sendQuery(router: Router): void {
     assert(this.mayQuery, 'the fetch timer must not be set during a query or a pause');
     const fetches = this.queued;
-    if (fetches.length === 0) return; // their tasks have ended
+    if (fetches.length === 0) return; // the tasks that needed these revisions have ended
     router.lastId += 1;
     this.inFlight = { id: router.lastId, sentAtMs: this.now(), fetches };
     this.queued = [];
@@ -145,7 +149,8 @@ export class SequencerClient extends Part<RevisionsAssigned | FetchNow, Sequence
   onTick(router: Router): void {
     this.queued = this.queued.filter(({ id, group }) => group !== null || router.scheduler.waiters.has(id));
     this.revisionWaiters = this.revisionWaiters.filter((id) => router.scheduler.waiters.has(id));
-    // Every request on this node waits behind the one query, so its loss must not cost a whole timeout.
+    // Every request on this node waits for the single sequencer query, so resend it early: its loss must not cost a
+    // whole timeout.
     if (this.inFlight !== null) router.links.repeat(this.inFlight.id, router);
   }
 }

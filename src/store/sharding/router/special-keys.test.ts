@@ -6,7 +6,7 @@ import { toPrincipal } from '../../machine/auth/principal.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import { PlacedCluster } from '../placement/placed.fixture.ts';
 
-test("the core's state is keys for root, which no wider range sees, and which hide no key of a user", () => {
+test("the core's state is exposed as special keys for root, which wider ranges omit and which shadow no user key", () => {
   const cluster = new PlacedCluster(['a']).growBy({ bounds: ['\xff'] });
   const state = cluster.read('__coterie/', '__coterie0');
   assert.deepEqual(

@@ -26,7 +26,7 @@ import type { GroupMachine } from './machine.ts';
  * While the group writes only keys that a long poll does not watch, the poll gets a progress reply at most this often.
  */
 const PROGRESS_INTERVAL_MS = 200;
-/** A held poll is dropped after this time. A router that is still polling has resent it by then. */
+/** Time after which a held long poll is dropped. A router that is still polling has resent it by then. */
 const POLL_TIMEOUT_MS = 10_000;
 
 /**
@@ -75,7 +75,10 @@ export function readChanges(machine: GroupMachine, query: ChangesQuery): Changes
   return { ...page, to: end };
 }
 
-/** A watch that catches up reads one span of the history. A feed follows the end of the history, for many spans. */
+/**
+ * Yields the rows for a changes query. A watch that catches up reads one span of the history. A live feed follows the
+ * end of the history, for many spans.
+ */
 function* rowsFor({ spans, from, until }: ChangesQuery, end: string, versions: Versions): Iterable<ScannedRow> {
   const [span, other] = spans;
   if (until !== null && span !== undefined && other === undefined) return yield* versions.rowsIn(span, from, end);
@@ -121,7 +124,7 @@ export class LongPolls extends Part<PaxosMessage> {
     }
   }
 
-  /** Makes the routers poll another replica at their next tick. */
+  /** Rejects all held long polls, so that their routers poll another replica at their next tick. */
   refuseHeld(): void {
     for (const [client, { id }] of this.held) this.send(client, refusalOfQuery(id), EARLY);
     this.held.clear();

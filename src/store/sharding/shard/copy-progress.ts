@@ -2,33 +2,42 @@ import type { View } from '../../../kernel/storage/storage.ts';
 import type { Progress } from '../../../replication/leader/leader.ts';
 import { type Log, type Slot, sizeOf, slotAfter } from '../../../replication/log.ts';
 
-/** A copy gains while writes add less than this share of what it transfers. One that is behind must gain faster. */
+/**
+ * Write credit that a copy earns per byte transferred. It is below 1 so that the copy catches up with the writes, and
+ * lower still while the copy is behind.
+ */
 const WRITE_SHARE = { gaining: 0.9, behind: 0.6 };
 /**
- * The credit, in pages. It starts at `gaining`, and absorbs bursts. The copy is behind from when the credit falls to
- * `behind` until it is back at `gaining`.
+ * Thresholds of the write credit, in pages. The credit starts at `gaining`, and absorbs bursts. The copy counts as
+ * behind from when the credit falls to `behind` until it is back at `gaining`.
  */
 export const CREDIT_PAGES = { max: 16, gaining: 8, behind: 2, min: -2 };
-/** Credit that comes with time, so that writes never stop altogether while a copy only compares or indexes rows. */
+/**
+ * Time in which one page of credit accrues by itself, so that writes never stop altogether while a copy only compares
+ * or indexes rows.
+ */
 const TRICKLE_MS_PER_PAGE = 16_000;
-/** Limit on the rows that are measured in one step. A receiver asks for fewer at a time. */
+/** Maximum number of pages whose size is measured in one step. A receiver requests fewer at a time. */
 const MEASURED_PAGES_MAX = 8;
-/** A copy that has not advanced for this long evidently waits for something other than the writers. */
+/** Time without progress after which a copy counts as stalled: it waits for something other than the writers. */
 const STALLED_MS = 10_000;
 /** A heartbeat that takes longer than this was queued on a congested link. */
 const CONGESTED_MS = 1_000;
 
-/** Measures whether one copy of a group gains on the writers: a token bucket that the copy fills and writes drain. */
+/**
+ * Measures whether one copy of a group is catching up with the writes: a token bucket that the copy fills and writes
+ * drain.
+ */
 export class CopyProgress {
   readonly pageBytes: number;
-  /** The least that a row counts for, in a copy whose pages are also limited in rows. Otherwise 0. */
+  /** Minimum bytes charged per row, in a copy whose pages are also limited in rows. Otherwise 0. */
   readonly rowBytesMin: number;
   creditBytes: number;
-  /** Null while the copy gains. */
+  /** Time since which the copy has been behind the writes, or null while it is catching up. */
   behindSinceMs: number | null = null;
-  /** Row key from which the receiver last asked for rows, or null if it has not. */
+  /** Row key at which the receiver's last request for rows started, or null if it has sent none. */
   requestedRow: string | null = null;
-  /** The rows and slots below these have earned their credit. Null until the first request. */
+  /** Row key and log slot below which the copied data has already been credited. Null until the first request. */
   creditedRow: string | null = null;
   creditedSlot: Slot | null = null;
   advancedAtMs: number;
@@ -63,7 +72,7 @@ export class CopyProgress {
     if (from > (this.creditedSlot ?? 0)) this.creditedSlot = from;
   }
 
-  /** On a congested link the copy is not stalled: it waits behind the writes. */
+  /** Counts a slow heartbeat as progress: on a congested link the copy is not stalled, but queued behind the writes. */
   onHeartbeatAck({ beat, sentAtMs }: Progress, nowMs: number): void {
     if (beat > this.beat && nowMs - sentAtMs > CONGESTED_MS) this.advancedAtMs = nowMs;
     this.beat = Math.max(this.beat, beat);

@@ -21,7 +21,8 @@ export function readGets({ keys, revision, bytesMax }: GetsQuery, machine: Group
     const rowBytesMax = Math.min(bytesMax, bytesLeft);
     const row = tryReadRow(toByteString(key), revision, rowBytesMax, machine);
     if (row === null || row === 'long') return row;
-    bytesLeft -= row.length; // also for a row that was read in vain, because the index did not know its size
+    // also charged for a row that turns out too large, which was read because the index did not know its size
+    bytesLeft -= row.length;
     return row.length > rowBytesMax ? 'long' : row;
   });
 }

@@ -24,9 +24,12 @@ const leaseReferencesV6 = list(shardV6);
  * of the lease that is in progress.
  */
 interface Attachments {
-  /** Revision of the lease group from which on the list is complete. */
+  /** Revision of the lease group since which `shards` is complete. */
   readonly since: number;
-  /** Each participant, with a revision above every one that the lease group had executed before its last commit. */
+  /**
+   * Each participating shard, with a revision above any that the lease group had executed before that shard's last such
+   * commit.
+   */
   readonly shards: readonly (readonly [Shard, number])[];
 }
 
@@ -69,7 +72,10 @@ export function noteAttachment(storage: Storage, lease: bigint, shards: readonly
 }
 
 interface ReferenceChange {
-  /** Covers every key that was attached by a transaction which had committed in the lease group at `readAt`. */
+  /**
+   * The requested shard references. They cover every key attached by a transaction that had committed in the lease
+   * group at `readAt`.
+   */
   readonly references: readonly Shard[];
   readonly readAt: number;
   /** The participants of the lease's prepared transactions. */

@@ -21,7 +21,7 @@ export interface LongQuery {
   readonly client: Address;
   readonly id: number;
   readonly query: ScanQuery;
-  /** Null before the first step. */
+  /** The query's progress, or null before its first step. */
   progress: { readonly type: 'vote'; readonly evaluation: Evaluation } | CountProgress | null;
 }
 

@@ -13,22 +13,31 @@ import type { ShardingLimits } from '../limits.ts';
 import { isOlder, type LockRequest, type Participant } from '../txn/participant.ts';
 import { locksConflict } from '../txn/read-write-set.ts';
 
-/** Each waiter is compared with those that have been woken. Any beyond this number hold up no others. */
+/**
+ * Maximum number of woken requests to track, because each waiter is compared with all of them. Any beyond this number
+ * block no waiters.
+ */
 const WOKEN_MAX = 256;
-/** One step examines the oldest waiters until they have this many locks in all. The rest wait for the next step. */
+/**
+ * Work limit of one step: it examines the oldest waiters until their locks add up to this number. The rest wait for the
+ * next step.
+ */
 const LOCKS_PER_STEP = 4_096;
 
 interface Waiter {
   readonly request: LockRequest;
-  /** The older request that it waits for. */
+  /** Name of the older request that this waiter waits for. */
   behind: string;
   askedAtMs: number;
 }
 
-/** All maps are keyed by the name of the request; see `lockHolderName`. */
+/**
+ * The leader's queue of transactions that wait to retry after a lock conflict. All maps are keyed by request name; see
+ * `lockHolderName`.
+ */
 export class RetryQueue {
   isLeading = false;
-  /** Refused requests whose query has yet to arrive, oldest first. */
+  /** Refused requests whose `released` query has not arrived yet, oldest first. */
   readonly refused: Map<string, LockRequest> = new Map();
   readonly waiters: Map<string, Waiter> = new Map();
   /** Requests that have been woken, and whose next command has yet to be executed. */
@@ -65,8 +74,8 @@ export class RetryQueue {
   }
 
   /**
-   * Forgets the refusals after which no query has come.
-   * @param timeMs  the time of the group's log
+   * Drops the refused requests whose `released` query has not arrived within the recovery timeout.
+   * @param timeMs  the group's replicated time
    */
   expireRefusals(timeMs: number, { recoveryTimeoutMs }: ShardingLimits): void {
     for (const [name, { sinceMs }] of this.refused) {
@@ -75,12 +84,12 @@ export class RetryQueue {
     }
   }
 
-  /** Forgets the waiters whose routers have not asked since this time. */
+  /** Drops the waiters whose routers have not resent their query since `sinceMs`. */
   expireWaiters(sinceMs: number): void {
     for (const [name, { askedAtMs }] of this.waiters) if (askedAtMs < sinceMs) this.waiters.delete(name);
   }
 
-  /** Takes the requests whose turn has come out of `waiters`. */
+  /** Wakes the waiters that may retry now, by removing them from `waiters`. */
   advance(participant: Participant, limits: ShardingLimits, nowMs: number): void {
     this.expireWoken(nowMs - limits.recoveryTimeoutMs);
     let lockCount = 0;
@@ -101,8 +110,9 @@ export class RetryQueue {
   }
 
   /**
-   * If a woken request does not come, its router may have crashed, and with it many of the waiters. All those behind it
-   * are then woken together, so that the live ones wait out one timeout and not one for each.
+   * Drops the woken requests that have not retried in time. Their router may have crashed, and with it many of the
+   * waiters. So all waiters behind such a request are woken together, and the live ones wait out one timeout instead of
+   * one for each.
    */
   private expireWoken(sinceMs: number): void {
     const missing = new Set<string>();
@@ -112,7 +122,7 @@ export class RetryQueue {
     for (const [name, { behind }] of this.waiters) if (missing.has(behind)) this.waiters.delete(name);
   }
 
-  /** Returns the waiters whose `behind` has finished, oldest first. */
+  /** Returns the waiters whose blocking request (`behind`) has finished, oldest first. */
   private findUnblocked(participant: Participant): Waiter[] {
     return this.waiters
       .values()

@@ -34,7 +34,7 @@ export interface GroupState {
   reviewAtMs: number;
   /** Number of revisions whose first write was in this group, so that each revision counts in exactly one group. */
   revisionCount: number;
-  /** Absent unless a backup was restored into this group. */
+  /** Progress of a restore. Absent unless a backup was restored into this group. */
   restore?: RestoreProgress;
   /**
    * Revision of the last restore or disaster recovery, which changed keys without events. A watch from an earlier

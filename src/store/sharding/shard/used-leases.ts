@@ -2,7 +2,7 @@ import { owns } from '../../api/shard.ts';
 import { LATEST } from '../../machine/mvcc/index-nodes.ts';
 import { ownedLeaseKeys, type ShardData } from '../txn/local-evaluation.ts';
 
-/** The cache is emptied when it has this many leases. It leaves out longer keys, so that its size is bounded too. */
+/** Size limits of the cache. It is cleared when it has this many leases, and does not store longer keys. */
 const CACHED_LEASES_MAX = 256;
 const CACHED_KEY_BYTES_MAX = 1_024;
 

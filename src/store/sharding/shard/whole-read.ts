@@ -19,7 +19,10 @@ import { estimateBytes } from '../pages.ts';
 import { decodeRequest } from '../txn/request-cache.ts';
 import type { GroupMachine } from './machine.ts';
 
-/** Bounds the work that the page's budget does not see: compares, sorts, and index leaves without live keys. */
+/**
+ * Maximum number of time slices for one read. It bounds the work that the page budget does not count: compares, sorts,
+ * and index leaves without live keys.
+ */
 const SLICES_MAX = 4;
 
 class PageFullError extends Error {}
@@ -48,7 +51,7 @@ function* respond(
 ): Slices<StoreResponse> {
   const reader = new PageReader(machine, rangesOf(request).length, bytesMax);
   const outcome = request.type === 'txn' ? yield* evaluateReadOnly(request, current, machine) : [current, 0];
-  // The router has checked the request's revisions, so only a compaction since then can refuse it.
+  // The router has checked the request's revisions, so the only possible error here is a compaction since then.
   if ('type' in outcome) throw new CompactedError();
   const builder = new ResponseBuilder(outcome, (range, revision) => reader.readRange(range, revision, current));
   return yield* builder.build(request);
@@ -61,7 +64,7 @@ class PageReader extends HistoryReader {
   private readBytesLeft: number;
   /** Memory that the rest of the response may take at the router. */
   private responseBytesLeft: number;
-  /** Rows of later revisions that each count may visit. */
+  /** Maximum number of rows of later revisions that each count may visit. */
   private readonly countRowsMax: number;
 
   constructor({ versions, compaction, shardingLimits }: GroupMachine, rangeCount: number, responseBytesMax: number) {
@@ -98,7 +101,9 @@ class PageReader extends HistoryReader {
     return super.find(span, backward, keysMax, countAndFilter, wanted);
   }
 
-  /** Gives up before the first value, if the index knows that the rows are too large. */
+  /**
+   * Reads the values, but throws `PageFullError` before the first one if the index shows that the rows are too large.
+   */
   override read(found: readonly Version[]): Slices<KeyValue[]> {
     const knownBytes = found.reduce((sum, { rowBytes = 0 }) => sum + rowBytes, 0);
     if (knownBytes > Math.min(this.readBytesLeft, this.responseBytesLeft)) throw new PageFullError();

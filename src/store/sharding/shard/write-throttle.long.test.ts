@@ -1,4 +1,6 @@
-/** Moves to a slow node, under writes that arrive at a fixed rate. A page is 1/64 of its default size. */
+/**
+ * Tests replica moves to a slow node, under writes that arrive at a fixed rate. Pages are 1/64 of their default size.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
@@ -31,7 +33,7 @@ function filled(pages: number, bounds: readonly string[] = []): PlacedCluster {
   store.growBy({ ...TIMING, movesMax: 0, bounds });
   for (const group of store.map.groups.keys()) store.move(group, [...'abc']);
   for (let page = 0; page < pages; page += 1) store.call(put(bytes(`old${page}`), new Uint8Array(PAGE)));
-  store.wait(6_000); // until the groups may move again
+  store.wait(6_000); // waits out the cooldown between moves
   return store;
 }
 
@@ -46,7 +48,7 @@ function drain(store: PlacedCluster): () => boolean {
   return () => store.isAt(GROUP, [...'abd']);
 }
 
-/** Sends puts of the given sizes at every tick, and returns the sizes of those that were held back. */
+/** Sends puts of the given sizes at every tick, and returns the sizes of the puts that were throttled. */
 function writeUntil(
   store: PlacedCluster,
   isDone: () => boolean,
@@ -68,22 +70,22 @@ function writeUntil(
   return [...delayed];
 }
 
-test('a drain that gains holds no write back, even at over half the speed of the copy', () => {
+test("a drain whose copy is catching up throttles no write, even at over half the copy's speed", () => {
   const store = filled(128);
   assert.deepEqual(writeUntil(store, drain(store), [1.2 * PAGE]), []);
 });
 
-test('a drain that does not gain holds large writes back, lets small ones pass, and ends', () => {
+test('a drain whose copy falls behind throttles large writes, admits small writes, and finishes', () => {
   const store = filled(40);
   assert.deepEqual(writeUntil(store, drain(store), [PAGE, PAGE, PAGE, 100, 100, 100]), [PAGE]);
 });
 
-test('a drain ends under a load of only small writes', () => {
+test('a drain finishes under a load of only small writes', () => {
   const store = filled(24);
   assert.deepEqual(writeUntil(store, drain(store), Array(150).fill(200)), [200]);
 });
 
-test('a drain ends although the writes have flooded its link for many seconds', () => {
+test('a drain finishes although writes have saturated its link for many seconds', () => {
   const store = filled(24);
   store.simulation.degrade(
     [...'abc'].map((node) => [node, 'd']),
@@ -92,13 +94,13 @@ test('a drain ends although the writes have flooded its link for many seconds', 
   assert.deepEqual(writeUntil(store, drain(store), Array(4).fill(PAGE)), [PAGE]);
 });
 
-test('a drain ends under writes that add no rows', () => {
+test('a drain finishes under writes that add no rows', () => {
   const store = filled(40);
   const neverTaken = (request) => txn([], [], [request]);
   assert.deepEqual(writeUntil(store, drain(store), Array(6).fill(PAGE), neverTaken), [PAGE]);
 });
 
-test('many writes that wait for credit do not multiply their queries', () => {
+test('the number of credit queries does not grow with the number of throttled writes', () => {
   const writes = 1_000;
   const store = new ByHand({});
   store.hold(GROUP, 'hold');
@@ -122,7 +124,7 @@ function balance(store: PlacedCluster): number | undefined {
   return group;
 }
 
-test('a balancing move that does not gain is abandoned, and tried again after a growing pause', () => {
+test('a balancing move that cannot catch up is abandoned, and retried with backoff', () => {
   const store = unbalanced(40);
   for (const pauseMs of [60_000, 120_000]) {
     assert.equal(balance(store), GROUP);

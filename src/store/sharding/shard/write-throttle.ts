@@ -11,17 +11,29 @@ import type { CreditQuery, GroupQuery, QueryReplies } from '../messages.ts';
 import { CopyProgress, CREDIT_PAGES } from './copy-progress.ts';
 import type { GroupReplica } from './replica.ts';
 
-/** A write needs this many times its size in credit, so what is left of a short credit goes to smaller writes. */
+/**
+ * While a copy is behind, a write needs this many times its size in credit, so that scarce credit goes to smaller
+ * writes.
+ */
 const HEADROOM_FACTOR = 64;
-/** While credit is plentiful, a router gets this many pages in advance, so that small writes need no query each. */
+/**
+ * Credit, in pages, that a router gets in advance while credit is plentiful, so that small writes do not each need a
+ * query.
+ */
 const ADVANCE_PAGES = 1 / 4;
-/** An admitted write that has added no rows after this time probably never will, as when its compare fails. */
+/**
+ * Time after which an admitted write's reserved credit is released. A write that has added no rows by then probably
+ * never will, as when its compare fails.
+ */
 const RESERVATION_MS = 500;
-/** Interval at which the waiting writes are considered again. */
+/** Interval at which the throttled writes are checked against the credit again. */
 const REVIEW_MS = 10;
 /** A waiting query is dropped after this time. A router that still needs the reply has resent the query by then. */
 const QUERY_TIMEOUT_MS = 1_500;
-/** A move does not gain if its copy has been behind, or has not advanced at all, for this long. */
+/**
+ * Time for which a move's copy must be behind the writes, or make no progress at all, before the move is reported as
+ * not catching up.
+ */
 const LOSING_MS = { behind: 3_000, stalled: 60_000 };
 
 interface WaitingWrite {
@@ -44,9 +56,9 @@ export class WriteThrottle extends Part<PaxosMessage> {
   static readonly laterClasses: readonly object[] = [CopyProgress];
   /** The copy of a split or merge, or null if there is none. */
   transfer: CopyProgress | null = null;
-  /** The copy to the learners that have yet to catch up, or null if there are none. It follows the fastest. */
+  /** The copy to the learners that have yet to catch up, or null if there are none. It tracks the fastest learner. */
   move: CopyProgress | null = null;
-  /** Those learners, and the version of their plan. The measurement starts again when this changes. */
+  /** Identifies the current move by its plan version and its learners. The measurement restarts when it changes. */
   moveName = '';
   /** The group's size at the last update. */
   bytes = 0;
@@ -56,7 +68,7 @@ export class WriteThrottle extends Part<PaxosMessage> {
   reservedBytes = 0;
   reservedSinceMs = 0;
   reviewedAtMs = 0;
-  /** By client and id, oldest first. */
+  /** Credit queries of the throttled writes, by client and id, oldest first. */
   readonly waiting: Map<string, WaitingWrite> = new Map();
 
   isMoveLosing(): boolean {
@@ -65,20 +77,20 @@ export class WriteThrottle extends Part<PaxosMessage> {
     return nowMs - (behindSinceMs ?? nowMs) > LOSING_MS.behind || nowMs - advancedAtMs > LOSING_MS.stalled;
   }
 
-  /** A split or merge reads a page. */
+  /** Records that a split or merge has requested a page of rows. */
   onRowsQuery({ from, epoch }: GroupQuery & { type: 'rows' }, { machine: { shardingLimits } }: GroupReplica): void {
-    if (epoch !== null) return; // a backup
+    if (epoch !== null) return; // a query with an epoch comes from a backup, not from a split or merge
     this.transfer ??= new CopyProgress(shardingLimits.historyPageBytesMax, rowCostBytes(shardingLimits), this.now());
     this.transfer.onRowsRequest(from, this.now());
   }
 
-  /** A learner asks for a page of the log, or for several of a snapshot. */
+  /** Records that a learner has requested a page of the log, or several pages of a snapshot. */
   onCatchUp(message: PaxosMessage & { type: 'fetch' | 'fetchRows' }, { acceptor }: GroupReplica): void {
     if (message.type === 'fetch') this.move?.onLogRequest(message.from, acceptor.log, this.now());
     else if (message.from.startsWith(ROWS)) this.move?.onRowsRequest(message.from, this.now());
   }
 
-  /** Brings the measurements up to date. Reads rows. */
+  /** Updates the progress of each copy. It reads rows from the storage. */
   update(replica: GroupReplica): void {
     const { isLeader, learner, machine } = replica;
     const { bytes, rows } = machine.versions;

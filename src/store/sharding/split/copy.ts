@@ -17,7 +17,7 @@ import {
 } from '../router/task.ts';
 import { decodeRowKey } from './rows.ts';
 
-/** Pages that are loaded at once. As many are read meanwhile. */
+/** Number of pages that are loaded at once. The same number is read ahead meanwhile. */
 const WINDOW_PAGES = 4;
 
 /** A group that hands off the keys of `span`, and owns the shard `kept` afterwards. */

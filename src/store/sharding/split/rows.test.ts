@@ -10,7 +10,7 @@ import { EVERYTHING, put } from '../../machine/requests.ts';
 import { CoreMachine } from '../core/machine.ts';
 import { readHistoryPage } from './rows.ts';
 
-test('a wait for the disk shortens a page of history, but not to a row per round trip', (t) => {
+test('a disk wait ends a page of history early, but pages do not shrink to one row each', (t) => {
   const machine = new CoreMachine(new MemoryStorage());
   for (let index = 0; index < 100; index += 1) execute(machine, put(bytes(`key ${index}`), bytes('value')));
   const query = { span: spanOf(EVERYTHING), from: ROWS, revision: machine.versions.revision };

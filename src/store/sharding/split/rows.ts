@@ -20,7 +20,7 @@ import type { SplitState } from './split-state.ts';
 /** The parts of a shard's or the core's state machine that hold rows. */
 type RowSource = Pick<StoreMachine<unknown>, 'versions' | 'compaction'> & { readonly shardingLimits: ShardingLimits };
 
-/** Rows that a purge reads before it deletes any. Those that a pause leaves over are read again. */
+/** Number of rows that a purge reads before it deletes any. If it pauses, the rows not yet deleted are read again. */
 const PURGE_READ_ROWS = 16;
 
 /** Reads one page of history: the rows of `span`, from the row key `from` up to and including `revision`. */

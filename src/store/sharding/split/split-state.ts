@@ -18,11 +18,14 @@ export class SplitState {
   cursor: string = ROWS;
   /** Replicated time at which the next page is purged. */
   purgeAtMs = 0;
-  /** What is left of a page whose purge has paused. It is not stored, because no flush includes part of a slot. */
+  /**
+   * The remaining budget of a purge page that has paused, or null. It is not stored, because no flush includes part of
+   * a slot.
+   */
   pausedPurge: { rows: number; bytes: number } | null = null;
   /**
-   * Set by `release`: in this epoch, later revisions have only rows of the shard's own keys. Without this bound, the
-   * purge would have to catch up with the writers.
+   * Revision at which the purge can stop, set by `release`: in this epoch, later revisions have only rows of the
+   * shard's own keys. Without this bound, the purge would have to catch up with the writers.
    */
   declare purgeBound?: { readonly epoch: number; readonly revision: number };
 

@@ -81,7 +81,7 @@ const CHANGES = {
 } as const;
 
 for (const [name, { bounds, request, shards }] of Object.entries(CHANGES)) {
-  test(`a ${name} ends under a saturating load, pauses writes for less than a second, and fails none`, () => {
+  test(`a ${name} finishes under a saturating load, pauses writes for less than a second, and fails no write`, () => {
     const load = new Load([...bounds]);
     load.start(48);
     load.store.wait(500);
@@ -92,7 +92,7 @@ for (const [name, { bounds, request, shards }] of Object.entries(CHANGES)) {
   });
 }
 
-test('the purge after a split ends under a saturating load, so that the range can split again', () => {
+test('the purge after a split finishes under a saturating load, so that the range can split again', () => {
   const load = new Load([]);
   load.start(48);
   assert.equal(load.store.wish({ type: 'split', at: 'x' }), null);

@@ -29,14 +29,20 @@ export class DeduplicationTable {
    * Estimated size of all recorded results. It is bounded because a split or a snapshot sends them in a single message.
    */
   bytes = 0;
-  /** Absent until a stamped request arrives, so that the state stays that of 0.10 below format 12. */
+  /**
+   * Bound on the requests whose records have expired. Absent until a stamped request arrives, so that below format 12
+   * the state matches that of version 0.10.
+   */
   declare horizon?: Horizon;
 
   onRequest({ stamp }: RequestId): void {
     if (stamp !== undefined) this.horizon ??= INITIAL_HORIZON;
   }
 
-  /** Returns null only if the request has not been executed in this group, or its record expired before format 12. */
+  /**
+   * Looks up a request's recorded outcome. Returns null only if the request has not been executed in this group, or its
+   * record expired before format 12.
+   */
   find(requestId: RequestId): Outcome | 'acknowledged' | 'belowHorizon' | null {
     const record = this.clients.get(requestId.client);
     const outcome = record?.outcomes.get(requestId.sequence);
@@ -64,7 +70,7 @@ export class DeduplicationTable {
     }
   }
 
-  /** @param revision  that of the command which records the outcome */
+  /** @param revision  revision of the command that records the outcome */
   add(requestId: RequestId, outcome: Outcome, revision: number, timeMs: number, limits: ShardingLimits): void {
     const { client, sequence, acknowledged, stamp } = requestId;
     const record = this.touch(client, timeMs);

@@ -19,15 +19,19 @@ export function isRouterClient(client: string): boolean {
   return client.endsWith(ROUTER);
 }
 
-/** Routers stamp all requests of clients from format 12 on, so one without a stamp is older than any with one. */
+/**
+ * Returns whether a request may be a duplicate of one whose record has expired. From format 12 on routers stamp all
+ * client requests, so an unstamped request is older than any stamped one.
+ */
 export function isBelowHorizon({ client, sequence, stamp = 0 }: RequestId, horizon: Horizon): boolean {
   if (stamp >= horizon.revision) return false;
   return !isRouterClient(client) || sequence <= (horizon.routerSequences.get(client) ?? 0);
 }
 
 /**
- * Returns the horizon of a record that expires.
- * @param revision  undefined if the record has no stamped request, so that only commands without a stamp can repeat one
+ * Returns the horizon that covers an expiring deduplication record.
+ * @param revision  undefined if the record has no stamped request, in which case only unstamped commands can be its
+ * duplicates
  */
 export function horizonOfRecord(client: string, lastSequence: number, revision: number | undefined): Horizon {
   return { revision: revision ?? 1, routerSequences: new Map(isRouterClient(client) ? [[client, lastSequence]] : []) };

@@ -30,7 +30,7 @@ function createGroup() {
   return { storage, group: new GroupMachine(storage, 2, address('a', 'router')) };
 }
 
-test('conflicts are those that a scan of all prepared attempts finds, also after a reload', async () => {
+test('detected lock conflicts match a scan of all prepared attempts, also after a reload', async () => {
   const name = fc.constantFrom(...'abcdef'); // a key may equal the name of a holder
   const range = fc.record({ single: fc.constant(false), from: name, to: name });
   const span = fc.oneof({ arbitrary: name.map(singleKeySpan), weight: 6 }, range);
@@ -77,7 +77,7 @@ test('a request that only shares a lock with the prepared attempts does not scan
   assert.equal(scan.mock.callCount(), 0);
 });
 
-test('the stored counts include shared locks, and the counts of shared locks are rebuilt instead', () => {
+test('the stored lock counts include shared locks, while the separate shared-lock counts are rebuilt on load', () => {
   const { storage, group } = createGroup();
   const range = { span: { single: false, from: 'c', to: 'd' }, isExclusive: false };
   group.participant.lock(attemptOf(1, 'holder', [shared('a'), exclusive('b'), range]));

@@ -7,7 +7,7 @@ import { overlap, type Span } from '../../api/span.ts';
 import { locksConflict, singleKeySpan } from './read-write-set.ts';
 import { SortedSpans } from './sorted-spans.ts';
 
-/** The comparison of 0.10. Replicas of both releases must agree. */
+/** The pairwise conflict check of version 0.10. Replicas of both releases must agree. */
 function conflictsPairwise(some: readonly Lock[], others: readonly Lock[]): boolean {
   return some.some((a) => others.some((b) => (a.isExclusive || b.isExclusive) && overlap(a.span, b.span)));
 }
@@ -26,7 +26,7 @@ const span = fc.oneof(
   key.map((from) => rangeOf(from, from)),
 );
 
-test('locks in any order conflict exactly if a pair of them does', async () => {
+test('two lock lists, in any order, conflict if and only if some pair of their locks does', async () => {
   const lock = fc.record({ span, isExclusive: fc.nat(7).map((number) => number === 0) });
   const locks = fc.array(lock, { maxLength: 40, size: 'max' });
   const answers: boolean[] = [];
@@ -42,7 +42,7 @@ test('locks in any order conflict exactly if a pair of them does', async () => {
   for (const outcome of [true, false]) assert(answers.filter((answer) => answer === outcome).length > 100);
 });
 
-test('sorted spans find the overlaps that a scan finds', async () => {
+test('merging sorted spans finds the same overlaps as a linear scan', async () => {
   const holds = fc.property(fc.array(nonEmptySpan, { maxLength: 20, size: 'max' }), span, (spans, other) => {
     const sorted = new SortedSpans(spans);
     assert.equal(

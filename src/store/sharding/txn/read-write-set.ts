@@ -59,7 +59,8 @@ interface SortedLocks {
   readonly exclusive: SortedSpans;
 }
 
-// A cache, outside of any machine's state. Locks are stored in the order of their request, and one list is compared many times.
+// Cache of sorted lock lists, outside of any machine's state. Locks are stored in the order of their request, and one
+// list is compared many times.
 const sortedLocks = new WeakMap<readonly Lock[], SortedLocks>();
 
 /** Whether two locks overlap, one from each list, and at least one of them is exclusive. The lists must never change. */

@@ -9,7 +9,10 @@ import { StoreRequest } from '../../api/command_pb.ts';
 import { FORMAT_11_OPERATIONS_MAX, isLargeTransaction } from '../../api/transaction-size.ts';
 import { decodeCommand } from '../../machine/decode.ts';
 
-/** The large transaction that was decoded last. It is not kept alive, because it takes many times its encoded size. */
+/**
+ * The large transaction that was decoded last. The reference is weak, because the decoded request takes many times its
+ * encoded size.
+ */
 let latest: WeakRef<{ readonly body: Uint8Array; readonly request: StoreRequest }> | null = null;
 
 /**

@@ -5,7 +5,7 @@ import { overlap, type Span } from '../../api/span.ts';
 /** Key ranges in the order of their starts. They may overlap each other, and may be empty. */
 export class SortedSpans {
   private readonly spans: readonly Span[];
-  /** For each span, the highest end of it and of all spans before it. Unlike the ends themselves, these are sorted. */
+  /** Running maximum of the spans' ends. Unlike the ends themselves, it is sorted. */
   private readonly highestEnds: readonly string[];
 
   constructor(spans: readonly Span[]) {
@@ -25,7 +25,8 @@ export class SortedSpans {
     if (other.spans.length < this.spans.length) return other.overlaps(this);
     let at = 0;
     for (const span of this.spans) {
-      // Of the spans that end after this one starts, the first starts lowest. If it does not overlap, none does.
+      // Among the other list's spans that end after this span starts, the first has the lowest start. If it does not
+      // overlap, none does.
       at = other.findFirstEndingAfter(span.from, at);
       const candidate = other.spans[at];
       if (candidate === undefined) return false;

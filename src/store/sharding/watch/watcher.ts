@@ -32,7 +32,10 @@ export class Watcher {
   compacted = -1;
   /** Consecutive history reads that timed out. */
   failures = 0;
-  /** Where the last history read ended. Ignored while `watch.nextSub` is 0, as when a reader starts a revision again. */
+  /**
+   * Position in each hash partition at which the last history read ended. Ignored while `watch.nextSub` is 0, as when a
+   * reader starts a revision again.
+   */
   partitionSubs: PartitionSubs | undefined;
 
   constructor(watch: Watch) {

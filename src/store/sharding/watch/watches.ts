@@ -34,7 +34,10 @@ const NEVER = Number.POSITIVE_INFINITY;
  * It doubles after each timeout, because a shard may be slow.
  */
 const HISTORY_TIMEOUT_MS = 1_000;
-/** Limits the memory of the batches in flight, when many watchers become unsynced at once. */
+/**
+ * Maximum number of concurrent history reads. It limits the memory of the batches in flight when many watchers become
+ * unsynced at once.
+ */
 const HISTORY_READS_MAX = 16;
 
 /**
@@ -73,10 +76,10 @@ export class ShardedWatches {
   private map: StoreMap = NO_MAP;
   /** A revision that the sequencer is known to have reached. No feed is beyond it. */
   private knownRevision = 0;
-  /** The argument of the last call of `advanceIdleFeeds`. */
+  /** The highest revision that this node knew at the last call of `advanceIdleFeeds`. */
   private checkedRevision = 0;
   private historyReads = 0;
-  /** Reads that wait for a history read to end. */
+  /** Watch reads that wait because `HISTORY_READS_MAX` history reads are already in flight. */
   private readonly queued: Set<() => void> = new Set();
 
   constructor(core: CoreMachine, run: RunJob) {
