@@ -11,7 +11,7 @@ function store(more: string): string {
   return `{\n  "system": "store",\n  "nodes": 3,\n${more}}`;
 }
 
-test('a scenario that cannot be run is refused with the line, what was expected and what was found', () => {
+test('an invalid scenario is rejected with the line, the expected value and the actual value', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     [store('  "holds": [}\n'), /^line 4, column 13: Unexpected token RBrace found$/],
     [store('  "nodes": 4\n'), /^line 4, column 3: nodes appears twice: remove one of them$/],
@@ -71,7 +71,7 @@ test('a scenario that cannot be run is refused with the line, what was expected 
   }
 });
 
-test('a wrong system is reported before the fields that depend on it', () => {
+test('an invalid "system" field is reported before the fields that depend on it', () => {
   for (const system of ['Store', 'YEAR', 'stor', 'store ', '', 'raft', './lock', 'lock.py']) {
     assert.throws(() => parseScenario(`{ "nodes": 3, "days": 1,\n"system": "${system}" }`, 'x'), {
       message: `line 2: system: expected "store", "year", or a module such as "./lock.ts", found "${system}"`,
@@ -79,7 +79,7 @@ test('a wrong system is reported before the fields that depend on it', () => {
   }
 });
 
-test('a scenario means what it says', () => {
+test("a scenario's nodes, network, faults and workload are translated into the matching plan", () => {
   const text = store(`
     "randomize": false,
     "domains": { "rack": ["a", "b"] },
@@ -120,7 +120,7 @@ test('a scenario means what it says', () => {
   assert.notDeepEqual(storeTrial(scenario).plan(2).operations, plan.operations);
 });
 
-test('seeds aim no faults at the store', () => {
+test('swarm plans for the store contain no targeted faults', () => {
   const scenario = parseScenario('{ "system": "store", "nodes": 3, "swarm": {}, "durationMs": 1000 }', 'store');
   assert.ok(scenario.system === 'store');
   const trial = storeTrial(scenario);

@@ -55,7 +55,7 @@ function signOf(number: bigint, length: number): Uint8Array {
   return fromByteString(number < 0n ? `-${digit.padStart(length - 1, '0')}` : digit.padStart(length, '0'));
 }
 
-/** Returns bytes of this length that sort just above `previous`. They wrap around if there are none. */
+/** Returns the bytes of this length that sort just above `previous`. Wraps around if there are no such bytes. */
 function placeholderAfter(previous: Uint8Array, length: number): Uint8Array {
   const next = dashes(length);
   next.set(previous.subarray(0, length));

@@ -54,7 +54,7 @@ async function setUp(t) {
   return { directory, replay, node: start(t, directory) };
 }
 
-test('a recording resumes after a step that exceeds its limit, and the gap is not shown as a crash', async (t) => {
+test('recording resumes after a step that exceeds its size limit, and the gap is not shown as a crash', async (t) => {
   const { node, replay } = await setUp(t);
   node.send('keep', 1);
   node.begin();
@@ -69,7 +69,7 @@ test('a recording resumes after a step that exceeds its limit, and the gap is no
   assert.deepEqual(node.events, ['recordingFull', 'recordingResumed']);
 });
 
-test('a state that exceeds the limit pauses the recording until it shrinks, and deletes no file', async (t) => {
+test('a state larger than the size limit pauses recording until it shrinks, and deletes no file', async (t) => {
   const { directory, node, replay } = await setUp(t);
   node.send('keep', 1);
   node.send('keep', BYTES_MAX);
@@ -93,7 +93,7 @@ test('a recording resumes after a file could not be written', async (t) => {
   assert.deepEqual(node.events, ['recordingFailed', 'recordingResumed']);
 });
 
-test('a crash is dated at the last step before it', async (t) => {
+test('a crash gets the time of the last recorded step before it', async (t) => {
   const { directory, node, replay } = await setUp(t);
   node.wait(20);
   node.send('keep', 1);
@@ -104,7 +104,7 @@ test('a crash is dated at the last step before it', async (t) => {
   assert.deepEqual([kinds, gaps], [['boot 0', 'step 20', 'crash 20', 'boot 1030'], []]);
 });
 
-test('a node that stops during a pause leaves a gap and a crash, and does not resume', async (t) => {
+test('a node that stops while recording is paused leaves a gap and a crash, and recording does not resume', async (t) => {
   const { directory, node, replay } = await setUp(t);
   node.send('ignore', BYTES_MAX);
   node.close();
@@ -118,7 +118,7 @@ for (const [flaw, damage] of Object.entries({
   truncated: async (path) => truncate(path, (await stat(path)).size - 1),
   corrupted: async (path) => writeFile(path, Buffer.concat([(await readFile(path)).subarray(0, -1), Buffer.of(255)])),
 })) {
-  test(`a ${flaw} file is a gap, and the steps after it are replayed`, async (t) => {
+  test(`a ${flaw} recording file becomes a gap, and the steps after it are replayed`, async (t) => {
     const { directory, node, replay } = await setUp(t);
     for (const bytes of [1, 2]) {
       node.send('keep', bytes);

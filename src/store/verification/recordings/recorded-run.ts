@@ -46,10 +46,10 @@ export interface RecordedRun {
 }
 
 interface Gap {
-  /** Number of the step that stands for the gap. */
+  /** Number of the placeholder step that marks the gap. */
   readonly step: number;
   readonly fromMs: number;
-  /** Null if the recording did not resume while the member ran. */
+  /** End of the gap, or null if the recording did not resume while the member ran. */
   readonly toMs: number | null;
   readonly reason: RecordingGap['reason'];
 }

@@ -10,7 +10,7 @@ class Echo extends Process<{ type: 'echo'; text: string }> {
   }
 }
 
-test('an edited trace gets new effects, and ends before a step that now throws', () => {
+test('re-executing an edited trace recomputes its effects, and stops before a step that now throws', () => {
   const nodes = new Map([['a', () => new Echo()]]);
   const steps = ['original', 'edited', '', 'original'].map((text) => ({
     at: 0,

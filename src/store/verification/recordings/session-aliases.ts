@@ -21,7 +21,10 @@ import { type Fields, Redactor } from './redactor.ts';
 
 /** The nonce of a member's own session, which has no secret. */
 const MEMBER_NONCE = /^\d+-\d+$/;
-/** A session id as the client of a request on shards. A lock's holder also has the sequence number. */
+/**
+ * Matches a session id used as the client name of a request in a sharded store. A lock holder's name also has the
+ * sequence number.
+ */
 const ID_AS_TEXT = /^[1-9]\d{15}(?= \d+$|$)/;
 /** The fields of a process or a stored row that list sessions. */
 const SESSION_TABLES = ['sessions', 'unsaved', 'clients', 'accounts', 'receipts'];
@@ -52,7 +55,7 @@ export class SessionAliases {
         this.#setAlias(id, rank + (id < SECRET_SESSION_MIN ? RANDOM_SESSION_MIN : SECRET_SESSION_MIN));
   }
 
-  /** Returns anything that has no alias as it is. */
+  /** Returns the alias of a session id or nonce. Returns any other name unchanged. */
   rename(name: string | number): string | number {
     if (typeof name === 'number') return this.#idAliases.get(name) ?? name;
     return this.#textAliases.get(name) ?? name.replace(ID_AS_TEXT, (id) => String(this.rename(Number(id))));
@@ -86,7 +89,10 @@ export class SessionAliases {
     this.#textAliases.set(sessionRowKey(id), sessionRowKey(alias));
   }
 
-  /** An id also depends on the number of earlier sessions, which only a replay shows. */
+  /**
+   * Assigns aliases to the sessions opened in the trace. An id also depends on the number of earlier sessions, which
+   * only a replay shows.
+   */
   #aliasOpenedSessions(steps: readonly TraceStep[], nodes: ReadonlyMap<NodeId, NodeDefinition>): void {
     const replay = new Replay(nodes);
     const counts = new WeakMap<Sessions, number>();
@@ -99,7 +105,7 @@ export class SessionAliases {
     }
   }
 
-  /** The table ends with the sessions that were opened last. */
+  /** Assigns aliases to the sessions that were opened last, which are at the end of the session table. */
   #aliasNewest({ sessions, next }: Sessions): void {
     for (const [age, id] of [...sessions.keys()].reverse().entries()) {
       if (id < SECRET_SESSION_MIN) continue;
@@ -108,7 +114,7 @@ export class SessionAliases {
       const nonce = this.#nonces.values().find((one) => secretSession(one, count) === id);
       if (nonce === undefined) return;
       this.#setAlias(id, secretSession(String(this.rename(nonce)), count));
-      // The next search then begins with the nonces that are still unused.
+      // Move the nonce to the end of the set, so that the next search begins with the nonces that are still unused.
       this.#nonces.delete(nonce);
       this.#nonces.add(nonce);
     }

@@ -12,7 +12,7 @@ import { readableStep, withoutValues } from './store-trace.ts';
 
 const NO_NODES = new Map();
 
-test('values are left out of packed batches, too', () => {
+test('values are redacted in packed command batches too', () => {
   const [client, body] = [address('a'), StoreRequest.encode(put(Buffer.from('door'), Buffer.from('secret')))];
   const command: Command = {
     type: 'execute',
@@ -35,7 +35,7 @@ test('a timer of 0 ms keeps its delay when a step is shown', () => {
   assert.deepEqual(readableStep(step).effects, effects);
 });
 
-test('a trace without values has none in the reply to a read that a shard answers whole', () => {
+test("values are redacted in a shard's reply to a single-query read", () => {
   const traceWith = (value: string) => {
     const kvs = [KeyValue.of({ key: Buffer.from('door'), value: Buffer.from(value) })];
     const message = { type: 'readReply', id: 1, reply: StoreResponse.encode(RangeResponse.of({ kvs })) };
@@ -47,7 +47,7 @@ test('a trace without values has none in the reply to a read that a shard answer
 const redacted = (message) => withoutValues({ steps: [{ message }] }, NO_NODES).steps[0].message;
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text));
 
-test('bytes of an unknown message or row, and a malformed request, become dashes', () => {
+test('the bytes of an unknown message or row, and of a malformed request, are redacted to dashes', () => {
   const messageWith = (data) => ({
     type: 'future',
     payload: data,
@@ -58,7 +58,7 @@ test('bytes of an unknown message or row, and a malformed request, become dashes
   assert.deepEqual(redacted(messageWith(bytes('secret'))), messageWith(bytes('------')));
 });
 
-test('the values of a compared key keep their lengths and their order, and nothing else', () => {
+test('redacted values of a compared key preserve only their lengths and their order', () => {
   const values = ['', 'a', 'ab', 'abc', 'abd', 'b', 'ba', 'ca', 'd'];
   const entries = (key: string) => values.map((value) => KeyValue.of({ key: bytes(key), value: bytes(value) }));
   const compare = Compare.of({ target: 'value', key: bytes('a'), end: bytes('c'), value: bytes('abd') });
@@ -81,7 +81,7 @@ test('each text field of a request or a response is known to be public, or is re
   assert.deepEqual(fields, ['message', 'user', 'role', 'hash', 'principal', 'error']);
 });
 
-test('a session that is only in a table, a row or a lock gets an alias, and other long numbers stay', () => {
+test('a session id that appears only in a table, a row or a lock is aliased, and other long numbers are kept', () => {
   const rowOf = (id: number) => [`s/${id.toString(16)}`, encode([id, 0, 0, new Map()])];
   const stateWith = (secret: number[], random: number[]) => ({
     sessions: new Map([[secret[0], {}]]),
@@ -97,7 +97,7 @@ test('a session that is only in a table, a row or a lock gets an alias, and othe
   );
 });
 
-test("a snapshot's rows stay sorted when a key changes", () => {
+test("a snapshot's rows stay sorted when redaction changes a key", () => {
   const redactor = new Redactor({ replace: (_, value) => value, rename: (name) => (name === 's/1' ? 's/3' : name) });
   const snapshotOf = (keys: string[]) => ({ entries: keys.map((key) => [key, encode(0)]) });
   assert.deepEqual(redactor.redact(snapshotOf(['s/1', 's/2'])), snapshotOf(['s/2', 's/3']));

@@ -6,7 +6,7 @@ import { Simulation } from '../../../exports/sim.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
 import { StoreClients } from './clients.ts';
 
-test('a client that insists pauses after a refusal, and goes on asking', () => {
+test('a simulated client that retries until success backs off after each rejection', () => {
   let calls = 0;
   class Full extends Process<Call | CallOutcome> {
     override onMessage(from: Address, { id }: Call): void {

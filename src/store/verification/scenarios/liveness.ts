@@ -20,14 +20,19 @@ import { ITEMS } from './shards/requests.ts';
 
 /** The liveness phase of one seed. */
 export interface Liveness extends LivenessField {
-  /** All members, in the order in which they are left out of the healthy set while the rest is enough. */
+  /**
+   * All members, in the order in which they are dropped from the healthy set, as long as the rest still form a
+   * majority.
+   */
   readonly order: readonly NodeId[];
 }
 
-/** A lasting fault starts within this time before the liveness phase, and often right before it. */
+/**
+ * Candidate times by which a lasting fault starts before the liveness phase. It often starts right before the phase.
+ */
 const LEAD_MS = [1, 1, 300, 3_000];
 
-/** Generates faults that are in force when the fault phase ends. Few of the swarm's faults are. */
+/** Generates faults that are still active when the fault phase ends, which few of the swarm's random faults are. */
 export function drawLastingFaults(liveness: Liveness, durationMs: number, random: Random): Fault[] {
   const { order, oneLink, deadShard } = liveness;
   if (order.length < 2 || deadShard) return [];
@@ -59,8 +64,9 @@ export function drawLastingFaults(liveness: Liveness, durationMs: number, random
 export const SHARD_PREFIXES: readonly string[] = ['a', 'b', ...ITEMS, 'z'];
 const UNUSED_LEASE = 1_000_000n;
 /**
- * Counts the keys of every shard, and returns the first. Some seeds read one key per round trip, and every hashed partition
- * supplies one key more than the limit. Random message loss never heals, so a longer read could always exceed its timeout.
+ * A read that counts the keys of every shard, and returns only the first key. Some seeds read one key per round trip,
+ * and every hash partition supplies one key more than the limit. Random message loss never heals, so a longer read
+ * could always exceed its timeout.
  */
 export const READ_PROBE: StoreRequest = range(EVERYTHING.key, { ...EVERYTHING, limit: 1 });
 
@@ -122,7 +128,7 @@ export function storeLivenessPhase(liveness: Liveness, clientNodes: readonly Nod
   };
 }
 
-/** Keeps one key of each shard. More would only overload the tiny queues of some seeds. */
+/** Keeps one probe key per shard. More would only overload the tiny queues of some seeds. */
 function onePerShard(keys: readonly string[], world: SimulatedWorld): string[] {
   const { shards } = latestMap(world);
   return [...new Map(keys.map((key) => [shards.find((shard) => owns(shard, key)), key])).values()];
@@ -155,7 +161,7 @@ function chooseMajority(world: SimulatedWorld, order: readonly NodeId[], before:
   return healthy;
 }
 
-/** Lists the sets of voters of which, as far as one replica knows, a majority is or may become necessary. */
+/** Lists the voter sets whose majority the group needs now or may need later, as far as one replica knows. */
 function voterSetsOf(replica: Replica): (readonly NodeId[])[] {
   const { acceptor, learner } = replica;
   const proposed = [...acceptor.log.votes.values()].flatMap(({ slot, value }): Membership[] =>

@@ -6,7 +6,10 @@ import { SimulatedNativeSession } from './native-session.ts';
 const [A, B, C] = ['a', 'b', 'c'].map((name) => address(name));
 const TIMEOUT_MS = 1_000;
 
-/** Returns a function that makes a read at each second, which only one member answers, and lists each read's receivers. */
+/**
+ * Returns a function that sends one read per second, to which only one member responds, and lists the members that each
+ * read went to.
+ */
 function startClient() {
   const client = new SimulatedNativeSession({ node: 'client', life: 1, replica: [A, B, C], retryMs: 100 });
   const sentTo = (event, now) =>
@@ -31,7 +34,7 @@ function startClient() {
   return (count, ...how) => Array.from({ length: count }, () => read(...how));
 }
 
-test('a simulated native client stays with a slow member, and leaves dead ones although it has no time to retry', () => {
+test('a simulated native client stays with a slow member, and fails over from dead members even without time to retry', () => {
   const read = startClient();
   for (const replyMs of [100, 200, 400, 700]) read(1, A, replyMs);
   assert.deepEqual(read(10, A, 900).flat(), new Array(10).fill(A));

@@ -4,7 +4,10 @@ import type { SessionClientMessage } from '../../../replication/sessions/session
 
 /** About the time after which `client/backends/links.ts` closes a silent connection. */
 const SILENCE_MS = 4_000;
-/** These count from any member, because a simulated leader replies directly to a request that was forwarded to it. */
+/**
+ * The message types that count as responses, from any member, because a simulated leader replies directly to a request
+ * that was forwarded to it.
+ */
 const RESPONSES: readonly SessionClientMessage['type'][] = ['opened', 'reply', 'readReply', 'refused'];
 
 /**

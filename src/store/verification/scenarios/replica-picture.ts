@@ -8,7 +8,7 @@ const SLOTS_SHOWN = 6;
 
 /** Draws the end of the log of each replica of one group. `down` has the replicas that have crashed. */
 export function drawReplicaLogs(replicas: readonly Replica[], down: readonly Replica[]): Drawing {
-  // A member's recording has one replica, and does not tell whether the others are up.
+  // A member's recording has only one replica, and does not show whether the others are up.
   const members = replicas.length > 1 ? replicas.flatMap(({ learner }) => everyone(learner.membership)) : [];
   const names = [...new Set([...[...replicas, ...down].map(({ node }) => node), ...members])].sort();
   const lastOf = (some: readonly Replica[]): number[] => some.map(({ acceptor }) => acceptor.log.last);

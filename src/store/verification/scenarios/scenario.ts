@@ -94,7 +94,7 @@ const SHARD_COVERAGE_GOALS = [
 ] as const;
 export type ShardCoverageGoal = (typeof SHARD_COVERAGE_GOALS)[number];
 
-/** Today's terms for the goals with older names. Reports use them. */
+/** The current terms for the coverage goals that have older names. Reports use these terms. */
 export const GOAL_TITLES: ReadonlyMap<string, string> = new Map<ShardCoverageGoal, string>([
   ['grown', 'store sharded'],
   ['ticket answered twice', 'request answered twice'],

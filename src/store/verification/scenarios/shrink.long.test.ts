@@ -47,7 +47,7 @@ function failing(): { trial: Trial<StoreGroup>; found: FailingPlan<StoreGroup> }
   throw new Error('no seed caught a candidate that ignores the votes reported to it');
 }
 
-test('a store that is broken is shown with one crash and a few operations', (t) => {
+test('a failure of a deliberately broken store shrinks to one crash and a few operations', (t) => {
   const { trial, found } = failing();
   const { failing: smallest, runs } = finish(shrink(trial, found));
   const { plan, failure } = smallest;

@@ -3,9 +3,9 @@ import type { KeyValueInput, Operation } from '../../../lab/histories/index.ts';
 const UNREAD = '(a value that was never read)';
 
 /**
- * Gives one value to all writes with an unknown outcome whose text no operation read or compared against. The history
- * cannot tell those values apart, so its verdict stays the same. But the checker tries only one of several equal
- * operations, and with hundreds of different ones its search may not end.
+ * Replaces the values of all unknown-outcome writes with one shared value, if no operation read or compared against
+ * them. The history cannot tell those values apart, so the verdict stays the same. But the checker tries only one of
+ * several equal operations, and with hundreds of different ones its search may not finish.
  */
 export function mergeUnreadValues(history: readonly Operation<KeyValueInput>[]): Operation<KeyValueInput>[] {
   const read = new Set(history.flatMap(({ input, output }) => [output, 'expected' in input ? input.expected : null]));

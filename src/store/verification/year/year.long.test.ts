@@ -19,7 +19,10 @@ function shipped(): YearScenario {
   return scenario;
 }
 
-/** Makes ten days of a small cluster, in which these failures come so often, and no others. It gets too hot for all. */
+/**
+ * Returns a ten-day scenario for a small cluster, with only the given numbers of failures. Overheating affects every
+ * machine.
+ */
 function hardDays(machines: number, counts: Partial<Record<FailureKind, number>>): YearScenario {
   const scenario = resized(shipped(), machines);
   const failures = { ...scenario.failures, overheating: { ...scenario.failures.overheating, share: 1 } };
@@ -35,7 +38,7 @@ function simulated(year: Year, stretches = Number.POSITIVE_INFINITY): YearSummar
   }
 }
 
-test('the shipped year has the failures that are published', () => {
+test('the bundled year scenario has the published failure counts', () => {
   const incidents = drawIncidents(shipped(), 1);
   const count = (kind: FailureKind): number => incidents.filter((incident) => incident.kind === kind).length;
   assert.deepEqual(
@@ -53,7 +56,7 @@ test('the shipped year has the failures that are published', () => {
   assert.ok(down?.type === 'down' && down.machines.length >= 500 && down.machines.length <= 1000);
 });
 
-test('the store puts every group and its core into five racks, with no majority on one power unit', () => {
+test('every group, including the core, is spread over five racks, with no majority on one power unit', () => {
   const year = new Year({ ...hardDays(36, {}), racks: 12 }, 3);
   simulated(year);
   for (const group of [0, ...year.groups]) {
@@ -65,7 +68,7 @@ test('the store puts every group and its core into five racks, with no majority 
   }
 });
 
-test('in hard days nothing that was acknowledged is lost, the store heals, and a group answers as soon as it can', () => {
+test('under frequent failures no acknowledged write is lost, the store heals, and each group serves as soon as it can', () => {
   const counts = {
     overheating: 1,
     powerUnit: 1,
@@ -92,14 +95,14 @@ test('in hard days nothing that was acknowledged is lost, the store heals, and a
   assert.match(htmlReport(year, summary), /lost writes +0\n/);
 });
 
-test('the same seed gives the same year, which is audited also when it is cut short', () => {
+test('the same seed gives the same simulated year, which is audited even if it is stopped early', () => {
   const year = () => simulated(new Year(hardDays(12, { lossyRack: 3, diskFailure: 3 }), 5), 5);
   const summary = year();
   assert.ok(summary.failure === null && summary.days < 10);
   assert.deepEqual(summary, year());
 });
 
-test('a store whose groups forget all but their first votes is caught losing writes', () => {
+test('the audit detects lost writes in a store whose groups forget all but their first votes', () => {
   class Forgetful extends GroupReplica {
     override onRecord(record: Parameters<GroupReplica['onRecord']>[0]): void {
       if (record.type !== 'accepted' || record.vote.slot < 10) super.onRecord(record);

@@ -18,22 +18,25 @@ import type { PrepareCommand } from '../../../sharding/messages.ts';
 import { clientsIn } from '../shards/spec.ts';
 import { latestMachines, latestMap } from './view.ts';
 
-/** Returns the shard maps, newest first, in which a lease that was granted at this time may have left a reference. */
+/** Returns the shard maps, newest first, to whose shards a lease granted at this time may still refer. */
 export type MapsOfLease = (grantedAtMs: number) => readonly StoreMap[];
 
 export class Blocked {
   readonly isLeaseGroupDead: boolean;
   /** Number of transactions in doubt. */
   readonly inDoubtCount: number;
-  /** Empty if the dead group was the target of a split or merge, whose sources must then keep their keys. */
+  /**
+   * The shards of the dead group. Empty if it was the target of a split or merge, whose sources must then keep serving
+   * their keys.
+   */
   readonly #shards: readonly Shard[];
   /** The keys of the transactions in doubt. */
   readonly #spans: Span[] = [];
   readonly #leasesInDoubt = new Set<bigint>();
-  /** The leases that may need the dead group, or a key in doubt, in order to end. */
+  /** The leases whose revocation or expiry may need the dead group, or a key of an in-doubt transaction. */
   readonly #leasesWaiting = new Set<bigint>();
 
-  /** Takes a snapshot. Whatever the store blocks after this moment is not excused. */
+  /** Takes a snapshot of what the dead group may block. Anything else that the store blocks later is a violation. */
   constructor(world: SimulatedWorld, dead: GroupId, mapsOfLease: MapsOfLease) {
     const { sent } = clientsIn(world);
     const requestsWith = (lease: bigint): StoreRequest[][] =>
@@ -73,12 +76,15 @@ export class Blocked {
     return touches(span, this.#shards) || this.#spans.some((other) => overlap(other, span));
   }
 
-  /** Whether the lease's revocation or expiry may wait. */
+  /** Whether the lease's revocation or expiry is allowed to block. */
   hasLease(lease: bigint): boolean {
     return this.hasRenewal(lease) || this.#leasesWaiting.has(lease);
   }
 
-  /** Whether a keep-alive may wait. It needs no shard, not even one with the lease's keys. */
+  /**
+   * Whether a keep-alive of the lease is allowed to block. A keep-alive needs no shard, not even one with the lease's
+   * keys.
+   */
   hasRenewal(lease: bigint): boolean {
     return this.isLeaseGroupDead || this.#leasesInDoubt.has(lease);
   }
@@ -88,7 +94,7 @@ function touches(span: Span, shards: readonly Shard[]): boolean {
   return shards.some((shard) => (span.single ? owns(shard, span.from) : span.from < shard.to && shard.from < span.to));
 }
 
-/** Adds the ranges of an earlier map from which the given ones have descended. Hash partitions never change. */
+/** Adds the shards of an earlier map whose key ranges overlap the given shards. Hash partitions never change. */
 function withOverlapping(shards: readonly Shard[], map: StoreMap): readonly Shard[] {
   const earlier = [...map.shards, ...(map.merges ?? []).map(({ merged }) => merged)];
   const isRelated = ({ from, to, partition }: Shard): boolean =>

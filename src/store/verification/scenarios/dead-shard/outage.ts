@@ -12,13 +12,16 @@ import { latestMap } from './view.ts';
 const MOMENTS = ['prepare', 'prepare', 'prepare', 'prepare', 'transfer', 'any'] as const;
 type Moment = (typeof MOMENTS)[number];
 
-/** For each moment: how often to look for it, and the longest delay from finding it to the group's death. */
+/**
+ * For each of the `MOMENTS`: the interval at which to poll for it, and the maximum delay from finding it to killing the
+ * group.
+ */
 const TIMING_MS: Readonly<Record<Moment, { readonly poll: number; readonly delayMax: number }>> = {
   prepare: { poll: 0.5, delayMax: 2 },
   transfer: { poll: 10, delayMax: 300 },
   any: { poll: 50, delayMax: 0 },
 };
-/** A moment that has not come within this time is replaced by any moment. */
+/** Time to wait for the chosen moment. After it, the group is killed whatever it is doing. */
 const SEARCH_MS = 1_500;
 const LEASE_GROUP_CHANCE = 0.1;
 
@@ -27,7 +30,7 @@ const LEASE_GROUP_CHANCE = 0.1;
  * processes of those nodes keep running. In some seeds one replica stays reachable, without a quorum.
  */
 export class Outage {
-  /** Null until the group has died. */
+  /** The dead group, or null until it has been killed. */
   group: GroupId | null = null;
   diedAtMs = 0;
   readonly #simulation: Simulation;

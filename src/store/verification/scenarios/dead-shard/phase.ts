@@ -39,11 +39,11 @@ import { FIRST_FRESH_LEASE, HELD_LEASES, PROBE_KEYS, PROBE_RANGES } from './work
 
 /** The group dies after this fraction of the fault phase, or later. */
 const EARLIEST_DEATH_SHARE = 0.4;
-/** Probability that the group dies only after the fault phase, when less excuses a lease that waits for it. */
+/** Probability that the group is killed only after the fault phase, when fewer leases are allowed to wait for it. */
 const LATE_DEATH_CHANCE = 0.5;
 /** Time in which a store without faults must learn that a lease has no key in a shard. */
 const NARROWING_MS = 3_000;
-/** How long the phase waits for a store that has too few shards to lose one. */
+/** How long the phase waits for a group to be killed, if the store has too few shards yet. */
 const DEATH_WAIT_MS = 6_000;
 /** Time for the requests of the fault phase to end, and for recovery to finish the transactions that it can. */
 const SETTLE_MS = 3_000;
@@ -53,7 +53,7 @@ const ADMIN_TIMEOUT_MS = 2_000;
 const BLOCKED_REQUEST_GAP_MS = 1_000;
 
 export class DeadShardPhase {
-  /** Null until the phase has decided what the dead group may block. */
+  /** The oracle of what the dead group may block. Null until the phase has taken that snapshot. */
   blocked: Blocked | null = null;
   /** Whether a split or merge was in progress while a transaction was in doubt. */
   hasTransferInDoubt = false;
@@ -86,7 +86,10 @@ export class DeadShardPhase {
     });
   }
 
-  /** Takes the phase one step further. Describes the progress that is missing, or returns null when the phase is over. */
+  /**
+   * Advances the phase by one step. Returns a description of the progress that is still missing, or null when the phase
+   * is over.
+   */
   advance(): string | null {
     const { members } = this.#prober;
     if (members.length === 0) return 'no member started';
@@ -148,7 +151,10 @@ export class DeadShardPhase {
     return [{ name: `transaction on "${pair.join('" and "')}"`, request }];
   }
 
-  /** A stale read may lag, but must not stay behind a write for good. A late range delete may have removed the key since. */
+  /**
+   * Returns a probe which checks that a stale read eventually sees the key's latest write. A late range delete may have
+   * removed the key since.
+   */
   #staleRead(key: string): Probe {
     const latest = this.#revisionsOf(key).at(-1) ?? 0;
     return {
@@ -190,7 +196,10 @@ export class DeadShardPhase {
     });
   }
 
-  /** Each attempt has a new id, because the history checker assumes that no id is granted twice. */
+  /**
+   * Returns a lease grant with a new id for each attempt, because the history checker assumes that no id is granted
+   * twice.
+   */
   #nextGrant(): StoreRequest {
     this.#lastLease += 1n;
     return { type: 'leaseGrant', id: this.#lastLease, ttlSeconds: TTL_SECONDS_MIN };
@@ -204,7 +213,10 @@ export class DeadShardPhase {
 
   // ------------------------------------------------------------------------------------------------- compaction
 
-  /** Each key has been overwritten in the phase, so its shard must delete the row of its previous version. */
+  /**
+   * Checks that a compaction makes progress. Each key has been overwritten in this phase, so its shard must delete the
+   * row of its previous version.
+   */
   *#requireCompaction(keys: readonly string[]): Progress {
     const { simulation } = this.#calls;
     if (keys.length === 0) return;
@@ -246,8 +258,8 @@ export class DeadShardPhase {
   }
 
   /**
-   * Gives the group a transaction to die in. Those of the other clients often lock most keys, which would leave the phase
-   * little to check.
+   * Sends a small cross-shard transaction, so that the group can be killed in the middle of one. The other clients'
+   * transactions often lock most keys, which would leave the phase little to check.
    */
   #sendSmallTransaction(): void {
     if (this.#outage.group !== null) return;
@@ -256,7 +268,7 @@ export class DeadShardPhase {
     this.#prober.send(`transaction at ${this.#calls.simulation.nowMs} ms`, txn([], puts));
   }
 
-  /** A request that cannot succeed must not leave a lock on its other keys. */
+  /** Sends a transaction with a blocked key and a healthy key, to check that it leaves no lock on the healthy key. */
   #sendBlockedTransaction(blocked: Blocked, keys: readonly string[]): void {
     const others = [...PROBE_KEYS, ...ITEMS].filter((key) => blocked.hasKey(key));
     if (keys.length === 0 || others.length === 0) return;
@@ -269,7 +281,10 @@ function* waitFor(findMissing: () => string | null): Progress {
   for (let missing = findMissing(); missing !== null; missing = findMissing()) yield missing;
 }
 
-/** The faults may have lost the requests that shard the store, or left it with a single shard. */
+/**
+ * Generates a random admin request. It first enables sharding or splits if necessary, because the faults may have left
+ * the store unsharded or with a single shard.
+ */
 function drawAdminRequest(map: StoreMap, members: readonly NodeId[], random: Random): AdminRequest {
   if (map.shards.length === 0) return { type: 'grow', settings: {} };
   const type = map.shards.length === 1 ? 'split' : random.pick(['split', 'split', 'merge', 'move'] as const);

@@ -18,7 +18,7 @@ export interface Probe {
   readonly name: string;
   /** Builds the request for one attempt. */
   readonly request: () => StoreRequest;
-  /** Default: any response but an error. */
+  /** Returns whether a response counts as success. Default: any response but an error. */
   readonly accepts?: (response: StoreResult) => boolean;
   /** The user who sends the request, which must not write. Default: the simulated clients, whose history is checked. */
   readonly principal?: string;
@@ -57,7 +57,10 @@ export class Prober {
     }
   }
 
-  /** Stays with one node while it is a member, so that a healthy node cannot hide one that is stuck. */
+  /**
+   * Retries a probe until it succeeds. It stays with one node while that is a member, so that a healthy node cannot
+   * hide one that is stuck.
+   */
   *#retry(probe: Probe): Progress {
     const { name, accepts = ({ type }) => type !== 'refused' } = probe;
     for (let node: NodeId | null = null; ;) {

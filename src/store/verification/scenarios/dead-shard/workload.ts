@@ -26,15 +26,18 @@ export function drawWatchedRanges(random: Random): KeyRange[] {
   return random.shuffle([...PROBE_RANGES]).slice(0, WATCHES);
 }
 
-/** Leases whose holders are alive. They outlast the run, so that no fault before the phase can end one. */
+/**
+ * Leases whose holders are alive. Their TTL outlasts the run, so that no fault before the dead-shard phase can make one
+ * expire.
+ */
 export const HELD_LEASES: readonly bigint[] = [1n, 2n, 3n, 4n].map((index) => 2_000_000n + index);
 /** Leases whose holders have crashed. They expire during the phase. */
 const ABANDONED_LEASES: readonly bigint[] = HELD_LEASES.map((id) => id + 100n);
-/** The leases that the phase itself grants have ids from this one on. */
+/** First id of the leases that the dead-shard phase itself grants. */
 export const FIRST_FRESH_LEASE = 3_000_000n;
 
 const HELD_TTL_SECONDS = 3_600;
-/** A grant has usually completed after this time. */
+/** Delay between a lease's grant and the puts that attach its keys. The grant has usually completed by then. */
 const ATTACH_DELAY_MS = 200;
 
 /** Grants the leases, many of them before the store is sharded or a shard splits, and attaches one or two keys to each. */

@@ -22,7 +22,10 @@ const ROUND_GAP_MS = 500;
 
 const SETUP: readonly AuthRequest[] = [...['root', USER].flatMap(addUser), AuthRequest.of({ action: 'enable' })];
 
-/** A user who may write the keys of the workload but not all keys, so that a keep-alive depends on the lease's keys. */
+/**
+ * A user who may write the workload's keys but not all keys, so that authorizing a keep-alive requires checking the
+ * lease's keys.
+ */
 export const LEASE_HOLDER: string = toPrincipal('holder');
 
 const HOLDER_SETUP: readonly AuthRequest[] = [

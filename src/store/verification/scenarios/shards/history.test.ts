@@ -33,11 +33,11 @@ test('a read may miss a write only while the write is in flight, and only at a l
   assert.match(miss(5, 6), /a sequential store would have returned .*count: 1/);
 });
 
-test('an acknowledged write has left its rows', () => {
+test('the checker requires the rows of every acknowledged write to exist', () => {
   assert.match(checked([PUT], []), /revision 5 wrote \[\]/);
 });
 
-test('a request without an answer is executed whole, once at most, and not before it began', () => {
+test('a request with an unknown outcome is applied atomically, at most once, and not before it was sent', () => {
   const unknown = exchange(20, put('a', ''));
   assert.equal(checked([unknown], []), 'fine');
   assert.equal(checked([unknown], [A]), 'fine');
@@ -46,20 +46,20 @@ test('a request without an answer is executed whole, once at most, and not befor
   assert.match(checked([PUT, exchange(20, put('b', ''))], [made('b', 4), A]), /^revision 4/);
 });
 
-test('deletions without an answer are response apart, though either could have been the first', () => {
+test('the checker tells apart deletes with unknown outcomes, although either could have run first', () => {
   const unknown = [put('b', ''), remove(bytes('a'), { end: bytes('c') }), remove(bytes('a'))].map((one) =>
     exchange(0, one),
   );
   assert.equal(checked([PUT, ...unknown], [A, gone('a', 6), made('b', 7), gone('b', 8)]), 'fine');
 });
 
-test('a refusal was true at some time while its request was in flight', () => {
+test('an error response must have been valid at some time while its request was in flight', () => {
   const refused = (atMs: number) => exchange(atMs, { ...put('a', ''), ignoreValue: true }, refuse('keyNotFound'));
   assert.equal(checked([PUT, refused(5)], [A]), 'fine');
   assert.match(checked([PUT, refused(20)], [A]), /keyNotFound/);
 });
 
-test('a lease is not missed before its time is over', () => {
+test("the checker rejects leaseNotFound before the lease's TTL has elapsed", () => {
   const grant = { type: 'leaseGrant', id: 1n, ttlSeconds: 2 } as const;
   const missed = (atMs: number) => {
     const all = [

@@ -7,7 +7,7 @@ import { ROUTER } from '../../../sharding/map.ts';
 import type { Job } from '../../../sharding/router/jobs.ts';
 import type { RunJob } from '../../../sharding/watch/watches.ts';
 
-/** Above the ids of the simulated clients and of native connections. */
+/** First call id. It is above the ids of the simulated clients and of native connections. */
 const FIRST_ID = 2 ** 48;
 
 /** Calls the gateways and routers of a simulation from outside any process, as a member's asynchronous code does. */
@@ -20,7 +20,10 @@ export class OutsideCalls {
     this.simulation = simulation;
   }
 
-  /** Returns the id of the call. `then` is never called if the node crashes first. */
+  /**
+   * Sends a message to a process, and returns the call's id. `then` receives the outcome, unless the node crashes
+   * first.
+   */
   call<M extends Message>(node: NodeId, process: string, message: M, then: (outcome: CallOutcome) => void): number {
     this.#lastId += 1;
     this.#callbacks.set(this.#lastId, then);
@@ -28,7 +31,7 @@ export class OutsideCalls {
     return this.#lastId;
   }
 
-  /** Runs jobs at a node until it crashes. */
+  /** Returns a function that runs router jobs at a node, until that node crashes. */
   runnerAt(node: NodeId): RunJob {
     const { simulation } = this;
     const life = simulation.life(node);
@@ -44,13 +47,13 @@ export class OutsideCalls {
     };
   }
 
-  /** Returns true if the output ends one of these calls. The callback runs after the current step. */
+  /** Returns true if a process's output belongs to a pending call. The call's callback runs after the current step. */
   consume(from: Address, output: unknown): boolean {
     if (processOf(from) !== ROUTER && processOf(from) !== GATEWAY) return false;
     const outcome = output as CallOutcome | { readonly type: 'blocked'; readonly id: number };
     const callback = this.#callbacks.get(outcome.id);
     if (callback === undefined) return false;
-    if (outcome.type === 'blocked') return true; // the router goes on trying
+    if (outcome.type === 'blocked') return true; // not final: the router keeps retrying
     this.#callbacks.delete(outcome.id);
     this.simulation.after(0, () => callback(outcome));
     return true;

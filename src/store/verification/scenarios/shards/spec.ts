@@ -44,8 +44,8 @@ function mapIn(world: SimulatedWorld): StoreMap {
 }
 
 /**
- * Invariant: at most one group leader serves each key. A group that no router's map leads to serves nothing, although it
- * may have opened before its split or merge was canceled.
+ * Invariant: at most one group leader serves each key. A group that is in no router's shard map serves nothing,
+ * although it may have opened before its split or merge was canceled.
  */
 export function oneOwner(world: SimulatedWorld): string | null {
   const serving = world.all(GroupReplica).filter(([, replica]) => {

@@ -65,7 +65,7 @@ export class WatchClient {
   /** Delay before each read, to model a slow consumer. */
   delayMs = 0;
   readonly #servers: WatchServers;
-  /** The events so far of a revision that comes in several parts. */
+  /** The events received so far of a revision that is delivered in several parts. */
   #partial: Event[] = [];
   #goal: ProgressGoal | null = null;
   #open: (WatchServer & { readonly node: NodeId; readonly watch: Watch; isReading: boolean }) | null = null;

@@ -60,7 +60,7 @@ export class Watchers {
     return this.#clients.some(({ responses }) => responses.some(({ events }) => events.length > 0));
   }
 
-  /** From now on, the watches use only these nodes, and stay where they are served. */
+  /** Restricts the watches to these nodes, and stops moving them between nodes. */
   confineTo(nodes: readonly NodeId[]): void {
     this.#nodes = nodes;
     this.#isRoaming = false;

@@ -125,7 +125,7 @@ export function drawAdminRequests(
       .times(field.wishGapMs, untilMs - shardsAtMs)
       .map((afterMs) => ({ node: random.pick(nodes), wish: drawAdminRequest(), afterMs })),
   ];
-  // Most of these name a group that is not new, and are refused.
+  // Most of these cancellations name a group that is not the target of a split or merge, and are rejected.
   const cancels = random.fork('cancels');
   for (const afterMs of cancels.times(field.wishGapMs / 2, untilMs - shardsAtMs))
     adminRequests.push({
