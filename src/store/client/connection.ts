@@ -53,7 +53,10 @@ export interface ConnectOptions extends TlsOptions {
   readonly password?: string | undefined;
 }
 
-/** The options that `connect()` and `open()` share. `checkAccess` validates them, because its errors show no secret. */
+/**
+ * The options that `connect()` and `open()` share. They have their own validator, `checkAccess`, whose errors reveal no
+ * secret.
+ */
 export const ACCESS_OPTIONS = {
   ca: 'custom',
   cert: 'custom',
@@ -121,12 +124,14 @@ export function socketTransport(credentials: Credentials | null): NativeTranspor
     dial(at, listener) {
       const endpoint = parseEndpoint(at);
       if (endpoint === null) return null;
-      // Only gRPC passes through a proxy. It then carries every call, so that writes and watches take the same route.
+      // Only gRPC can use an HTTP proxy. With a proxy, gRPC carries every call, so that writes and watches take the
+      // same route.
       if (proxyFor(endpoint) !== null) return nativeChannel(new Socket().destroy(new OtherProtocolError()), listener);
       const found = isIP(endpoint.host) === 0 ? lookUp(endpoint.host) : null;
       const resolved = found && Promise.allSettled([found]);
       const socket = dial(endpoint, credentials, found ? { lookup: toLookupOption(() => found) } : {}).unref();
-      // For each further address of a name, Node creates a new handle, which keeps the process alive again.
+      // Unref again after connecting: for each further address of a name, Node creates a new handle that keeps the
+      // process alive.
       socket.once('connect', () => socket.unref());
       onTlsFailure(socket, listener.onTlsFailure);
       return Object.assign(nativeChannel(socket, listener), resolved && { resolved });
@@ -172,8 +177,8 @@ export function credentialsFor(endpoints: string | readonly string[], options: C
 }
 
 /**
- * Returns what asks for TLS, in the words of an error message, or null if nothing does.
- * @throws InvalidArgumentError  if something does, and an address starts with `http://`
+ * Returns a description of the option or address that enables TLS, for an error message, or null if TLS is off.
+ * @throws InvalidArgumentError  if TLS is enabled, but an address starts with `http://`
  */
 export function findTlsCause(addresses: string | readonly string[], options: ConnectOptions): string | null {
   const schemes = schemesOf(addresses);

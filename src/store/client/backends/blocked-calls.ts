@@ -9,8 +9,8 @@ import type { Clock } from '../kv/clock.ts';
 /** Interval at which one waiting call is sent, to find out whether its group is back. */
 const TRIAL_INTERVAL_MS = 100;
 /**
- * A call with less time left is not sent as a trial. Its refusal might arrive too late, and a write would then end with
- * `unknownOutcome`.
+ * Minimum remaining timeout for a call to be sent as a trial. With less, the rejection might arrive too late, and a
+ * write would then fail with `unknownOutcome`.
  */
 const TRIAL_MS_MIN = 500;
 /** An outage is presumed over if no member has reported it for this time. */
@@ -25,7 +25,7 @@ interface WaitingCall {
 /** A group that is down, and the calls that wait for it. */
 export interface Outage {
   readonly name: string;
-  /** Stale reads need only one replica, so they have an outage of their own. */
+  /** Whether this outage blocks stale reads. They are tracked separately, because they need only one replica. */
   readonly isOfStaleReads: boolean;
   blocker: Blocker;
   reportedAtMs: number;
@@ -35,8 +35,8 @@ export interface Outage {
 
 /**
  * A circuit breaker per group of a sharded store. While a group is down, the calls that need it wait here, where they
- * hold no part of the client's window, no sequence number and no memory of a member. None of them has been executed. One
- * at a time is sent as a trial, and all resume when one succeeds.
+ * use no flow-control window, no sequence number and no memory on a member. None of them has been executed. One call at
+ * a time is sent as a trial, and all resume when a trial succeeds.
  */
 export class BlockedCalls {
   readonly #clock: Clock;
@@ -54,7 +54,7 @@ export class BlockedCalls {
     return null;
   }
 
-  /** Notes that a member has refused the request because of `blocker`. */
+  /** Records that a member has rejected the request because of `blocker`, and returns the outage. */
   report(blocker: Blocker, request: StoreRequest): Outage {
     const isOfStaleReads = isStaleRead(request);
     const name = [blocker.group, blocker.isBehindLock, isOfStaleReads].join();

@@ -1,4 +1,4 @@
-/** What a client concludes from the failures of a proxy that has already forwarded the request. */
+/** Tests how a client classifies the errors of a proxy that has already forwarded the request. */
 import assert from 'node:assert/strict';
 import { constants, createServer, connect as dial, type ServerHttp2Stream } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
@@ -90,7 +90,7 @@ const NO_PROOF: Record<string, Fault> = {
   ),
 };
 
-test('a write that a proxy has forwarded runs once, and its outcome is unknown', async (t) => {
+test('a write that a proxy forwards and then fails runs once, and reports an unknown outcome', async (t) => {
   let fault: Fault;
   const { address, direct, served } = await serveBehindProxy(t, (method) =>
     method === 'Increment' ? fault : undefined,
@@ -106,7 +106,7 @@ test('a write that a proxy has forwarded runs once, and its outcome is unknown',
   assert.deepEqual(wrong, []);
 });
 
-test("the store's own texts prove that a write was not executed, even without trailers", async (t) => {
+test("the store's own status texts prove that a write was not executed, even without trailers", async (t) => {
   let fault: Fault;
   const { address } = await serveBehindProxy(t, (method) => (method === 'Put' ? fault : undefined));
   await using store = new BackedStore(connectBackend([address], PATIENT));
@@ -127,14 +127,14 @@ test("the store's own texts prove that a write was not executed, even without tr
   }
 });
 
-test("increments go on behind a proxy that routes only etcd's methods", async (t) => {
+test("increments work behind a proxy that routes only etcd's methods", async (t) => {
   const { address } = await serveBehindProxy(t, (method) => (method === 'Increment' ? httpStatus(404) : undefined));
   await using store = new BackedStore(connectBackend([address], PATIENT));
   await assert.rejects(store.increment('first'), { code: 'unknownOutcome' });
   assert.equal(await store.increment('second'), 1);
 });
 
-test('a method that a proxy does not route fails no further write, and is used again once it is routed', async (t) => {
+test('a method that a proxy does not route is avoided by later writes, and used again once it is routed', async (t) => {
   let [fault, calls] = [httpStatus(404), 0];
   const { address } = await serveBehindProxy(t, (method) => (method === 'Increment' && ++calls ? fault : undefined));
   await using store = new BackedStore(connectBackend([address], PATIENT));
@@ -150,7 +150,7 @@ test('a method that a proxy does not route fails no further write, and is used a
   await eventually(async () => (await store.increment('second')) && calls > 3);
 });
 
-test('a grant that a proxy has forwarded and refused makes one lease', async (t) => {
+test('a lease grant that a proxy forwards and then fails creates only one lease', async (t) => {
   const faults = [refuse, httpStatus(502)];
   const { address, direct } = await serveBehindProxy(t, (method) =>
     method === 'LeaseGrant' ? faults.pop() : undefined,
@@ -161,7 +161,7 @@ test('a grant that a proxy has forwarded and refused makes one lease', async (t)
   assert.deepEqual([leases.map(({ id }) => id), lease.ttlSeconds], [[lease.id], 600]);
 });
 
-test('a lock is acquired and released although each kind of call is refused at first', async (t) => {
+test('a lock is acquired and released although a proxy fails the first call of each method', async (t) => {
   const seen = new Set();
   const { address, direct } = await serveBehindProxy(t, (method) =>
     seen.has(method) ? undefined : seen.add(method) && refuse,
@@ -172,7 +172,7 @@ test('a lock is acquired and released although each kind of call is refused at f
   assert.notEqual(await direct.lock('lock', { ifAvailable: true }), null);
 });
 
-test('a repeated revocation does not report that its lease was not found', async (t) => {
+test('a retried lease revocation does not report leaseNotFound', async (t) => {
   const faults = [refuse];
   const { store } = await serveBehindProxy(t, (method) => (method === 'LeaseRevoke' ? faults.pop() : undefined));
   const { id } = await store.lease(600);
@@ -189,7 +189,7 @@ test('a change of shards or alarms that gets no response has an unknown outcome'
   await assert.rejects(alarms([address], PATIENT, 'disarm'), { code: 'unknownOutcome' });
 });
 
-test('a change of members that may still take effect is not reported as refused', async (t) => {
+test('a membership change that may still take effect is not reported as rejected', async (t) => {
   await using served = await serveMember();
   await using members = new Members([served.address], PATIENT);
   for (const [refusal, code] of [

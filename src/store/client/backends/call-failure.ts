@@ -28,10 +28,11 @@ export function isOutOfStreamIds(error: Status): boolean {
 }
 
 /**
- * Whether a call should be sent again at once, on the channel's next connection.
+ * Whether a call should be resent at once, on the channel's next connection.
  *
- * A call that got no stream has never left this process. REFUSED_STREAM should prove as much (RFC 9113, 8.7), but
- * HAProxy also sends it for a request that it has forwarded, and grpc-js does not show whether a GOAWAY covered the stream.
+ * A call that got no stream has never left this process. REFUSED_STREAM should also prove that a call was not processed
+ * (RFC 9113, 8.7), but HAProxy sends it for forwarded requests too, and grpc-js does not show whether a GOAWAY covered
+ * the stream.
  */
 export function isResendable(error: Status, isIdempotent: boolean): boolean {
   const { details } = error;
@@ -39,7 +40,10 @@ export function isResendable(error: Status, isIdempotent: boolean): boolean {
   return NO_STREAM.some((text) => details.startsWith(text)) || (isIdempotent && STREAM_REFUSED.includes(details));
 }
 
-/** A proxy that is built on grpc-js has the same texts, but a status that is its whole response comes with headers. */
+/**
+ * Whether this process's grpc-js created the status. A proxy built on grpc-js uses the same texts, but its status
+ * arrives with headers.
+ */
 function isLocal({ metadata }: Status): boolean {
   return Object.keys(metadata?.getMap() ?? {}).length === 0;
 }
@@ -54,7 +58,7 @@ export function isServiceError(error: unknown): error is ServiceError {
  * @param requestBytes  the size of the call's request
  */
 export function toCallFailure({ code, details, metadata }: Status, requestBytes?: number): CallFailure {
-  // grpc-js ends some texts with a label that has nothing after it.
+  // Strip the empty "Resolution note:" that grpc-js appends to some texts.
   const text = details.replace(/\s*Resolution note:\s*$/, '') || `gRPC status ${code} without a message`;
   return fromTrailers((name) => metadata?.get(name)[0]?.toString(), text) ?? failureFromText(code, text, requestBytes);
 }

@@ -41,7 +41,10 @@ function answer(stream: ServerHttp2Stream, message: Uint8Array = Buffer.of()): v
   stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 })).end(frameOf(message));
 }
 
-/** Serves gRPC without the native protocol. It confirms watches, answers health checks, and passes on puts. */
+/**
+ * Starts a mock gRPC server without the native protocol. It confirms watches, answers health checks, and passes puts to
+ * `onPut`.
+ */
 async function serve(t: TestContext, onPut: (stream: ServerHttp2Stream) => void = answer) {
   const [sessions, puts, watches] = [new Set(), [], []];
   const health = { status: 'serving' };
@@ -70,7 +73,7 @@ async function connectEndpoint(t: TestContext, address: string, native = null): 
   return endpoint;
 }
 
-test('a read whose stream is refused is sent again, a bounded number of times', async (t) => {
+test('a read whose HTTP/2 stream is refused is retried a bounded number of times', async (t) => {
   for (const [refusals, type, attempts] of [
     [3, 'reply', 4],
     [Number.POSITIVE_INFINITY, 'notExecuted', 9],
@@ -87,7 +90,7 @@ for (const [frame, refuse] of [
   ['RST_STREAM', (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM)],
   ['GOAWAY', (stream) => stream.session.goaway(constants.NGHTTP2_REFUSED_STREAM)],
 ])
-  test(`of the calls that ${frame} refuses while they are still being sent, only a read is sent again`, async (t) => {
+  test(`if ${frame} refuses calls that are still being sent, only reads are retried`, async (t) => {
     const large = encodeCall(kvService.put, put(KEY, Buffer.alloc(1_000_000)));
     for (const [isIdempotent, type, attempts] of [
       [true, 'reply', 2],
@@ -102,7 +105,7 @@ for (const [frame, refuse] of [
     }
   });
 
-test('a stream that is refused after its first message does not start again', async (t) => {
+test('a stream that is refused after its first message is not retried', async (t) => {
   const { address, watches } = await serve(t);
   const watch = (await connectEndpoint(t, address)).watch(WATCH, new AbortController().signal, '');
   await watch.next();
@@ -110,7 +113,7 @@ test('a stream that is refused after its first message does not start again', as
   await assert.rejects(watch.next(), /Stream refused by server/);
 });
 
-test('a write is not sent again after a dropped connection, or any reset', async (t) => {
+test('a write is not retried after a dropped connection or a stream reset', async (t) => {
   for (const fail of [
     (stream) => stream.session.destroy(),
     (stream) => stream.session.destroy(new Error('failed'), constants.NGHTTP2_INTERNAL_ERROR),
@@ -140,7 +143,7 @@ test('a connection carries at most 1,000 watches, and 100 without the native pro
   }
 });
 
-test('the watches of a lost connection end over several turns of the event loop', async (t) => {
+test('the watches of a lost connection are failed over several event loop turns, not all at once', async (t) => {
   const { address, sessions } = await serve(t);
   const endpoint = await connectEndpoint(t, address, { isLeaderlessAt: () => false });
   const watches = Array.from({ length: 900 }, () => endpoint.watch(WATCH, new AbortController().signal, ''));
@@ -155,7 +158,7 @@ test('the watches of a lost connection end over several turns of the event loop'
   }
 });
 
-test('a reconnect without a leader ends watches, moves reads, and lets writes finish on the old connection', async (t) => {
+test('reconnecting from a leaderless member cancels watches, retries reads, and lets writes finish on the old connection', async (t) => {
   const { address, sessions, puts, health } = await serve(t, (stream) => puts.length > 2 && answer(stream));
   const endpoint = await connectEndpoint(t, address);
   const watch = endpoint.watch(WATCH, new AbortController().signal, '');
@@ -171,7 +174,7 @@ test('a reconnect without a leader ends watches, moves reads, and lets writes fi
   await eventually(() => sessions.size === 1, 'the old connection to close');
 });
 
-test('a reconnect ends the watches of a connection that is silent', async (t) => {
+test('a reconnect cancels the watches of an unresponsive connection', async (t) => {
   await using nat = await Link.open((await serve(t)).port);
   const endpoint = await connectEndpoint(t, nat.address);
   const watch = endpoint.watch(WATCH, new AbortController().signal, '');
@@ -185,7 +188,7 @@ for (const [what, fault] of [
   ['closed', 'reset'],
   ['silent', 'forget'],
 ])
-  test(`a quiet watch outlasts a compaction if only the native connection is ${what}`, async (t) => {
+  test(`an idle watch survives a compaction if only the native connection is ${what}`, async (t) => {
     await using served = await serveMember();
     await using native = await Link.open(served.port);
     let target = native.port;
@@ -215,7 +218,7 @@ test('another grpc-js client of the process can dial a host named coterie', asyn
   assert.match(SCHEME, /[^\w.-]/, 'the scheme has a character that no host name has');
 });
 
-test('clients share the lookup of a name over both protocols, and remember no result', async (t) => {
+test('clients share an in-flight DNS lookup across both protocols, and do not cache its result', async (t) => {
   const names = new NameServer(t);
   names.delayMs = 100;
   await using served = await serveMember();
@@ -229,7 +232,7 @@ test('clients share the lookup of a name over both protocols, and remember no re
   assert.deepEqual([concurrentMax, names.lookups > lookups], [1, true]);
 });
 
-test('without the native protocol, a quiet watch asks for progress, and does not trust the answer', async (t) => {
+test('without the native protocol, an idle watch requests progress, but ignores the revision in the response', async (t) => {
   const { address, watches } = await serve(t);
   const { after } = localClock;
   t.mock.method(localClock, 'after', (ms, call) => after(ms === 25_000 ? 10 : ms, call));
@@ -256,12 +259,12 @@ test('without the native protocol, a write after a lost connection does not go t
   oldAddress.reset();
   await eventually(() => other.sessions.size === 0 && oldAddress.openConnections === 0);
   names.address = '127.0.0.2';
-  // A write that crosses the reset is lost with the connection.
+  // A write that is in flight during the reset is lost with the connection.
   await eventually(async () => (await endpoint.send(WRITE, PATIENCE_MS, undefined)).type === 'reply');
   assert.deepEqual([other.puts.length, moved.puts.length], [0, 1]);
 });
 
-test('a watch stops asking for progress when etcd turns out to have taken the place of a member', async (t) => {
+test('a watch stops requesting progress once the server at its address turns out to be etcd', async (t) => {
   await using member = await serveMember();
   const etcd = await serve(t);
   let target = member.port;
@@ -281,7 +284,7 @@ test('a watch stops asking for progress when etcd turns out to have taken the pl
   assert.equal(sendRequest.mock.callCount(), 1);
 });
 
-test('a channel that has connected in the background does not remember its address either', async (t) => {
+test('a channel that connected in the background does not cache its resolved address', async (t) => {
   const names = new NameServer(t);
   const [other, moved] = [await serve(t), await serve(t)];
   const [port] = await freePorts(1);

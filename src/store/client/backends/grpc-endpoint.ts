@@ -25,24 +25,32 @@ import { pacedStreamEnds } from './stream-ends.ts';
 const ALERT_BYTES = 7;
 /** HTTP/2's default window of 64 KiB would take 16 round trips for a value of 1 MB. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
-/** Only for a connection that a newer one has replaced, but that still has calls. */
+/**
+ * grpc-js's keepalive timeout. It matters only for a connection that a newer one has replaced, but that still has
+ * calls.
+ */
 const PING_TIMEOUT_MS = 120_000;
 /**
- * A channel takes no further call while it has this many watches, because a call that finds all streams in use would wait
- * for ever. A member allows 10,000 streams on a connection. Without the native protocol, a proxy may be in between, and
- * HTTP/2 lets it allow as few as 100 (RFC 9113, 6.5.2). nginx allows 128.
+ * Maximum number of watches on a channel that accepts new calls, because a call that finds all HTTP/2 streams in use
+ * would wait forever. A member allows 10,000 streams on a connection. Without the native protocol, a proxy may be in
+ * between, and HTTP/2 lets it allow as few as 100 (RFC 9113, 6.5.2). nginx allows 128.
  */
 const WATCHES_PER_CHANNEL = { native: 1_000, other: 100 };
-/** How often a `Resendable` call is sent again. In a burst, several connections in a row refuse it. */
+/**
+ * Maximum number of times that a `Resendable` call is resent. In a burst, several connections in a row can refuse it.
+ */
 const RESENDS_MAX = 8;
 const LOCAL_PREFIX = 'unix:';
 const MAY_WANT_TLS = 'the server closed the connection immediately: if it uses TLS, set the ca option';
 const PROXY_UNREACHABLE = 'cannot be reached';
 
 export interface GrpcEndpointOptions {
-  /** Must be given for a local socket, and receives each connection. */
+  /** Called with each new connection to a Unix socket. Required if the address is such a socket. */
   readonly onLocalSocket?: (socket: Socket) => void;
-  /** Without it, the endpoint has one channel at a time, and never looks for a better one. */
+  /**
+   * The client's shared connection state. Without it, the endpoint has one channel at a time, and never redials for a
+   * healthier one.
+   */
   readonly client?: ClientState;
 }
 
@@ -67,7 +75,7 @@ export class GrpcEndpoint implements Endpoint {
   readonly #client: ClientState | undefined;
   readonly #redialer: GrpcRedialer<GrpcChannel> | undefined;
   readonly #streamInterceptor = pacedStreamEnds();
-  /** The channels for new calls, of which the first with room is used. Empty before the first use. */
+  /** The channels for new calls. The first that is below its watch limit is used. Empty before the first use. */
   #channels: GrpcChannel[] = [];
   /** The retired channels that still have open calls. */
   readonly #retired = new Set<GrpcChannel>();
@@ -130,7 +138,7 @@ export class GrpcEndpoint implements Endpoint {
     for (const channel of this.#retired) void inBackground(() => this.#moveCallsIfFailing(channel));
   }
 
-  /** A watch that moves may find its revision compacted, so it stays on a channel that works. */
+  /** Moves a channel's calls only if the channel is failing, because a moved watch may find its revision compacted. */
   async #moveCallsIfFailing(channel: GrpcChannel): Promise<void> {
     if (await this.#redialer?.isFailing(channel)) channel.moveCalls();
   }
@@ -140,7 +148,10 @@ export class GrpcEndpoint implements Endpoint {
     if (channel !== undefined) this.#check(channel);
   }
 
-  /** A native connection without a leader does the redialling, and `reconnect` follows if that succeeds. */
+  /**
+   * Checks a suspect channel, unless the native connection to this address is leaderless: that connection then redials,
+   * and calls `reconnect` if it succeeds.
+   */
   #onSuspect(channel: GrpcChannel): void {
     if (!this.#client?.native?.isLeaderlessAt(this.address)) this.#check(channel);
   }
@@ -177,7 +188,10 @@ export class GrpcEndpoint implements Endpoint {
     if (channel.isIdle && this.#retired.delete(channel)) channel.destroy();
   }
 
-  /** Spare channels stay until the first has ample room, so that a watch that comes and goes does not dial each time. */
+  /**
+   * Retires idle spare channels, but only once the first channel is at most half full, so that short-lived watches do
+   * not cause a dial each.
+   */
   #onCallEnded(channel: GrpcChannel): void {
     this.#closeIfDrained(channel);
     const [first] = this.#channels;
@@ -191,9 +205,9 @@ export class GrpcEndpoint implements Endpoint {
       streamInterceptor: this.#streamInterceptor,
       createClient: (channel) => this.#createClient(channel),
       onSuspect: (channel) => this.#onSuspect(channel),
-      // After a lost connection, grpc-js would dial the address that it has looked up before, which another cluster may
-      // have taken. When a connection's 2^30 stream ids run out, grpc-js keeps it and fails every further call. Its
-      // watches stay, because one that resumes may find its revision compacted.
+      // Retire the channel. After a lost connection, grpc-js would dial its cached address, which another cluster may
+      // have taken. When a connection's 2^30 stream ids run out, grpc-js keeps it and fails every further call. The
+      // channel's watches are not moved, because a resumed watch may find its revision compacted.
       onUnusable: (channel) => this.#retire(channel),
       onCallEnded: (channel) => this.#onCallEnded(channel),
     });
@@ -229,7 +243,9 @@ export class GrpcEndpoint implements Endpoint {
     });
   }
 
-  /** Returns null for an address that is left to grpc-js, such as a member's URL without a port. */
+  /**
+   * Returns the DNS lookup for an address, or null if grpc-js must resolve it, as for a member's URL without a port.
+   */
   #lookupOf(address: string, channel: GrpcChannel): Lookup | null {
     if (this.#onLocalSocket !== undefined) return async () => [{ path: address.slice(LOCAL_PREFIX.length) }];
     const target = parseEndpoint(address);

@@ -1,4 +1,4 @@
-/** Loads grpc-js, and has it share the lookups of the native connections. */
+/** Loads grpc-js lazily, and makes it share DNS lookups with the native connections. */
 import type { ChannelOptions, experimental } from '@grpc/grpc-js';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { importCommonJs } from '../../../runtimes/host/installation.ts';
@@ -8,13 +8,14 @@ import { localClock } from '../kv/clock.ts';
 export let grpc: typeof import('@grpc/grpc-js');
 
 /**
- * The scheme of a target that we resolve. Its channel needs `LOOKUP_OPTION`. It is registered for the whole process, and
- * grpc-js takes the host in `host:port` for a scheme if it knows one of that name. No host name has a `+`.
+ * The URI scheme of our own resolver, whose channels need `LOOKUP_OPTION`. It is registered for the whole process, and
+ * grpc-js would mistake a host of the same name in `host:port` for the scheme. So it contains `+`, which no host name
+ * does.
  */
 export const SCHEME = 'coterie+lookup';
 /** The channel option that holds a `Lookup`. */
 export const LOOKUP_OPTION = 'coterie.lookup';
-/** The interval of grpc-js's own resolver. */
+/** Minimum interval between DNS lookups, the same as in grpc-js's own resolver. */
 const RESOLUTION_INTERVAL_MS = 30_000;
 
 export type Lookup = () => Promise<readonly experimental.SubchannelAddress[]>;
@@ -25,13 +26,14 @@ export async function loadGrpc(): Promise<void> {
 }
 
 /**
- * Unlike grpc-js's own resolvers, it leaves the lookup to the channel, which can share it and knows when it ends.
- * Those also report an IP address or a path after the channel was closed, which then dials it for ever.
+ * A grpc-js resolver that delegates the DNS lookup to the channel, which can share the lookup and knows when it
+ * finishes. grpc-js's own resolvers also report an IP address or a path after the channel was closed, which makes the
+ * channel dial forever.
  */
 class Resolver implements experimental.Resolver {
   readonly #listener: experimental.ResolverListener;
   readonly #lookUp: Lookup;
-  /** The last lookup, or null if it has failed or is no longer wanted. */
+  /** The last DNS lookup, or null if it has failed or was abandoned. */
   #last: { readonly startMs: number; isRunning: boolean } | null = null;
 
   constructor(_target: experimental.GrpcUri, listener: experimental.ResolverListener, options: ChannelOptions) {

@@ -25,7 +25,10 @@ function channelTo(state: keyof typeof OUTCOMES | 'refused', { memberId = 1n, cl
   };
 }
 
-/** Reports `suspect` ten times a second for `ms`. Returns the times of the dials, and whether one has replaced it. */
+/**
+ * Reports the channel `suspect` ten times a second for `ms`. Returns the times of the redials, and whether the channel
+ * was replaced.
+ */
 async function redial(suspect, candidate, { address = 'balancer:1', ms = 100, reached = [] } = {}) {
   const result = { dials: [], isReplaced: false };
   let nowMs = 0;
@@ -45,7 +48,7 @@ async function redial(suspect, candidate, { address = 'balancer:1', ms = 100, re
   return result;
 }
 
-test('a channel is replaced only by a better one', async () => {
+test('a channel is replaced only by a healthier one', async () => {
   for (const [suspect, candidate, dials, isReplaced] of [
     ['serving', 'serving', [], false],
     ['badGateway', 'serving', [], false],
@@ -62,22 +65,22 @@ test('a channel is replaced only by a better one', async () => {
   }
 });
 
-test('a leader of another cluster does not replace a channel', async () => {
+test("a channel is not replaced by a connection to another cluster's leader", async () => {
   assert.equal((await redial(channelTo('leaderless'), channelTo('serving', { clusterId: 2n }))).isReplaced, false);
 });
 
-test("there is no redial at a member's own address, or if all members are reached", async () => {
+test("there is no redial if the address is a member's own, or if all members are connected", async () => {
   for (const options of [{ address: 'member-1:1' }, { reached: [2n, 3n] }])
     assert.deepEqual((await redial(channelTo('leaderless'), channelTo('serving'), options)).dials, []);
 });
 
-test('redials back off, and most if connections are refused', async () => {
+test('redials back off, with the longest delay after refused connections', async () => {
   const dialsIn = async (state) => (await redial(channelTo(state), channelTo(state), { ms: 20_000 })).dials;
   assert.deepEqual(await dialsIn('leaderless'), [0, 800, 2_000, 3_700, 6_300, 10_100, 15_100]);
   assert.deepEqual(await dialsIn('refused'), [0, 15_000]);
 });
 
-test('a channel is kept if its member has recovered meanwhile, because a watch that moves can end as compacted', async () => {
+test('a channel is kept if its member has recovered, because moving a watch can fail it as compacted', async () => {
   for (const state of ['silent', 'leaderless'] as const) {
     const [suspect, candidate] = [channelTo(state), channelTo('serving')];
     candidate.resolved = async () => void Object.assign(suspect, channelTo('serving'));
@@ -85,7 +88,7 @@ test('a channel is kept if its member has recovered meanwhile, because a watch t
   }
 });
 
-test('a member without a leader is left although its answers are slow', async () => {
+test('the client switches away from a leaderless member even if that member responds slowly', async () => {
   const suspect = channelTo('leaderless');
   const { send } = suspect;
   suspect.send = async (call, waitMs) => (waitMs < 1_000 ? OUTCOMES.silent : send.call(suspect, call));

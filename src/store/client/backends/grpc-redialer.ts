@@ -1,10 +1,10 @@
 /**
- * Finds a better gRPC connection to an address whose calls fail or stay unanswered. grpc-js keeps a connection for as
- * long as it is open, and a name's addresses for 30 seconds.
- *   1. Check the health of the member on the suspect channel. Usually it serves, and was only slow.
- *   2. If it is silent, or has no leader while the address may lead to other members, open a second channel.
- *   3. Use the second channel if it is better, and the first has not recovered. Otherwise close it, and back off.
- * There is no timer: the calls that are affected ask for each round.
+ * Finds a healthier gRPC connection to an address whose calls fail or get no response. grpc-js keeps a connection for
+ * as long as it is open, and caches a name's addresses for 30 seconds.
+ *   1. Check the health of the member on the suspect channel. Usually it is serving, and was only slow.
+ *   2. If it is unresponsive, or leaderless while the address may lead to other members, open a second channel.
+ *   3. Use the second channel if it is healthier, and the first has not recovered. Otherwise close it, and back off.
+ * There is no timer: the affected calls trigger each round.
  */
 import { saysNoLeader } from '../../api/calls/status-texts.ts';
 import { clusterService, MemberListRequest, type MemberListResponse } from '../../api/cluster_pb.ts';
@@ -14,14 +14,23 @@ import { type Call, type ClientState, encodeCall, withoutScheme } from './endpoi
 import type { GrpcChannel } from './grpc-channel.ts';
 import { mayLeadToOthers, REDIAL_DELAY_MS_MAX, redialDelayMs } from './redial.ts';
 
-/** The time for a connection after its lookup, and again for a response that the member gives from its memory. */
+/** Timeout for connecting after the DNS lookup, and separately for a response that the member serves from memory. */
 const ANSWER_MS = 2_000;
-/** A member that has only paused answers on both channels at about the same time. */
+/**
+ * Timeout for rechecking an unresponsive channel. It is short, because a member that only paused responds on both
+ * channels at about the same time.
+ */
 const RECHECK_MS = 500;
-/** grpc-js itself retries an address that refuses connections. A second channel then only repeats the lookup. */
+/**
+ * Minimum interval between redials of an address that refuses connections. grpc-js retries such an address itself, so a
+ * second channel only repeats the DNS lookup.
+ */
 const REFUSED_REDIAL_MS = 15_000;
 
-/** `unclear`: something has arrived, such as a proxy's error or other calls' responses. */
+/**
+ * The result of a health check. `unclear` means no verdict, although bytes arrived, such as a proxy's error or other
+ * calls' responses.
+ */
 type Health = 'serving' | 'leaderless' | 'unclear' | 'silent';
 
 type Channel = Pick<
@@ -34,7 +43,10 @@ export interface RedialerHost<C> {
   /** The auth token of the latest call. */
   token(): string;
   openCandidate(): C;
-  /** Called once for each candidate. `replaces` is null if the candidate is no better. */
+  /**
+   * Called once for each candidate channel. `replaces` is the channel to replace, or null if the candidate is no
+   * healthier.
+   */
   onCandidateChecked(candidate: C, replaces: C | null): void;
 }
 
@@ -43,7 +55,7 @@ export class GrpcRedialer<C extends Channel> {
   readonly #client: ClientState;
   readonly #clock: Pick<Clock, 'now' | 'random'>;
   readonly #closed = new AbortController();
-  /** Rounds since the member last served. */
+  /** Number of redial rounds since the member was last healthy, for the backoff. */
   #attempts = 0;
   /** Earliest time of the next round. Infinite during a round. */
   #nextRoundAtMs = Number.NEGATIVE_INFINITY;
@@ -55,12 +67,12 @@ export class GrpcRedialer<C extends Channel> {
     this.#clock = clock;
   }
 
-  /** Call it for each new channel. */
+  /** Records the time of a dial. Must be called for each new channel. */
   onDial(): void {
     this.#dialledAtMs = this.#clock.now();
   }
 
-  /** Runs a round, unless it is too early for one. */
+  /** Checks a suspect channel and redials if needed, unless the backoff is still running. */
   async check(suspect: C): Promise<void> {
     const nowMs = this.#clock.now();
     if (nowMs < this.#nextRoundAtMs) return;
@@ -76,8 +88,8 @@ export class GrpcRedialer<C extends Channel> {
   }
 
   /**
-   * Whether a channel is silent or has no leader, in two checks. It dials nothing, because its caller already knows of a
-   * better connection. False once the redialer is closed.
+   * Whether a channel is unresponsive or leaderless in two consecutive checks. It does not redial, because the caller
+   * already knows of a healthier connection. Returns false once the redialer is closed.
    */
   async isFailing(channel: C): Promise<boolean> {
     if (!channel.isReady) return true;
@@ -128,7 +140,7 @@ export class GrpcRedialer<C extends Channel> {
     return channel.receivedBytes === receivedBytes ? 'silent' : 'unclear';
   }
 
-  /** Returns null if the member does not tell, as when it rejects the token. */
+  /** Fetches the member list. Returns null if the call fails, as when the member rejects the token. */
   async #listMembers(channel: C): Promise<MemberListResponse | null> {
     const call = { ...encodeCall(clusterService.memberList, MemberListRequest.of()), token: this.#host.token() };
     const outcome = await this.#ask(channel, call);

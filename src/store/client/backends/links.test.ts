@@ -78,7 +78,7 @@ test('a member below format 10 is not used until its cluster has been upgraded',
   assert.deepEqual([...state(), links.outdatedAt('a:1')], ['native', ['a'], false, null]);
 });
 
-test('a cluster counts as too old only after the first dial of each member has ended', async () => {
+test('a cluster is reported as too old only after the first dial of every member has finished', async () => {
   const { links, world } = openLinks(['a:1', 'b:1'], { leader: 'a', format: 9 });
   world.dials[1].isSilent = true;
   await world.run(200);
@@ -87,7 +87,7 @@ test('a cluster counts as too old only after the first dial of each member has e
   assert.equal(links.isOutdated, true);
 });
 
-test('a member that names its release is used whatever its format, unless that release is too old', async () => {
+test('a member that reports a supported release is used regardless of its format version', async () => {
   for (const [release, reachable] of [
     ['0.11.0', ['a']],
     ['1.0.0', ['a']],
@@ -99,7 +99,7 @@ test('a member that names its release is used whatever its format, unless that r
   }
 });
 
-test('a dial has three seconds after its lookup, however slow that is', async () => {
+test('the three-second dial timeout starts after the DNS lookup, however slow that is', async () => {
   const { links, world } = openLinks(['a:1'], { leader: 'a' });
   await world.run(500);
   Object.assign(world, { lookupMs: 20_000, isSilent: true });
@@ -111,7 +111,7 @@ test('a dial has three seconds after its lookup, however slow that is', async ()
   assert.deepEqual([world.dials.length, links.reachable], [3, ['a']]);
 });
 
-test('a link without a leader stays in use until another connection shows one', async () => {
+test('a connection to a leaderless member stays in use until another connection reports a leader', async () => {
   const { links, world } = openLinks([BALANCER], { name: 'a' });
   world.next = { name: 'b' };
   await world.run(5_000);
@@ -140,7 +140,7 @@ test('the redials of a long outage back off with jitter, and stop when it ends',
   }
 });
 
-test('a client does not dial again if that cannot lead to another member', async () => {
+test('a client does not redial an address that cannot lead to another member', async () => {
   for (const [addresses, next] of [
     [['a:1'], {}],
     [['a-tunnel:1', 'b-tunnel:1', 'c-tunnel:1'], {}],
@@ -152,7 +152,7 @@ test('a client does not dial again if that cannot lead to another member', async
   }
 });
 
-test('a client dials again at an address that all members advertise, or whose member has no cluster yet', async () => {
+test('a client redials an address that all members advertise, or whose member has no cluster yet', async () => {
   const members = new Map(['a', 'b', 'c'].map((name) => [name, BALANCER]));
   for (const first of [{ members }, { clusterId: 0n }]) {
     const { links, world } = openLinks([BALANCER], { name: 'a', ...first });
@@ -163,14 +163,14 @@ test('a client dials again at an address that all members advertise, or whose me
   }
 });
 
-test('a leader of another cluster does not replace a link', async () => {
+test("a connection is not replaced by one to another cluster's leader", async () => {
   const { links, world } = openLinks([BALANCER], { name: 'a' });
   world.next = { name: 'b', leader: 'b', clusterId: 2n };
   await world.run(10_000);
   assert.deepEqual([links.reachable, world.reconnected], [['a'], []]);
 });
 
-test('closing the links ends the search for a leader', async () => {
+test('closing the connections stops the search for a leader', async () => {
   const { links, world } = openLinks([BALANCER], { name: 'a' });
   await world.run(2_000);
   links.close();
@@ -178,7 +178,7 @@ test('closing the links ends the search for a leader', async () => {
   assert.deepEqual(world.open(), []);
 });
 
-test('a link reports a failure and the reconnect after it, but not a new login', async () => {
+test('a connection reports a failure and the following reconnect, but not a new login', async () => {
   const { links, world } = openLinks(['a:1'], { leader: 'a' }, { token: async () => 'token', invalidate: () => true });
   await world.run(500);
   links.renew('invalidToken', links.renewals);

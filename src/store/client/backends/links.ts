@@ -55,7 +55,7 @@ export interface NativeChannel {
   readonly backlogBytes: number;
   /** Bytes received so far. Absent if messages arrive whole. */
   readonly receivedBytes?: number;
-  /** Resolves when the lookup of the host has ended. Absent if there is no name to look up. */
+  /** Resolves when the DNS lookup has finished. Absent if there is no name to look up. */
   readonly resolved?: Promise<unknown>;
   send(message: ToMember): void;
   /** Sends the queued messages now, if the channel holds them until the end of the tick. */
@@ -98,17 +98,23 @@ interface Link {
   cancelTimer: () => void;
   /** Whether the last view on the current connection named no leader. */
   isLeaderless: boolean;
-  /** Why the member on the current connection is too old for this client, or null. Such a member gets no requests. */
+  /**
+   * Why the connected member is too old for this client, or null if it is supported. An outdated member gets no
+   * requests.
+   */
   outdated: string | null;
   /** Whether a connection that was in service has failed since the last message. */
   isLost: boolean;
-  /** Null unless the link's member has no leader, and the address may lead to other members. */
+  /**
+   * The redial for a member with a leader. Null unless this link's member is leaderless and its address may lead to
+   * other members.
+   */
   search: LeaderSearch | null;
 }
 
-/** The attempts to reach a member with a leader at the address of a link, which stays in use meanwhile. */
+/** Redials a link's address in search of a member that has a leader. The link stays in use meanwhile. */
 interface LeaderSearch {
-  /** The latest attempt. It carries no requests, and replaces the link once it shows a leader. */
+  /** The latest connection attempt. It carries no requests, and replaces the link once its member reports a leader. */
   standby: Link | null;
   cancelTimer: () => void;
 }
@@ -135,7 +141,7 @@ export interface LinksListener {
   onLost(at: string): void;
   /** Called when any connection has closed, for whatever reason. */
   onClosed(channel: NativeChannel): void;
-  /** Called when a new connection to this address takes the place of one that has failed, or had no leader. */
+  /** Called when a new connection to this address replaces a failed or leaderless one. */
   onReconnected(at: string): void;
   /** Called when a member at one of the user-supplied addresses reports a different cluster id than before. */
   onReplaced(): void;
@@ -160,7 +166,7 @@ export class Links {
    * `renew` uses it to see whether that has happened since a request was sent.
    */
   renewals = 0;
-  /** The lowest limit on the size of a request among the connected members, or among those that last were. */
+  /** The lowest request size limit among the connected members. Keeps its last value while no member is connected. */
   requestBytesMax: number = REQUEST_BYTES_DEFAULT;
   /** The quota of the member that has connected last, if it has one. */
   quotaBytes: number | undefined = undefined;
@@ -214,15 +220,15 @@ export class Links {
       .map(({ at }) => at);
   }
 
-  /** Whether the first dial of an address is still waiting for a greeting. */
+  /** Whether the first dial of any address is still waiting for the member's first message. */
   get isConnecting(): boolean {
     return this.#links.values().some(isFirstAttempt);
   }
 
   /**
    * Whether the only members that respond belong to a working cluster that is too old for this client. An old member
-   * without a leader does not count, because it may be the only one that an upgrade has left behind. The first
-   * greeting does not decide, because a joining member reports the past formats of its cluster.
+   * without a leader does not count, because it may be the only one that an upgrade has left behind. The first member
+   * to respond does not decide alone, because a joining member reports the past formats of its cluster.
    */
   get isOutdated(): boolean {
     if (this.#reachable.size > 0 || this.isConnecting) return false;
@@ -296,7 +302,9 @@ export class Links {
     link.channel?.close(null);
   }
 
-  /** False for a standby, and for a link that was removed or replaced. */
+  /**
+   * Whether this is the current link for its address. False for a standby, and for a link that was removed or replaced.
+   */
   #isInUse(link: Link): boolean {
     return this.#links.get(link.at) === link;
   }
@@ -315,13 +323,14 @@ export class Links {
     const { channel } = link;
     if (channel === null) return; // the member has not advertised its client address yet
     markAlive(link);
-    // A lookup cannot be cancelled, and one that is slow would be just as slow for the next dial.
+    // Start the liveness checks after the DNS lookup: a lookup cannot be cancelled, and would be just as slow for the
+    // next dial.
     if (channel.resolved === undefined) this.#checkLiveness(link);
     else void channel.resolved.then(() => link.channel === channel && this.#checkLiveness(link));
   }
 
   #checkLiveness(link: Link): void {
-    // On a slow link, one large reply can take longer than all the checks.
+    // Any received bytes count as alive, because on a slow link one large reply can take longer than all the checks.
     if ((link.channel?.receivedBytes ?? 0) > link.receivedBytes) markAlive(link);
     if (link.missedChecks >= MISSED_CHECKS_MAX) {
       if (link.member !== null) this.#listener.onSilent(link.at);
@@ -334,7 +343,7 @@ export class Links {
 
   #onMessages(link: Link, messages: readonly ToClient[]): void {
     markAlive(link);
-    // Before the login, which needs gRPC.
+    // Report the reconnect before logging in, because the login needs a working gRPC channel.
     if (link.isLost) this.#listener.onReconnected(link.at);
     link.isLost = false;
     for (const message of messages) {
@@ -388,7 +397,10 @@ export class Links {
     else if (link.search === null) this.#startSearch(link);
   }
 
-  /** The link stays open, because a later view shows when the cluster has been upgraded. */
+  /**
+   * Handles a member that is too old. Its link stays open, because a later view shows when the cluster has been
+   * upgraded.
+   */
   #onOutdated(isRepeated: boolean): void {
     if (!isRepeated) {
       this.protocol = 'native'; // gRPC would reach the same member
@@ -436,7 +448,8 @@ export class Links {
   #promote(standby: Link, { leader, name, clusterId }: View): boolean {
     const link = this.#links.get(standby.at);
     if (leader === null || link?.search?.standby !== standby) return false;
-    // If the link's own member has a leader again, its next view ends the search.
+    // Discard a standby that reached the same member or another cluster. If that member has a leader again, its next
+    // view ends the search.
     if (link.member === address(name) || (this.#clusterId !== 0n && clusterId !== this.#clusterId)) {
       standby.channel?.close(null);
       return false;

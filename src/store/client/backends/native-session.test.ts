@@ -54,7 +54,7 @@ test('a write that is too large for the leader is refused without being sent', (
   assert.deepEqual([receivers, StoreResponse.decode(outcomes[0].reply).code], [[], 'requestTooLarge']);
 });
 
-test('its outcome is unknown instead if an earlier leader has received it', () => {
+test('a write that is too large for a new leader has an unknown outcome if an earlier leader received it', () => {
   const { receivers, outcomes } = sendLargeWrite(HIGH);
   assert.deepEqual([new Set(receivers), outcomes], [new Set([HIGH]), [{ type: 'unknownOutcome', id: 1 }]]);
 });

@@ -14,7 +14,7 @@ import { put } from '../../machine/requests.ts';
 import { serveMember, serveMembers } from '../../server/served.fixture.ts';
 import { connectBackend } from '../connection.ts';
 
-storeSuite('the store by the native protocol', async () => {
+storeSuite('the store over the native protocol', async () => {
   const served = await serveMember();
   const store = connect(served.address);
   return { store, tearDown: () => store.close().then(served[Symbol.asyncDispose]) };
@@ -23,7 +23,8 @@ storeSuite('the store by the native protocol', async () => {
 test('writes made in one tick are logged together', async () => {
   await using served = await serveMember();
   await using store = connect(served.address);
-  await served.member.applyRetention(); // or a timer logs the setting of a new store at any later time
+  // Otherwise a timer logs the new store's retention setting at an unpredictable time.
+  await served.member.applyRetention();
   await store.put('k', 'v');
   const before = served.member.status().chosenSlot;
   await Promise.all(Array.from({ length: 50 }, () => store.put('k', 'v')));
@@ -44,7 +45,7 @@ test('a transaction with many operations is sent without waiting for the end of 
   await Promise.all([small, large]);
 });
 
-test('a write whose answer is lost with its connection is answered by the next, and executed once', async (t) => {
+test('a write whose response is lost gets it over the next connection, and is executed once', async (t) => {
   await using served = await serveMember();
   let losses = 0;
   const proxy = createServer((client) => {
@@ -81,7 +82,7 @@ test('a client given only the leader keeps writing and watching after the leader
   for await (const { kv } of store.watch('k', { revision: 3_002 })) return assert.equal(kv?.version, 3_001);
 });
 
-test('a watch goes on at the next address when its own is avoided', async () => {
+test('a watch fails over to the next address when its current address is marked as avoided', async () => {
   await using served = await serveMember();
   const grpc = connectBackend([served.address, `localhost:${served.port}`], { timeoutMs: 60_000 });
   for (const address of [served.address, `localhost:${served.port}`]) {
@@ -93,7 +94,7 @@ test('a watch goes on at the next address when its own is avoided', async () => 
   await grpc.close();
 });
 
-test('a password in an endpoint is not repeated', () => {
+test('a password in an endpoint URL does not appear in the error', () => {
   assert.throws(() => connect('https://ann:secret@host:2379'), { message: /^(?!.*secret)/ });
 });
 
@@ -130,7 +131,7 @@ test('an advertised address is not used if it leads to another cluster', async (
   assert.equal(other.member.status().revision, 1);
 });
 
-test("a client that names the session of a member's gateway is refused", async () => {
+test("a client that tries to use the session of a member's own gateway is rejected", async () => {
   await using served = await serveMember();
   const request = put(Buffer.from('k'), Buffer.from('v'));
   await served.member.call(request);

@@ -6,7 +6,7 @@ import { keepProcess } from '../../../runtimes/host/time.ts';
 import { localClock } from '../kv/clock.ts';
 import { NativeBackend } from './native.ts';
 
-/** Asks a client of the members a and b whether the cluster is too old. Member a greets first, with format 9. */
+/** Has a client of members a and b check whether the cluster is too old. Member a responds first, with format 9. */
 async function askAfterOldGreeting(timeoutMs = 60_000) {
   const listeners = new Map();
   const dial = (at: string, listener) => {
@@ -26,13 +26,13 @@ async function askAfterOldGreeting(timeoutMs = 60_000) {
   return { outdated, greet, listeners };
 }
 
-test('an old greeting does not refuse a join if a later greeting is recent', async () => {
+test("one member's outdated format does not block a join if another member then reports a recent one", async () => {
   const { outdated, greet } = await askAfterOldGreeting();
   greet('b', 11);
   assert.equal(await outdated, null);
 });
 
-test('a join is refused once the other members have turned out old or unreachable', async () => {
+test('a join is rejected once all other members are known to be outdated or unreachable', async () => {
   for (const end of [({ greet }) => greet('b', 9), ({ listeners }) => listeners.get('b:1').onClosed(false)]) {
     const asked = await askAfterOldGreeting();
     end(asked);

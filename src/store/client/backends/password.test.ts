@@ -11,7 +11,7 @@ test('a password file gives the same password however it is saved, read whole or
   }
 });
 
-test('the rest of a password is kept', () => {
+test('normalizing a password keeps its spaces, tabs and inner line breaks', () => {
   for (const given of ['secret ', '\tsecret\t', 'secret\nmore', '\nsecret', 'sec\ufeffret'])
     assert.equal(normalizePassword(given), given);
 });

@@ -1,6 +1,6 @@
 /**
- * Drops what a password file has around the password: a byte order mark, the final line end, and blank lines after it.
- * Spaces at the end of the last line stay. It is applied when a password is set and at login, because `$(cat FILE)`
+ * Strips what a password file adds around the password: a byte order mark, the final line end, and blank lines after
+ * it. Trailing spaces on the last line are kept. This runs when a password is set and at login, because `$(cat FILE)`
  * keeps a CR, and `readFileSync` or a Kubernetes secret keeps everything.
  */
 export function normalizePassword(given: string): string {

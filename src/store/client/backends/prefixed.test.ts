@@ -28,7 +28,7 @@ test('an empty key is refused, and does not address the prefix itself', async ()
     assert.partialDeepStrictEqual(await backend.call(request, undefined), { code: 'emptyKey' });
 });
 
-test("a lease's keys are only those inside", async () => {
+test('a lease lists only its keys inside the namespace', async () => {
   const backend = await EmbeddedBackend.start(null, 'a');
   await using store = new BackedStore(backend);
   await using lease = await store.lease(60);
@@ -38,7 +38,7 @@ test("a lease's keys are only those inside", async () => {
   assert.deepEqual(response.keys.map(toText), ['k']);
 });
 
-test('the error for a shard that is down names no key outside, also from the thread of a member', async () => {
+test("a shard-unavailable error reveals no key outside the namespace, even from a member's thread", async () => {
   for (const [from, to, described] of [
     ['s/secret', 'u/secret', 'group 3 (all keys) has'],
     ['s/secret', 't/m', 'group 3 (keys below "m") has'],

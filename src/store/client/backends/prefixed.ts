@@ -21,8 +21,8 @@ import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 import type { OnWatchOpen } from './endpoint.ts';
 
 /**
- * The keys of a condition or a count that get no prefix. A transaction of a namespace uses this to check what its function
- * has read elsewhere. The mark is not part of the wire format.
+ * A range in a condition or count that is not prefixed. A namespace's transaction uses it to validate reads that its
+ * function made outside the namespace. The marker is not part of the wire format.
  */
 export interface RootRange extends KeyRange {
   readonly isOfRoot: true;
@@ -64,7 +64,7 @@ export class PrefixedBackend implements Backend {
     request: Request,
     signal: AbortSignal | undefined,
   ): Promise<ResponseTo<Request> | StoreRefusal> {
-    // With the prefix, the store would no longer see that the key is empty.
+    // Reject an empty key here, because the store cannot detect it once it has the prefix.
     if (hasEmptyKey(request)) return Promise.resolve(refuse('emptyKey'));
     const response = this.#backend.call(this.#request(request), signal);
     return response.then(
@@ -142,7 +142,7 @@ export class PrefixedBackend implements Backend {
     }
   }
 
-  /** The bounds of a shard that is down may be keys of other namespaces. */
+  /** Clips the shard bounds in an error to this namespace, because they may be keys of other namespaces. */
   #error(error: unknown): unknown {
     if (error instanceof ShardUnavailableError) return new ShardUnavailableError(this.#blocker(error.blocker));
     if (error instanceof ShardUnknownOutcomeError) return new ShardUnknownOutcomeError(this.#blocker(error.blocker));

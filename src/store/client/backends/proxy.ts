@@ -1,6 +1,7 @@
 /**
- * Chooses the HTTP proxy for a gRPC connection, and opens a tunnel through it. Only `grpc_proxy` names one. Unlike
- * grpc-js, this ignores `http_proxy` and `https_proxy`, which are set for the internet and rarely reach a store.
+ * Chooses the HTTP proxy for a gRPC connection, and opens a tunnel through it. Only the variable `grpc_proxy` sets a
+ * proxy. Unlike grpc-js, this ignores `http_proxy` and `https_proxy`, which are set for the internet and rarely reach a
+ * store.
  */
 import { BlockList, isIP, type Socket } from 'node:net';
 import { type Endpoint, formatEndpoint, isLoopback, isWildcard } from '../../../runtimes/host/net/endpoint.ts';

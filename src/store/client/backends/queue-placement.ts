@@ -1,12 +1,12 @@
 /**
- * Chooses the member that serves a worker's stream. The choice affects only speed, and is best if all clients make the
- * same one, because a queue then has one dispatcher.
+ * Chooses the member that serves a worker's stream. The choice affects only speed. It is fastest if all clients choose
+ * the same member, because a queue then has a single dispatcher.
  */
 import { type Address, address } from '../../../kernel/address.ts';
 import type { View } from '../../api/calls/native-messages.ts';
 import type { Clock } from '../kv/clock.ts';
 
-/** For how long a member is the last choice after a stream has failed there. */
+/** How long a member is deprioritized after a stream to it has failed. */
 export const AVOID_MS = 15_000;
 
 export class QueuePlacement {
@@ -33,7 +33,10 @@ export class QueuePlacement {
     this.#failedAtMs.set(member, this.#clock.now());
   }
 
-  /** Whether all members that work serve no queues, because they are too old or audit writes. */
+  /**
+   * Whether the worker must run its own dispatcher, because no member with a leader serves queues (they are too old, or
+   * audit writes).
+   */
   get needsOwnDispatcher(): boolean {
     const working = [...this.#views.values()].filter(({ leader }) => leader !== null);
     return working.length > 0 && !working.some(({ servesQueues }) => servesQueues);
@@ -52,7 +55,9 @@ export class QueuePlacement {
     )[0];
   }
 
-  /** Whether a stream should leave its member. It leaves one that has a leader only for the preferred member. */
+  /**
+   * Whether a stream should move to another member. If its member has a leader, it moves only to the preferred member.
+   */
   shouldLeave(member: Address, shardLeader: Address | null): boolean {
     if (!this.#isUsable(member)) return this.needsOwnDispatcher || this.choose(shardLeader) !== undefined;
     const preferred = this.#views.get(member)?.isGrown ? shardLeader : this.#leader();
@@ -64,7 +69,10 @@ export class QueuePlacement {
     return view?.servesQueues === true && view.leader !== null;
   }
 
-  /** A member that is paused or cut off still names the leader of an earlier round. */
+  /**
+   * Returns the leader of the highest round, because a paused or partitioned member still reports the leader of an
+   * earlier round.
+   */
   #leader(): Address | null {
     let latest: View | null = null;
     for (const view of this.#views.values())

@@ -12,7 +12,7 @@ import { StoppedError } from '../kv/stopped.ts';
 import { AVOID_MS } from './queue-placement.ts';
 import { QueueStreams, STAY_MS } from './queue-streams.ts';
 
-/** A client of the members a, b and c on a manual clock. All of them say at first that b leads. */
+/** Creates a client of the members a, b and c on a manual clock. All members initially report b as the leader. */
 function createClient(shared = {}) {
   const sent = [];
   const channels = new Map(['a', 'b', 'c'].map((to) => [to, { send: (message) => sent.push({ to, message }) }]));
@@ -53,7 +53,7 @@ function createClient(shared = {}) {
 
 const MOVED = [{ type: 'end', error: null }];
 
-test('a stream goes to the leader, and follows the view with the latest round', () => {
+test("a worker's stream connects to the leader, and follows the leader of the highest round", () => {
   const { open, view, sent } = createClient();
   const first = open();
   assert.equal(first.to, 'b');
@@ -65,7 +65,7 @@ test('a stream goes to the leader, and follows the view with the latest round', 
   assert.deepEqual([second.to, second.heard, first.heard], ['c', [], MOVED]);
 });
 
-test('a stream stays at a follower while the leader cannot be reached, or is of 0.10', () => {
+test('a stream stays on a follower while the leader is unreachable or runs release 0.10', () => {
   for (const hide of [({ disconnect }) => disconnect('b'), ({ view }) => view('b', { servesQueues: undefined })]) {
     const client = createClient();
     hide(client);
@@ -76,7 +76,7 @@ test('a stream stays at a follower while the leader cannot be reached, or is of 
   }
 });
 
-test('a stream leaves a member without a leader only if another member has one', () => {
+test('a stream leaves a leaderless member only if another member has a leader', () => {
   const { open, view } = createClient();
   const stream = open();
   for (const member of ['a', 'c', 'b']) view(member, { leader: null });
@@ -85,7 +85,7 @@ test('a stream leaves a member without a leader only if another member has one',
   assert.deepEqual([stream.heard, open().to], [MOVED, 'a']);
 });
 
-test('after an unanswered step, a member is avoided for a while', () => {
+test('a member is avoided for a while after a stream to it fails with an unknown outcome', () => {
   const { open, view, pass } = createClient();
   open().receive({ type: 'end', error: new UnknownOutcomeError() });
   const stream = open();
@@ -122,7 +122,7 @@ test("in a sharded store a stream moves to its shard's leader, but not back and 
   assert.deepEqual([second.heard, open().to], [MOVED, 'a']);
 });
 
-test('a worker gets no stream from etcd or from members of 0.10, with a large hello, or beyond the limit', () => {
+test('no stream opens to etcd or release 0.10, for an oversized hello, or beyond the stream limit', () => {
   const { open, links, sent } = createClient();
   assert.equal(open({ ...HELLO, running: [{ id: 'x'.repeat(QUEUE_MESSAGE_BYTES_MAX), aloneMs: 0 }] }), null);
   links.protocol = 'grpc';
@@ -136,7 +136,7 @@ test('a worker gets no stream from etcd or from members of 0.10, with a large he
   assert.deepEqual([old.open(), old.sent], [null, []]);
 });
 
-test('a lost connection ends its streams, and while there is none a new stream ends too', () => {
+test('a lost connection closes its streams, and new streams fail until it reconnects', () => {
   const { open, disconnect, pass } = createClient();
   const first = open();
   disconnect('a');
@@ -162,7 +162,7 @@ test('a message that is too large for a frame ends its stream, and no later mess
   assert.deepEqual(stream.heard, MOVED);
 });
 
-test("a worker classifies a dispatcher's errors like its own, but survives the end of the member", () => {
+test("a dispatcher's errors reach the worker with their class and code, but a member's shutdown does not stop the worker", () => {
   const stream = createClient().open();
   const transmit = (error) => {
     stream.receive({ type: 'error', error });
@@ -179,7 +179,7 @@ test("a worker classifies a dispatcher's errors like its own, but survives the e
     assert(isUnanswered(error) && !isFatal(error));
 });
 
-test('a refusal that a new login can overcome does not reach the worker', () => {
+test('an auth error that a new login can fix is not passed to the worker', () => {
   const { open, links } = createClient();
   links.renew = (code) => code === 'noUser';
   const [stale, denied] = [open(), open()];

@@ -1,6 +1,7 @@
 /**
- * The streams between a native client's workers and the dispatchers on members. A stream lives on one connection, which
- * drops none of its messages, and ends with that connection. To move a stream, this ends it, and its worker opens another.
+ * Manages the streams between a native client's workers and the dispatchers on members. A stream is bound to one
+ * connection, which drops none of its messages, and ends with that connection. A stream is moved by ending it, after
+ * which its worker opens another.
  */
 import { type Address, address } from '../../../kernel/address.ts';
 import { toByteString } from '../../api/byte-string.ts';
@@ -21,7 +22,10 @@ import { isUnanswered } from '../kv/outage-errors.ts';
 import type { Links, NativeChannel } from './links.ts';
 import { QueuePlacement } from './queue-placement.ts';
 
-/** For how long a queue stays where it has moved, so that members who name each other as leader cause little work. */
+/**
+ * Minimum time between moves of a queue's streams, so that members that name each other as leader do not cause
+ * flapping.
+ */
 export const STAY_MS = 5_000;
 
 interface Stream {
@@ -32,9 +36,9 @@ interface Stream {
   readonly channel: NativeChannel;
   /** `Links.renewals` when the stream was opened. */
   readonly renewals: number;
-  /** Null once the worker has closed the stream, or has got its `end`. */
+  /** The worker's callback. Null once the worker has closed the stream, or has received its `end` message. */
   onMessage: ((message: ToWorker) => void) | null;
-  /** Null until the member of a sharded store has named it. */
+  /** The leader of the queue's shard. Null until a member of a sharded store has reported it. */
   shardLeader: Address | null;
 }
 
@@ -50,7 +54,7 @@ export class QueueStreams {
   readonly #clock: Pick<Clock, 'now' | 'after'>;
   readonly #placement: QueuePlacement;
   readonly #streams = new Map<number, Stream>();
-  /** The moves to a shard's leader within the last `STAY_MS`, by queue. */
+  /** Each queue's latest move to its shard's leader, if that was within the last `STAY_MS`. */
   readonly #moves = new Map<string, Move>();
   #lastId = 0;
 
@@ -69,7 +73,8 @@ export class QueueStreams {
     const member = this.#placement.choose(this.#moves.get(queue)?.shardLeader ?? null);
     const channel = member === undefined ? null : this.#links.channelTo(member);
     if (member === undefined || channel === null) {
-      // After null, the worker would keep its own dispatcher when the members are back.
+      // Fail the stream instead of returning null, which would make the worker keep its own dispatcher even after the
+      // members are back.
       const cancel = this.#clock.after(0, () => onMessage({ type: 'end', error: new NoLeaderError() }));
       return { send: () => {}, close: cancel };
     }
@@ -152,7 +157,10 @@ export class QueueStreams {
   }
 }
 
-/** Returns the error that the worker's own call would have thrown. A dispatcher's closed store is not the worker's. */
+/**
+ * Converts a dispatcher's error to the error that the worker's own call would have thrown. `closed` becomes
+ * `unavailable`, because the worker's store is still open.
+ */
 function toError([code, text]: WireError): Error {
   if (code === 'unavailable' || code === 'closed') return notExecuted(text);
   if (code === 'unknownOutcome' || code === 'answerGone') return new UnknownOutcomeError(text);

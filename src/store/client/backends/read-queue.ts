@@ -7,16 +7,17 @@ import type { Clock } from '../kv/clock.ts';
 const CHECK_INTERVAL_MS = 100;
 
 /**
- * Applies the rule of `replication/flow-control/send-queue.ts` to reads over gRPC. A member sheds writes itself. But a read may cost it
- * little more than a refusal would, and it does not see the queue on the link to its client.
+ * Queues and sheds reads over gRPC on the client, by the rule of `replication/flow-control/send-queue.ts`. A member
+ * sheds writes itself. But serving a read may cost a member little more than rejecting it, and the member cannot see
+ * the queue on the link to its client.
  */
 export class ReadQueue {
   readonly #clock: Clock;
   readonly #queue = new SendQueue();
-  /** Resumes each held read, whether it is admitted or shed. */
+  /** For each queued read, the callback that resumes it when it is admitted or shed. */
   readonly #resumers = new Map<number, (request: QueuedRequest) => void>();
   #lastId = 0;
-  /** Null while no read is held. */
+  /** Cancels the timer that checks deadlines. Null while no read is queued. */
   #stopTimer: (() => void) | null = null;
 
   constructor(clock: Clock) {

@@ -7,7 +7,7 @@ import { toCallFailure } from './call-failure.ts';
 import type { Endpoint } from './endpoint.ts';
 import { RemoteBackend } from './remote.ts';
 
-it('a call whose timeout passes during a reconnect backoff says that it cannot connect', async () => {
+it('a call that times out during a reconnect backoff reports the connection failure', async () => {
   let nowMs = 0;
   const endpoint = (address: string): Endpoint => ({
     address,

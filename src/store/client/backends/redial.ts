@@ -1,10 +1,13 @@
 /**
- * When a client dials an address again although it is connected. Behind a load balancer, its member may be cut off from
- * a healthy majority, and a new connection may reach that majority. In a real outage every client tries this in vain, so
- * the attempts back off.
+ * The policy for redialing an address to which the client is already connected. Behind a load balancer, its member may
+ * be cut off from a healthy majority, and a new connection may reach that majority. In a real outage every client tries
+ * this in vain, so the attempts back off.
  */
 
-/** An ordinary election is over before most first attempts, and five attempts fit into the rest of a default lock's TTL. */
+/**
+ * Initial redial delay. An ordinary election is over before most first attempts, and five attempts fit into the rest of
+ * a default lock's TTL.
+ */
 const DELAY_MS_MIN = 500;
 const DELAY_GROWTH = 1.5;
 export const REDIAL_DELAY_MS_MAX = 5_000;
@@ -19,9 +22,9 @@ export function withJitter(delayMs: number, random: number): number {
 }
 
 /**
- * Whether another connection to `at` might lead to a member that the client does not reach yet. An address that only the
- * connected member advertises is its own.
- * @param members  the client addresses that the connected member names, by member
+ * Whether another connection to `at` might lead to a member that the client does not reach yet. It cannot if only the
+ * connected member advertises that address.
+ * @param members  each member's client address, as reported by the connected member
  */
 export function mayLeadToOthers<Id>(
   at: string,

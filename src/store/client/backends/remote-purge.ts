@@ -18,7 +18,9 @@ interface Remote extends Pick<Backend, 'clock' | 'status'> {
   ): Promise<Reply>;
 }
 
-/** Makes a member coordinate a purge, and polls until that has ended. If the member fails, another starts over. */
+/**
+ * Makes a member coordinate a purge, and polls until the purge has finished. If the member fails, another starts over.
+ */
 export async function purgeRemotely(
   remote: Remote,
   target: PurgeTarget,
@@ -27,7 +29,8 @@ export async function purgeRemotely(
   const request = { id: `${remote.clock.random()} ${remote.clock.now()}`, revision: target === 'all' ? 0 : target };
   const start = () =>
     remote.request(purgeService.start, request, false, signal).catch((error) => {
-      // A member without a leader refuses it, as it does a change of the membership.
+      // A member without a leader rejects a purge with `refused`, as it does a membership change. Report that as not
+      // executed.
       throw error instanceof Error && 'code' in error && error.code === 'refused' ? notExecuted(error.message) : error;
     });
   try {
@@ -50,7 +53,7 @@ export async function purgeRemotely(
   }
 }
 
-/** The members work in real time, even if a test has faked the client's timers. */
+/** Sleeps in real time, because the members work in real time even if a test has faked the client's timers. */
 function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => (clock.afterUnfaked ?? clock.after).call(clock, delayMs, resolve));
 }

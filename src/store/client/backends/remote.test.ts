@@ -41,7 +41,7 @@ describe('the remote store, when members fail', () => {
     store = connect(servers.map(({ address }) => address));
   });
 
-  it('asks again after a member that has cut itself off, a bounded number of times, unless another has failed', async () => {
+  it('retries a self-isolated member a bounded number of times, unless another member has failed too', async () => {
     let refusals = 0;
     Object.defineProperty(members[0], 'cutOffMs', { get: () => (refusals++ < 100 ? 60_000 : 0) });
     await using pinned = connect(servers[0].address, { timeoutMs: PATIENCE_MS });
@@ -63,14 +63,14 @@ describe('the remote store, when members fail', () => {
     await Promise.all(servers.map((server) => server.close()));
   });
 
-  it('passes a member that can not be reached', async () => {
+  it('skips an unreachable member', async () => {
     await servers[0]?.close();
     await store.put('k', 'v');
     assert.equal(members[0].calls.length, 0);
     assert.equal((await store.get('k'))?.valueText, 'v');
   });
 
-  it('goes on to the next member when one did not execute a write', async () => {
+  it('fails over to the next member if a write was not executed', async () => {
     members[0].instead = async () => {
       throw new UnavailableError('overloaded');
     };
@@ -94,7 +94,7 @@ describe('the remote store, when members fail', () => {
     }
   });
 
-  it('never sends a write again whose outcome is unknown', async () => {
+  it('never retries a write whose outcome is unknown', async () => {
     members[0].instead = async () => {
       throw new UnknownOutcomeError('the leader died');
     };
@@ -121,7 +121,7 @@ describe('the remote store, when members fail', () => {
     assert.deepEqual([members[0].calls.length, members[1].calls.length], [1, 1]);
   });
 
-  it('sends a read again, whatever became of it', async () => {
+  it('retries a read after any failure', async () => {
     members[0].instead = async () => {
       throw new UnknownOutcomeError('the leader died');
     };
@@ -129,15 +129,15 @@ describe('the remote store, when members fail', () => {
     assert.equal(members[1].calls.length, 1);
   });
 
-  it('does not know of a write that it stopped waiting for', async () => {
+  it('reports an unknown outcome for a write that timed out', async () => {
     await using hasty = connect(servers[0]?.address ?? '', { timeoutMs: 500 });
-    // To connect may take a busy machine longer.
+    // On a busy machine, connecting may take longer than this client's timeout.
     while ((await hasty.get('k').catch(() => undefined)) === undefined);
     members[0].instead = () => new Promise(() => {});
     await assert.rejects(hasty.put('k', 'v'), { code: 'unknownOutcome', message: /no response within \d+ ms/ });
   });
 
-  it('ends the call at the server when the caller gives up', async () => {
+  it('cancels the call on the server when the caller gives up', async () => {
     const reason = new Error('enough');
     const controller = new AbortController();
     const cancelled = Promise.withResolvers<void>();
@@ -150,7 +150,7 @@ describe('the remote store, when members fail', () => {
     await cancelled.promise;
   });
 
-  it('reads a page that can not be had in smaller ones', async () => {
+  it('retries a failed page of a range with smaller pages', async () => {
     const [member] = members;
     for (let n = 0; n < 300; n += 1) await store.put(`k${n}`, 'v');
     const withoutLongPages: typeof member.instead = async (request, options) => {
@@ -183,7 +183,7 @@ describe('the remote store, when members fail', () => {
 });
 
 describe('the remote store, without a server', () => {
-  it('says at once that nothing was executed', async () => {
+  it('reports immediately that the request was not executed', async () => {
     await using store = connect('127.0.0.1:1');
     await assert.rejects(store.put('k', 'v'), {
       code: 'unavailable',
@@ -191,7 +191,7 @@ describe('the remote store, without a server', () => {
     });
   });
 
-  it('comes to a member that starts while the caller tries again and again', async () => {
+  it('connects to a member that starts while the caller retries in a loop', async () => {
     const server = await serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: 0 });
     await server.close();
     await using store = connect(server.address);
@@ -202,7 +202,7 @@ describe('the remote store, without a server', () => {
         break;
       } catch (error) {
         assert(error instanceof UnavailableError && Date.now() < deadline, error);
-        // Started by a timer, which would never fire if the failing calls left no time for anything else.
+        // The member is started by a timer, which would never fire if the failing calls starved the event loop.
         again ??= setTimeout(1).then(() =>
           serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: server.port }),
         );
@@ -211,13 +211,13 @@ describe('the remote store, without a server', () => {
     await (await again)?.close();
   });
 
-  it('does not know of a write whose connection broke', async () => {
+  it('reports an unknown outcome for a write whose connection broke', async () => {
     await using relay = await Relay.listen();
     await using store = connect(`127.0.0.1:${relay.port}`);
     await assert.rejects(store.put('k', 'v'), { code: 'unknownOutcome' });
   });
 
-  it('refuses endpoints that are none', () => {
+  it('rejects invalid endpoints', () => {
     assert.deepEqual(toEndpoints('https://a:1, http://b:2/, [::1]:3'), [
       { host: 'a', port: 1 },
       { host: 'b', port: 2 },
@@ -282,7 +282,7 @@ class Relay {
   }
 }
 
-it('a watch that was given up while its connection was made is not begun, where it would keep the process going', async (t) => {
+it('a watch that is aborted while connecting never starts, and so does not keep the process alive', async (t) => {
   const server = await serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: 0 });
   const endpoint = new GrpcEndpoint(server.address, null);
   t.after(() => Promise.all([endpoint.close(), server.close()]));

@@ -20,7 +20,7 @@ function createStamps() {
   return { stamps, time, reads };
 }
 
-test('a stamp is as old as its request by either clock, and a stale read gives none', () => {
+test('a request stamp ages from the time of sending, by monotonic or wall clock, and stale reads supply no stamp', () => {
   for (const name of ['monotonicMs', 'wallMs']) {
     const { stamps, time } = createStamps();
     stamps.onResponse(range(KEY, { stale: true }), { type: 'range', revision: 3 }, stamps.now());
@@ -34,7 +34,7 @@ test('a stamp is as old as its request by either clock, and a stale read gives n
   }
 });
 
-test('writes share one read and keep their order, whenever they are called', async () => {
+test('writes share one read that refreshes the stamp, and keep their order', async () => {
   const { stamps, reads } = createStamps();
   const sent = [];
   let count = 0;
@@ -54,7 +54,7 @@ test('writes share one read and keep their order, whenever they are called', asy
   assert.deepEqual([sent, reads.length], [[...Array(20).keys()], 1]);
 });
 
-test('a write waits until its own deadline or abort, and gets the refusal of the read', async () => {
+test('a write waits for a stamp until its own deadline or abort, and fails if the refresh is rejected', async () => {
   const { stamps, time, reads } = createStamps();
   const controller = new AbortController();
   const [first, later] = [stamps.refresh(1_000, undefined), stamps.refresh(5_000, undefined)];

@@ -5,18 +5,27 @@ import { txn } from '../../machine/requests.ts';
 import { isLeaseQuery, isStaleRead } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
 
-/** Returns the store's current revision. It reads no key, and so needs no shard and no permission. */
+/**
+ * An empty transaction, which returns the store's current revision. It reads no key, and so needs no shard and no
+ * permission.
+ */
 const READ_REVISION = txn([], []);
-/** When a shared read times out, the writes with this much time left wait for another. The others fail with it. */
+/**
+ * When a shared read times out, writes with at least this much timeout left wait for another read. The other writes
+ * fail.
+ */
 const RETRY_MS_MIN = 250;
 
-/** A moment by both clocks. The monotonic one may stand still while the machine is suspended, and the other may be set. */
+/**
+ * A time on both clocks. The monotonic clock may stand still while the machine is suspended, and the wall clock may
+ * jump.
+ */
 interface Instant {
   readonly monotonicMs: number;
   readonly wallMs: number;
 }
 
-/** A write that waits for a recent stamp. */
+/** A write that waits for a recent stamp, a revision that dates the request. */
 interface Waiter {
   readonly deadlineMs: number;
   readonly resolve: (refusal: StoreRefusal | null) => void;
@@ -27,8 +36,9 @@ interface Waiter {
 type Read = (request: StoreRequest, deadlineMs: number) => Promise<StoreResponse>;
 
 /**
- * Supplies the stamps of a native client's writes to a sharded store; see `sharding/txn/horizon.ts`. A stamp is the
- * revision of a recent response, so only a client that is new, or was idle or suspended, needs a read to get one.
+ * Supplies the stamps that date a native client's writes to a sharded store, for deduplication; see
+ * `sharding/txn/horizon.ts`. A stamp is the revision of a recent response, so only a client that is new, or was idle or
+ * suspended, needs a read to get one.
  */
 export class RequestStamps {
   readonly #clock: Clock;
@@ -47,7 +57,10 @@ export class RequestStamps {
     return this.#known?.revision;
   }
 
-  /** Also true during a refresh, so that a write does not overtake those that wait for it. */
+  /**
+   * Whether a write must wait for a fresh stamp. Also true during a refresh, so that a new write does not overtake the
+   * waiting ones.
+   */
   get needsRefresh(): boolean {
     return this.#isRefreshing || !this.#isRecent();
   }
@@ -56,15 +69,17 @@ export class RequestStamps {
     return { monotonicMs: this.#clock.now(), wallMs: this.#clock.date().getTime() };
   }
 
-  /** A member answers stale reads and lease queries with whichever revision it knows, which may be old. */
+  /**
+   * Takes a new stamp from a response. Stale reads and lease queries are ignored, because their revision may be old.
+   */
   onResponse(request: StoreRequest, response: StoreResponse, sentAt: Instant): void {
     if (response.type === 'refused' || isStaleRead(request) || isLeaseQuery(request)) return;
     this.#known = { revision: response.revision, sentAt };
   }
 
   /**
-   * Resolves with null once there is a recent stamp, or with the refusal of the read that was to get one. Concurrent
-   * writes share that read, and resume in the order of their calls.
+   * Resolves with null once there is a recent stamp, or with a refusal if the read for the stamp is rejected.
+   * Concurrent writes share that read, and resume in call order.
    */
   refresh(deadlineMs: number, signal: AbortSignal | undefined): Promise<StoreRefusal | null> {
     signal?.throwIfAborted();
@@ -81,7 +96,7 @@ export class RequestStamps {
     for (let [first] = this.#waiters; first !== undefined; [first] = this.#waiters) {
       if (this.#isRecent()) {
         for (const waiter of this.#waiters) this.#remove(waiter).resolve(null);
-        await Promise.resolve(); // those writes go on before a new one can
+        await Promise.resolve(); // lets the resumed writes proceed before any new write
       } else await this.#readRevision(first.deadlineMs);
     }
     this.#isRefreshing = false;

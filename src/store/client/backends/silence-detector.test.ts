@@ -19,7 +19,7 @@ function closedAfter({ requestBytes = 0, bytesPerSecond = 0, callSeconds = 60, l
   return null;
 }
 
-test('a silent connection is closed, later if it has much to send', () => {
+test('an unresponsive connection is closed, with a longer timeout if it has much data to send', () => {
   assert.deepEqual([closedAfter({}), closedAfter({ requestBytes: 3_000_000 })], [15, 39]);
 });
 
@@ -27,7 +27,7 @@ test('a connection stays open while it receives anything, or has no calls', () =
   assert.deepEqual([closedAfter({ bytesPerSecond: 1 }), closedAfter({ callSeconds: 3 })], [null, null]);
 });
 
-test("a connection is still checked after a slower one to another of its host's addresses", () => {
+test('a connection is still monitored after a slower connection attempt to another address of its host', () => {
   const laterSockets = [{ bytesRead: 0, destroy: () => {} }];
   assert.deepEqual([closedAfter({ laterSockets }), closedAfter({ laterSockets, bytesPerSecond: 1 })], [15, null]);
 });

@@ -5,7 +5,7 @@ import type { Clock } from '../kv/clock.ts';
 export const PING_INTERVAL_MS = 10_000;
 const SILENT_MS_MAX = PING_INTERVAL_MS + 5_000;
 const CHECK_INTERVAL_MS = 1_000;
-/** A ping waits behind the requests before it, which are assumed to travel at no less than 1 Mbit/s. */
+/** Assumed minimum upload rate, 1 Mbit/s, for estimating how long a ping is queued behind earlier requests. */
 const UPLOAD_BYTES_PER_MS = 125;
 
 type Connection = Pick<Socket, 'bytesRead' | 'destroy' | 'destroyed'>;
@@ -17,13 +17,19 @@ type Connection = Pick<Socket, 'bytesRead' | 'destroy' | 'destroyed'>;
 export class SilenceDetector {
   readonly #clock: Pick<Clock, 'after'>;
   readonly #onCheck: () => void;
-  /** grpc-js may connect to several addresses of a host name, and does not say which connection it uses. */
+  /**
+   * All open sockets, because grpc-js may connect to several addresses of a host name without reporting which one it
+   * uses.
+   */
   #sockets: readonly Connection[] = [];
   #calls = 0;
   /** Size of the requests of the open calls. */
   #requestBytes = 0;
   #checkedBytes = 0;
-  /** Counted in checks, so that a pause of this process is not held against the member. */
+  /**
+   * Time without received bytes. It is counted in checks, so that a pause of this process does not count against the
+   * member.
+   */
   #silentMs = 0;
   #cancelCheck: (() => void) | null = null;
 

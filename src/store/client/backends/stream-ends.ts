@@ -6,11 +6,12 @@ import { grpc } from './grpc-library.ts';
 const ENDS_PER_TURN = 250;
 
 /**
- * Returns an interceptor that spreads the ends of its streams over turns of the event loop. A lost connection ends all
- * its streams at once, and grpc-js builds several errors for each. The client's leases could expire meanwhile.
+ * Returns an interceptor that spreads the termination of its streams over several turns of the event loop. A lost
+ * connection ends all its streams at once, and grpc-js builds several errors for each. That could block the event loop
+ * until the client's leases expire.
  */
 export function pacedStreamEnds(): Interceptor {
-  /** Ends each stream whose status has arrived. */
+  /** Callbacks that each end one stream whose status has arrived. */
   const pending: (() => void)[] = [];
   const endSome = (): void => {
     const batch = pending.splice(0, ENDS_PER_TURN);

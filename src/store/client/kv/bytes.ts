@@ -28,7 +28,10 @@ export function toBytes(bytes: Bytes, what: string): Uint8Array {
 
 /** V8 allocates typed arrays up to this size on its own heap. A larger one with its own buffer costs five times as much. */
 const HEAP_BYTES_MAX = 64;
-/** Longer strings go to `TextEncoder`. Up to this length they share a buffer, as Node's small `Buffer`s do. */
+/**
+ * Maximum length of a string that is encoded into a shared pool, like Node's small `Buffer`s. Longer strings use
+ * `TextEncoder`.
+ */
 const SHORT_BYTES_MAX = 256;
 const POOL_BYTES = 8 * 1024;
 let pool = new ArrayBuffer(0);
@@ -46,14 +49,17 @@ function allocateShort(length: number): Uint8Array {
 
 function copyOf(bytes: Uint8Array): Uint8Array {
   if (bytes.length > HEAP_BYTES_MAX) {
-    // Node's pool spares most copies a buffer of their own.
+    // `Buffer.from` copies into Node's shared pool, which usually avoids allocating a separate buffer.
     const { buffer, byteOffset, length } = Buffer.from(bytes);
     return new Uint8Array(buffer, byteOffset, length);
   }
   return new Uint8Array(bytes);
 }
 
-/** @param spareBytes  number of bytes to allocate after the text */
+/**
+ * Encodes a short ASCII string. Returns null for any other string.
+ * @param spareBytes  number of bytes to allocate after the text
+ */
 function shortAscii(text: string, spareBytes = 0): Uint8Array | null {
   const { length } = text;
   if (length + spareBytes > SHORT_BYTES_MAX) return null;
@@ -71,7 +77,7 @@ export function joinBytes(text: string, rest: Uint8Array, from: number): Uint8Ar
   const restBytes = rest.length - from;
   const bytes = shortAscii(text, restBytes);
   if (bytes === null) return concatBytes([encoder.encode(text), rest.subarray(from)]);
-  // `subarray` would first move a short array off the heap.
+  // Copy in a loop, because `subarray` would make V8 move a short array off its heap, which is slow.
   for (let at = 0; at < restBytes; at += 1) bytes[text.length + at] = rest[from + at] as number;
   return bytes;
 }
@@ -84,7 +90,7 @@ export function toKey(key: Bytes, what = 'a key'): Uint8Array {
 }
 
 export function toText(bytes: Uint8Array): string {
-  // `TextDecoder` would first move a short array off the heap.
+  // Avoid `TextDecoder` for a short array, because V8 would first move the array off its heap, which is slow.
   return bytes.length <= HEAP_BYTES_MAX && isAscii(bytes) ? toByteString(bytes) : decoder.decode(bytes);
 }
 

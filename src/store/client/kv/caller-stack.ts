@@ -8,7 +8,9 @@
 import { isBrandedError } from '../../../kernel/error-brand.ts';
 import { isError } from '../../../kernel/realms.ts';
 
-/** Added to `Error.stackTraceLimit`, whose default of 10 this package's own frames can use up. */
+/**
+ * Extra stack frames on top of `Error.stackTraceLimit`, because this package's own frames can use up the default of 10.
+ */
 const OWN_FRAMES_MAX = 20;
 
 /** Captures the stack of a new error again, deep enough to reach the caller. */
@@ -28,11 +30,12 @@ export function withCallerStack<Failure extends Error>(error: Failure): Failure 
  */
 export async function rejectForCaller(error: unknown, signal?: AbortSignal): Promise<never> {
   if (!isError(error) || error instanceof DOMException || error === signal?.reason) throw error;
-  // A promise that is resolved with this one subscribes to it in a microtask, which runs between these two.
+  // Wait two microtasks, so that the caller's promise has subscribed to this one and V8 includes the awaiting functions
+  // in the stack.
   await undefined;
   await undefined;
   const { stack: _, ...fields } = Object.getOwnPropertyDescriptors(error);
-  // For an unexpected error, it also matters where it was thrown.
+  // An unexpected error is kept as the `cause`, to preserve the stack of the place where it was thrown.
   const copy = new Error(error.message, isBrandedError(error) ? {} : { cause: error });
   Object.setPrototypeOf(copy, Object.getPrototypeOf(error));
   throw withCallerStack(Object.defineProperties(copy, fields));

@@ -1,4 +1,4 @@
-/** What a watch takes and yields. `watch.ts` implements it. */
+/** The options and items of a watch. `watch.ts` implements it. */
 
 import type { OptionTypes } from '../../../kernel/options.ts';
 import type { KeyValue } from './key-value.ts';
@@ -42,20 +42,23 @@ export interface WatchProgress {
   readonly cursor: string;
 }
 
-/** An option of our own watches, which has the store leave out all puts. */
+/** An internal watch option that makes the store omit all puts. */
 export const DELETES_ONLY: unique symbol = Symbol('deletesOnly');
 
-/** An option of our own watches, which makes the first progress item come even if the store is still before `revision`. */
+/** An internal watch option that yields the first progress item even if the store has not reached `revision` yet. */
 export const REPORTS_START: unique symbol = Symbol('reportsStart');
 
-/** An option of our own watches, which is like `previous`, but leaves out the values that are compacted. */
+/**
+ * An internal watch option like `previous`, except that compacted previous values are omitted instead of failing the
+ * watch.
+ */
 export const WANTS_PREVIOUS: unique symbol = Symbol('wantsPrevious');
 
-/** An option of our own watches, which makes `hasMore` work for their changes. */
+/** An internal watch option that marks changes for `hasMore`. */
 export const MARKS_BATCHES: unique symbol = Symbol('marksBatches');
 export const HAS_MORE: unique symbol = Symbol('hasMore');
 
-/** Whether the next change follows without a wait. Otherwise the watch has yielded all of this change's revision. */
+/** Whether the watch has the next change ready. If not, the watch has yielded all changes of this change's revision. */
 export function hasMore(change: Change): boolean {
   return HAS_MORE in change;
 }

@@ -11,7 +11,7 @@ import { op } from './operations.ts';
 const TTL = { ttlMs: 60_000 };
 const leaseNotFound = () => new RefusedError('leaseNotFound', 'requested lease not found');
 
-/** A writer whose requests the test answers. `sent` has the latest request of each name. */
+/** Creates a writer whose requests the test resolves manually. `sent` holds the latest request for each name. */
 function byHand(backend = {}) {
   const clock = { nowMs: 0, now: () => clock.nowMs };
   const log = [];
@@ -38,7 +38,7 @@ function byHand(backend = {}) {
   return { clock, sent, write, requests };
 }
 
-test('concurrent first writes share one query, and are sent in the order of their calls', async () => {
+test('concurrent first writes share one query for TTL support, and are sent in call order', async () => {
   const { sent, write, requests } = byHand();
   void write('a');
   void write('b');
@@ -55,7 +55,7 @@ test('concurrent first writes share one query, and are sent in the order of thei
   );
 });
 
-test('a backend that knows the answer needs no query', async () => {
+test('no query is sent if the backend already knows whether it supports TTLs', async () => {
   for (const takesTtls of [true, false]) {
     const { clock, write, requests } = byHand({ takesTtls });
     clock.nowMs = 3_600_000;
@@ -64,7 +64,7 @@ test('a backend that knows the answer needs no query', async () => {
   }
 });
 
-test('a failed query fails the writes that wait for it, and the next write asks again', async () => {
+test('a failed query for TTL support fails the waiting writes, and the next write queries again', async () => {
   const { sent, write, requests } = byHand();
   const failures = ['a', 'b'].map((key) => assert.rejects(write(key), { code: 'unavailable' }));
   sent.query.reject(new UnavailableError('not executed'));
@@ -73,7 +73,7 @@ test('a failed query fails the writes that wait for it, and the next write asks 
   assert.deepEqual(await requests(), ['query', 'query']);
 });
 
-test('over gRPC, a query that is refused at once leaves its writes to shared leases, and the next one asks again', async () => {
+test('over gRPC, writes fall back to shared leases if the query for TTL support is rejected, and the next write queries again', async () => {
   const { sent, write, requests } = byHand({ grpcTimeoutMs: 5_000 });
   void write('a');
   sent.query.reject(new UnavailableError('Received HTTP status code 403'));
@@ -92,7 +92,7 @@ test('over gRPC, a query that is refused at once leaves its writes to shared lea
   assert.deepEqual(await requests(), ['c with a deadline']);
 });
 
-test('over gRPC, a query that times out or is shed still fails its writes', async () => {
+test('over gRPC, writes fail if the query for TTL support times out or is load-shed', async () => {
   const { clock, sent, write, requests } = byHand({ grpcTimeoutMs: 5_000 });
   for (const [tookMs, error] of [
     [5_000, new UnavailableError('not executed')],
@@ -106,7 +106,7 @@ test('over gRPC, a query that times out or is shed still fails its writes', asyn
   }
 });
 
-test('an abort ends the wait for the query, and affects no other write', async () => {
+test("an abort cancels one write's wait for the query, and affects no other write", async () => {
   const { sent, write, requests } = byHand();
   await assert.rejects(write('a', AbortSignal.abort()), { name: 'AbortError' });
   assert.deepEqual(await requests(), []);
@@ -119,7 +119,7 @@ test('an abort ends the wait for the query, and affects no other write', async (
   assert.deepEqual(await requests(), ['query', 'c with a deadline']);
 });
 
-test('the end of another lease fails its write, and leaves deadlines on', async () => {
+test('leaseNotFound for an unrelated lease fails the write, but does not disable deadlines', async () => {
   const { sent, write, requests } = byHand({ takesTtls: true });
   const failure = assert.rejects(write('a'), { code: 'leaseNotFound' });
   sent['a with a deadline'].reject(leaseNotFound());
@@ -130,7 +130,7 @@ test('the end of another lease fails its write, and leaves deadlines on', async 
   assert.deepEqual(await requests(), ['a with a deadline', 'query', 'b with a deadline']);
 });
 
-test('when the store stops taking TTLs, the refused writes take leases before any new one', async () => {
+test('when the store stops supporting TTLs, rejected writes are retried with leases before any new write', async () => {
   const { sent, write, requests } = byHand({ takesTtls: true });
   const [a, b] = [write('a'), write('b')];
   await requests();
@@ -142,12 +142,12 @@ test('when the store stops taking TTLs, the refused writes take leases before an
   sent['b with a deadline'].reject(leaseNotFound());
   assert.deepEqual(await requests(), ['query', 'a with a lease', 'b with a lease']);
   sent['a with a lease'].resolve();
-  sent['b with a lease'].reject(leaseNotFound()); // another lease of this write has ended too
+  sent['b with a lease'].reject(leaseNotFound()); // another lease of this write has expired too
   await Promise.all([a, assert.rejects(b, { code: 'leaseNotFound' })]);
   assert.deepEqual(await requests(), ['c with a lease']);
 });
 
-test('a client without deadlines asks again after ten seconds, and no write waits for that query', async () => {
+test('a client that fell back to leases rechecks TTL support after ten seconds, without blocking writes', async () => {
   const { clock, sent, write, requests } = byHand();
   void write('a');
   sent.query.resolve(null);

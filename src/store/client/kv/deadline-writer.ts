@@ -1,15 +1,17 @@
 /**
- * Implements `ttlMs` with deadlines (`api/deadline.ts`) where the store has them. A client's namespaces share one writer.
+ * Implements `ttlMs` with deadlines (`api/deadline.ts`) where the store has them. A client's namespaces share one
+ * writer.
  *
- *   1. The first write asks the store whether it takes TTLs, unless the backend knows. Concurrent writes share the query.
- *   2. If it does, a write is one request. If that is refused with `leaseNotFound`, the writer asks again: either the
- *      store is moving to shards, or another lease of the request has ended.
- *   3. Otherwise a write uses shared leases, which work in every store. The writer asks again in the background from
- *      time to time, because the store's format may rise.
+ *   1. The first write queries whether the store supports TTLs, unless the backend knows. Concurrent writes share
+ *      the query.
+ *   2. If it does, a write is one request. If that is rejected with `leaseNotFound`, the writer queries again: either
+ *      the store is being sharded, or another lease of the request has expired or was revoked.
+ *   3. Otherwise a write uses shared leases, which work in every store. The writer periodically queries again in the
+ *      background, because the store's format may be upgraded.
  *
- * A proxy may block the query. The writes that wait for it then use shared leases, and the next write asks again.
+ * A proxy may block the query. The writes that wait for it then use shared leases, and the next write queries again.
  *
- * When the answer changes, new writes wait for those in progress, because `key-write-order.ts` relies on their order.
+ * When the result changes, new writes wait for those in flight, because `key-write-order.ts` relies on their order.
  */
 import { OverloadedError } from '../../api/calls/errors.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
@@ -36,12 +38,12 @@ type WriterBackend = Pick<Backend, 'clock' | 'takesTtls' | 'grpcTimeoutMs'>;
 export class DeadlineWriter {
   readonly #backend: WriterBackend;
   readonly #readClock: () => Promise<DeadlineClock | null>;
-  /** Undefined until it is known. */
+  /** Whether the store supports TTL deadlines. Undefined until the first query has succeeded. */
   #takesTtls: boolean | undefined;
   #askedAtMs = 0;
-  /** The query that new writes wait for, while the answer is unknown. */
+  /** The query for TTL support that new writes wait for, as long as the result is unknown. */
   #firstQuery: Promise<unknown> | null = null;
-  /** Resolves when the writes that began before the answer changed have ended. New writes wait for it. */
+  /** Resolves when the writes that began before TTL support changed have finished. New writes wait for it. */
   #drained: PromiseWithResolvers<void> | null = null;
   #writesInProgress = 0;
 
@@ -63,7 +65,10 @@ export class DeadlineWriter {
     return this.#sendInTurn(write);
   }
 
-  /** The callbacks of one promise run in a row, so no later write comes between those that have waited. */
+  /**
+   * Sends a write after any pending query or drain. A promise's callbacks run consecutively, so no later write
+   * overtakes the waiting ones.
+   */
   #sendInTurn<Response>(write: TtlWrite<Response>): Promise<Response> {
     const barrier = this.#firstQuery ?? this.#drained?.promise;
     if (barrier === undefined) return this.#send(write);
@@ -99,8 +104,8 @@ export class DeadlineWriter {
   }
 
   /**
-   * Resolves with whether the store says that it takes TTLs. The query is a read, so its errors say truly that the writes
-   * which wait for it were not executed.
+   * Queries whether the store supports TTL deadlines. The query is a read, so its errors correctly report the waiting
+   * writes as not executed.
    */
   async #ask(): Promise<boolean> {
     const startMs = this.#backend.clock.now();
@@ -117,7 +122,10 @@ export class DeadlineWriter {
     return takesTtls;
   }
 
-  /** A proxy refuses a method at once. After a timeout or in an overload, a grant would only delay the same error. */
+  /**
+   * Whether a proxy may have blocked the query, which fails it at once. After a timeout or an overload, falling back to
+   * a lease grant would only delay the same error.
+   */
   #mayBeBlocked(error: unknown, startMs: number): boolean {
     const { clock, grpcTimeoutMs } = this.#backend;
     if (grpcTimeoutMs === undefined || error instanceof OverloadedError) return false;

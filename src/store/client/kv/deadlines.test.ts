@@ -15,7 +15,7 @@ for (const [run, members] of [
   [calm, ['a']],
   [calmCluster, ['a', 'b', 'c']],
 ]) {
-  test(`TTLs from a second to thirty days end at most a second late in a cluster of ${members.length}`, () =>
+  test(`TTLs from a second to thirty days expire at most a second late in a cluster of ${members.length}`, () =>
     run(async ({ store, simulation }) => {
       for (const ttlMs of [1_000, 1_001, 7_300, 60_000, HOUR_MS, DAY_MS, 30 * DAY_MS]) {
         const sentMs = simulation.nowMs;
@@ -45,7 +45,7 @@ test('10,000 tenants with TTLs need one query and no lease', (t) =>
     assert.equal(await store.count({ prefix: 't' }), 10_000);
   }));
 
-test('an entry that was updated with keepTtl ends on time, in one revision with its index rows', () =>
+test('an entry updated with keepTtl expires on time, in the same revision as its index rows', () =>
   calm(async ({ store }) => {
     const users = store.namespace('t/').collection('users/', ANY_JSON, { indexes });
     await store.transact((tx) => users.in(tx).put('ada', { email: 'a', team: 'red' }, { ttlMs: 10_000 }));
@@ -77,7 +77,7 @@ test("an export computes all deadlines from one reading of the store's clock", (
     }
   }));
 
-test("a permit does not return early if the store's clock is fast", () =>
+test("a rate limiter's permit is not replenished early if the store's clock runs fast", () =>
   calm(async ({ store, simulation, connect }) => {
     const rate = { limit: 1, windowMs: 100_000 };
     await store.get('ready');

@@ -17,7 +17,7 @@ const READS = {
 };
 
 for (const [name, read] of Object.entries(READS)) {
-  test(`the bytes that ${name} returns are the caller's own`, async () => {
+  test(`${name} returns a copy of the bytes, which the caller may modify`, async () => {
     await using root = await open(':memory:');
     for (const store of [root, root.namespace('tenant/')]) {
       await store.put('key', 'v'.repeat(200));
@@ -31,7 +31,7 @@ for (const [name, read] of Object.entries(READS)) {
   });
 }
 
-test('a page takes one request once its collection is known to have small entries, and never counts', async (t) => {
+test("once a collection's entries are known to be small, a page takes one request and no count", async (t) => {
   const backend = await EmbeddedBackend.start(null, 'a');
   await using store = new BackedStore(backend);
   const call = t.mock.method(backend, 'call');

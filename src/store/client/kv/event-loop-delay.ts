@@ -1,7 +1,10 @@
 import type { Clock } from './clock.ts';
 
 const TICKS_PER_TTL = 10;
-/** A lease survives a single delay of twice this share of its TTL. */
+/**
+ * The event loop counts as blocked after a delay of this fraction of the TTL. A lease survives a single delay of twice
+ * that.
+ */
 const BLOCKED_SHARE = 1 / 3;
 
 /** Measures how late a repeating timer fires. */

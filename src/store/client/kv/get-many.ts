@@ -71,7 +71,7 @@ async function readAt(
       revision ||= result.revision;
       for (const read of result.responses) found.push(firstKeyOf(read));
     } catch (error) {
-      // The values may be more than one response can hold.
+      // Split the batch if its values exceed the size limit of one response.
       if (batch.length <= 1 || !isTooLarge(error)) throw error;
       const half = Math.ceil(batch.length / 2);
       unread.push(batch.slice(half), batch.slice(0, half));
@@ -117,7 +117,7 @@ function inBatches(keys: readonly Bytes[]): Uint8Array[][] {
   return batches;
 }
 
-/** Whether one request can read `key` beside `count` other keys, whose names have `bytes` in all. */
+/** Whether `key` fits into a batch that already has `count` keys with a total length of `bytes`. */
 export function fitsBatch(count: number, bytes: number, key: Uint8Array): boolean {
   return count < DEFAULT_REQUEST_LIMITS.txnOperationsMax && bytes + key.length <= BATCH_BYTES_MAX;
 }

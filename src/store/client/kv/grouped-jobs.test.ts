@@ -9,7 +9,7 @@ const grouped = (length) => jobs(length, (index) => ({ group: `subscriber-${inde
 const add = (store, all) => store.transact((tx) => store.queue('deliveries').in(tx).addMany(all));
 const without = (code) => (error) => error.code === code && !error.message.includes('group');
 
-test('400 jobs with a group fit a transaction, and the error for too many names groups once', async () => {
+test('400 grouped jobs fit in a transaction, and the error for too many mentions groups only once', async () => {
   await using whole = await open(':memory:');
   const refusal = (count) => (error) => {
     assert.equal(error.code, 'requestTooLarge');
@@ -31,7 +31,7 @@ test('400 jobs with a group fit a transaction, and the error for too many names 
   refusal(700)(await refused.promise);
 });
 
-test('400 jobs with a group fit a transaction on shards too', async () => {
+test('400 grouped jobs fit in a transaction on a sharded store', async () => {
   await using served = await serveMember();
   await enableSharding([served], ['m']);
   await using store = connect(served.address, LONG_TIMEOUT);

@@ -1,4 +1,7 @@
-/** Explains a refusal for size by the jobs with a group in it, which are far larger than their values suggest. */
+/**
+ * Explains a "request too large" error by the grouped jobs in the request, which are far larger than their values
+ * suggest.
+ */
 import { toByteString } from '../../api/byte-string.ts';
 import type { Operation } from '../../api/kv_pb.ts';
 
@@ -13,7 +16,10 @@ export function describeGroupedJobs(writes: readonly Operation[]): string {
   return `. The request adds ${count === 1 ? 'a job with a group, which takes' : `${count} jobs with a group, and each takes`} ${cost}`;
 }
 
-/** A job's failure branches put it into other lanes of its group, so they are not counted. */
+/**
+ * Counts grouped jobs in the `success` branches only, because a job's failure branches put the same job into other
+ * lanes of its group.
+ */
 function countGroupedJobs(writes: readonly Operation[]): number {
   let count = 0;
   for (const write of writes) {

@@ -1,7 +1,7 @@
 /**
- * Refuses the conditions and operations of another namespace. A handle such as `lock.holds` or `queue.adds()` names its
- * keys without the prefix, so in another namespace it would silently test or write other keys. It stays valid in every
- * client and view that has the same prefix.
+ * Rejects conditions and operations that belong to another namespace. A handle (a condition or operation from a recipe,
+ * such as `lock.holds` or `queue.adds()`) names its keys without the prefix, so in another namespace it would silently
+ * test or write other keys. A handle is valid in every client and namespace that has the same prefix.
  */
 import { assert } from '../../../kernel/assert.ts';
 import { compareBytes } from '../../api/byte-string.ts';
@@ -15,7 +15,10 @@ interface Origin {
   readonly name: string;
 }
 
-/** By condition, or by the first operation of a transaction's `success` branch, which `op.txn` keeps in its copy. */
+/**
+ * The namespace of each handle. The key is the condition, or the first operation of a transaction's `success` branch,
+ * which survives the copy that `op.txn` makes.
+ */
 const origins = new WeakMap<Compare | Operation, Origin>();
 
 /** Records that a condition or transaction, which a recipe gives to its user, names keys of `store`. */
@@ -26,12 +29,18 @@ export function asHandleOf<Handle extends Compare | TxnRequest>(store: object, n
   return handle;
 }
 
-/** @throws InvalidArgumentError if a condition is a handle of another namespace than `store` */
+/**
+ * Checks that conditions from recipes, such as `lock.holds`, belong to the namespace of `store`.
+ * @throws InvalidArgumentError if a condition belongs to another namespace
+ */
 export function requireOwnConditions(store: object, conditions: readonly Compare[]): void {
   for (const condition of conditions) requireOwn(store, origins.get(condition));
 }
 
-/** @throws InvalidArgumentError if the operations contain, at any depth, a handle of another namespace than `store` */
+/**
+ * Checks that operations from recipes, at any depth, belong to the namespace of `store`.
+ * @throws InvalidArgumentError if an operation or condition belongs to another namespace
+ */
 export function requireOwnOperations(store: object, operations: readonly Operation[]): void {
   for (const operation of operations) {
     if (operation.type !== 'txn') continue;

@@ -36,7 +36,7 @@ export class Counters {
     return (await this.#command(key, by, options)) ?? retryOnConflict(this.#store, inTransaction, { signal });
   }
 
-  /** Resolves with null if the store lacks the command. */
+  /** Increments with the store's single command. Resolves with null if the store lacks that command. */
   async #command(key: Uint8Array, by: number, { ttlMs, signal }: IncrementOptions): Promise<number | null> {
     const request = IncrementRequest.of({ key, by: BigInt(by), safeInteger: true, mustExist: ttlMs !== undefined });
     for (;;) {

@@ -12,7 +12,8 @@ export function interruptible<T>(
   start: (signal: AbortSignal) => AsyncIterable<T>,
 ): AsyncGenerator<T, void> {
   const interrupted = new AbortController();
-  // Each generator has its own reason, so that one that reads another does not take its own end for the other's.
+  // Each generator has its own abort reason, so that an outer generator can distinguish its own `return()` from that of
+  // an inner one.
   const returned = Symbol('the iterator has returned');
   async function* generate(): AsyncGenerator<T, void> {
     const abort = (): void => interrupted.abort(signal?.reason);

@@ -46,7 +46,7 @@ test('dates, toJSON, class instances and undefined are written as JSON.stringify
   assert.equal(toJson(value, 'a value'), JSON.stringify(value));
 });
 
-test('queues, topics and collections refuse such a value', async () => {
+test('queues, topics and collections reject a value that JSON would damage', async () => {
   await using store = await open(':memory:');
   const schema = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } };
   const value = { to: new Set(['ada']) };
@@ -55,7 +55,7 @@ test('queues, topics and collections refuse such a value', async () => {
   await assert.rejects(store.collection('c/', schema).put('k', value), /value\.to is a Set/);
 });
 
-test('a collection accepts such a value in a field that its schema drops', async () => {
+test('a collection accepts a non-JSON value in a field that its schema drops', async () => {
   await using store = await open(':memory:');
   const schema = { '~standard': { version: 1, vendor: 'test', validate: ({ name }) => ({ value: { name } }) } };
   const users = store.collection('users/', schema);

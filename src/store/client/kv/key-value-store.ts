@@ -63,7 +63,7 @@ export interface KeyValueStore {
    */
   count(keys: Selection, options?: CountOptions): Promise<number>;
 
-  /** Like `watch` without `progressIntervalMs`, but also yields cursors while the watched keys are quiet. */
+  /** Like `watch` without `progressIntervalMs`, but also yields cursors while the watched keys do not change. */
   watch(
     keys: Bytes | Selection,
     options: WatchProgressOptions,

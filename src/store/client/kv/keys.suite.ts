@@ -8,7 +8,7 @@ const INVALID = { code: 'invalidArgument' };
 
 /** The part of `storeSuite` for TTLs, conditions, counters and rate limits. `keys.long.test.ts` lets time pass. */
 export function keysSuite(current: () => Store): void {
-  it('takes a further lease after a thousand puts with a long TTL', async () => {
+  it('grants another shared lease after a thousand puts with a long TTL', async () => {
     const store = current();
     const success = Array.from({ length: 100 }, (_, n) => op.put(`k${n}`, '', { ttlMs: 86_400_000 }));
     const leases = new Set<bigint | undefined>();
@@ -19,7 +19,7 @@ export function keysSuite(current: () => Store): void {
     assert.ok(leases.size > 1);
   });
 
-  it('gives keys with a TTL a deadline or a shared lease, in every kind of write, until a put without one', async () => {
+  it('gives a key with a TTL a deadline or shared lease in every kind of write, and a plain put clears it', async () => {
     const store = current();
     const ttl = { ttlMs: 1_000 * HOUR_MS };
     await Promise.all(['a', 'b', 'c'].map((key) => store.put(key, '', ttl)));
@@ -36,7 +36,7 @@ export function keysSuite(current: () => Store): void {
       await assert.rejects(store.put('a', '', { ttlMs }), INVALID);
   });
 
-  it('narrows a prefix by its bounds, in every call that takes a selection', async () => {
+  it('narrows a prefix by range bounds, in every call that takes a key selection', async () => {
     const store = current();
     const { revision } = await store.put('a', '');
     for (const key of ['k1', 'k3', 'k5', 'k7', 'z']) await store.put(key, '');
@@ -88,7 +88,7 @@ export function keysSuite(current: () => Store): void {
     assert.partialDeepStrictEqual(await store.delete('k', { if: second }), { succeeded: true, deleted: 1 });
   });
 
-  it('reads more keys than a transaction holds, in order and at one revision', async () => {
+  it('reads more keys than fit in one transaction, in order and at one revision', async () => {
     const store = current();
     const write = (value: string) => store.commit({ success: [op.put('a', value), op.put('k', value)] });
     await write('old');

@@ -1,15 +1,18 @@
 import type { KeyValue } from './key-value.ts';
 
-/** A key as a watch has last delivered it: only its mod revision, unless the watch has `previous`. */
+/** The state of a key as a watch last delivered it: only its mod revision, unless the watch has `previous`. */
 export type KnownKey = number | KeyValue;
 
 const VALUES_BYTES_MAX = 8 * 2 ** 20;
 /** Approximate heap of a `KeyValue` without its bytes. */
 const VALUE_OVERHEAD_BYTES = 400;
 
-/** The keys that exist as far as the caller of a watch knows. A reread delivers the differences from them. */
+/**
+ * The keys that a watch has delivered as existing. After a compaction, the watch rereads the range and delivers the
+ * differences from these.
+ */
 export class KnownKeys {
-  /** By the key as a byte string. */
+  /** The known keys, indexed by their byte strings. */
   readonly #keys = new Map<string, KnownKey>();
   readonly #keepsValues: boolean;
   #valuesBytes = 0;

@@ -57,7 +57,7 @@ export class ClientLease implements Lease {
   readonly #clock: Clock;
   readonly #calls: LeaseCalls;
   readonly #lost: AbortController = new AbortController();
-  /** Null if the lease is not kept alive. */
+  /** Detects a blocked event loop. Null if the lease is not kept alive. */
   readonly #loopDelay: EventLoopDelay | null;
   /** These two functions cancel the timer for the next renewal and the timer that marks the lease as expired. */
   #cancelRenewal: () => void;
@@ -86,7 +86,9 @@ export class ClientLease implements Lease {
     return this.#lost.signal;
   }
 
-  /** Whether this process has lately done its part: it keeps the lease alive, and its event loop kept running. */
+  /**
+   * Whether this process was able to renew the lease recently: keep-alive is on, and the event loop was not blocked.
+   */
   static couldRenew(lease: Lease): boolean {
     return #loopDelay in lease && lease.#loopDelay !== null && !lease.#loopDelay.wasBlocked;
   }

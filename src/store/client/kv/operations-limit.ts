@@ -22,7 +22,10 @@ export function describeOperationsLimit(request: StoreRequest | undefined): stri
   return `${listLimits}; and ${compareLimit}`;
 }
 
-/** @param compares  those of a write that `mayExceedCompareLimit` */
+/**
+ * Describes the limit on the keys that a write's compares may cover.
+ * @param compares  the compares of a write for which `mayExceedCompareLimit` is true
+ */
 export function describeCompareLimit(compares: readonly Compare[]): string {
   const { keys, passes } = COMPARE_LIMIT;
   const limit = `may together cover at most ${keys} keys, or ${passes} times all keys if that is more`;

@@ -246,7 +246,10 @@ export const compare: {
   lease: (keys) => comparison(keys, 'lease', (lease: bigint) => ({ lease: leaseId(lease) })),
 };
 
-/** A comparison has no default. As 0, an unset fencing token would pass exactly when its lock is gone. */
+/**
+ * Validates a comparison's operand. It has no default: as 0, an unset fencing token would pass exactly when its lock is
+ * gone.
+ */
 function operand(value: number, what: string): number {
   if (value !== undefined) return wholeNumber(value, what);
   throw new InvalidArgumentError(`a condition's ${what} must not be undefined: for a missing key, compare with 0`);

@@ -1,6 +1,7 @@
 /**
- * Records on an error who failed to answer. An error's class does not show that, and a job's handler may use several
- * stores, of which only its queue's can excuse a failed attempt. A store and its namespaces count as one.
+ * Tags an error with the store that failed to respond. The error's class does not show that. A job's handler may use
+ * several stores, and only an outage of its queue's store exempts a failed attempt from the limit. A store and its
+ * namespaces count as one.
  */
 import { AnswerGoneError, isUnavailableOrUnknown } from './errors.ts';
 import { rootOf } from './scope.ts';
@@ -8,7 +9,7 @@ import { rootOf } from './scope.ts';
 /** A property, unlike an entry in a `WeakMap`, survives the copies that `rejectForCaller` makes. */
 const OUTAGE_OF = Symbol('outageOf');
 
-/** Whether the error is that of a call which got no answer, from any store. */
+/** Whether the error comes from a call that got no response, from any store. */
 export function isUnanswered(error: unknown): error is Error {
   return isUnavailableOrUnknown(error) || error instanceof AnswerGoneError;
 }
@@ -19,7 +20,10 @@ export function asOutageOf<Failure extends Error>(source: object, error: Failure
   return error;
 }
 
-/** Whether `store` did not answer a call, or the renewals of a lease whose event loop kept running. */
+/**
+ * Whether the error is due to an outage of `store`: no response to a call, or to a lease's renewals while the event
+ * loop was running.
+ */
 export function isOutageOf(store: object, error: unknown): boolean {
   return typeof error === 'object' && error !== null && OUTAGE_OF in error && error[OUTAGE_OF] === rootOf(store);
 }

@@ -23,7 +23,7 @@ async function start(t, count: number) {
 }
 
 for (const order of ['ascend', 'descend']) {
-  test(`an iteration outlasts compactions if the keys that it has yet to read are unchanged: ${order}`, async (t) => {
+  test(`an iteration survives compactions if its remaining keys are unchanged: ${order}`, async (t) => {
     const { store, keys, overtake } = await start(t, 20);
     const expected = order === 'ascend' ? keys : keys.toReversed();
     for (const limit of [15, undefined]) {
@@ -53,7 +53,7 @@ for (const [what, writes] of [
   });
 }
 
-test('a scan goes on through compactions, whatever changes', async (t) => {
+test('a scan continues through compactions and concurrent changes', async (t) => {
   const { store, keys, overtake } = await start(t, 10);
   for (const order of ['ascend', 'descend']) {
     const seen = [];
@@ -66,7 +66,7 @@ test('a scan goes on through compactions, whatever changes', async (t) => {
   }
 });
 
-test('the jobs of a queue are listed through compactions', async (t) => {
+test('listing the jobs of a queue survives compactions', async (t) => {
   const { store, overtake } = await start(t, 0);
   const queue = store.queue('q');
   const ids = [];
@@ -93,7 +93,7 @@ test('many keys are read although a compaction follows every request', async (t)
   assert.deepEqual(await db.getMany(['0001', 'x']), ['old', undefined]);
 });
 
-test('keys that are too many for one request are read again in batches', async (t) => {
+test('after a compaction, keys that exceed one request are reread in batches', async (t) => {
   const { store, overtake } = await start(t, 1);
   const sendRead = store.sendRead.bind(store);
   t.mock.method(store, 'sendRead', (...given) => sendRead(...given).finally(overtake), { times: 1 });
@@ -108,7 +108,7 @@ test('keys that are too many for one request are read again in batches', async (
   assert.equal((await getMany(refusing, keys, {})).length, 200);
 });
 
-test('a transaction outlasts a compaction after each read, and still sees one moment', async (t) => {
+test('a transaction survives a compaction after each read, and still sees one snapshot', async (t) => {
   const { store, overtake } = await start(t, 2);
   const seen = [];
   await store.transact(async (tx) => {

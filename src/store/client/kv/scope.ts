@@ -1,8 +1,11 @@
-/** Records which store a namespace is a view of, for the few rules that span the views of a store or tell them apart. */
+/**
+ * Records the root store and prefix of each namespace, for the few rules that span a store's namespaces or distinguish
+ * them.
+ */
 import { toText } from './bytes.ts';
 
 export interface Scope {
-  /** The result of `open` or `connect`. */
+  /** The root store, as returned by `open` or `connect`. */
   readonly root: object;
   /** The prefix in the root, with those of the outer namespaces. Empty for the root itself. */
   readonly prefix: Uint8Array;
@@ -33,7 +36,10 @@ export function describePrefix(prefix: Uint8Array): string {
   return prefix.length === 0 ? 'the whole store' : `namespace "${toText(prefix)}"`;
 }
 
-/** Names a queue, cron or topic in a warning, such as `queue "mail"`. Many namespaces may have one of that name. */
+/**
+ * Names a queue, cron or topic in a warning, such as `queue "mail"`. It adds the namespace, because names can repeat
+ * across namespaces.
+ */
 export function describeRecipe(store: object, kind: 'queue' | 'cron' | 'topic', name: string): string {
   return inNamespace(`${kind} "${name}"`, toText(prefixOf(store)));
 }

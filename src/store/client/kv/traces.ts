@@ -30,7 +30,9 @@ export interface Span {
 export interface SpanOptions {
   readonly kind: keyof typeof KINDS;
   readonly attributes: Readonly<Record<string, string | number>>;
-  /** A span of any process, which becomes the parent and a link. Ignored if it is malformed. */
+  /**
+   * The W3C `traceparent` of a span in any process, which becomes the parent and a link. Ignored if it is malformed.
+   */
   readonly traceparent?: string | undefined;
 }
 
@@ -58,7 +60,8 @@ const globals: object & { readonly [API]?: Api } = globalThis;
 
 /**
  * Runs `work` detached from the caller's trace, for background work that outlives the caller. Store requests made by
- * `work`, or by timers that it starts, create no spans. Nor do they belong to a transaction whose function is the caller.
+ * `work`, or by timers that it starts, create no spans. They also do not belong to any transaction that the caller is
+ * in.
  */
 export function inBackground<T>(work: () => T): T {
   return leaveBodies(() => outsideTrace(work, true));
@@ -109,7 +112,7 @@ export function traced<T>(operation: string, kind: 'client' | 'internal', work: 
   return inSpan(tracer, `coterie ${operation}`, { kind, attributes }, () => work());
 }
 
-/** Returns null without an SDK, and in background work. */
+/** Returns the OpenTelemetry tracer, or null without an SDK and in background work. */
 export function activeTracer(): Tracer | null {
   const tracer = globals[API]?.trace?.getTracer('coterie');
   return tracer === undefined || isBackground() ? null : tracer;
@@ -151,7 +154,7 @@ export function markFailed(span: Span, error: unknown): void {
   span.setStatus({ code: ERROR });
 }
 
-/** Returns undefined for a span without ids, as when tracing is suppressed. */
+/** Returns a span's W3C `traceparent` header, or undefined for a span without ids, as when tracing is suppressed. */
 export function traceparentOf(span: Span): string | undefined {
   const { traceId, spanId, traceFlags } = span.spanContext();
   const traceparent = `00-${traceId}-${spanId}-${traceFlags.toString(16).padStart(2, '0')}`;

@@ -55,7 +55,7 @@ for (const clients of [1, 60]) {
   });
 }
 
-test('a busy client keeps the bounds of TTLs that differ, and fills its leases', async () => {
+test('a busy client honors each of several similar TTLs, while sharing few leases', async () => {
   for (const ttlMs of [1, 8_192, 2 ** 21]) {
     const table = leaseTable();
     const write = table.connect();
@@ -65,7 +65,7 @@ test('a busy client keeps the bounds of TTLs that differ, and fills its leases',
   }
 });
 
-test('fifty busy instances that restart daily stay far from the limit on leases, and still cap their keys', async () => {
+test('fifty busy instances that restart daily stay far below the lease limit, and still cap the keys per lease', async () => {
   for (const [days, keysMax] of [
     [1, 1_000],
     [30, 16_000],
@@ -78,7 +78,7 @@ test('fifty busy instances that restart daily stay far from the limit on leases,
   }
 });
 
-test('a put that trusts the clocks asks the store if the write was slow, also by one clock only', async () => {
+test('a put that trusts the local clocks queries its lease only if either clock shows a slow write', async () => {
   const table = leaseTable();
   const [write, batch] = [table.connect(), puts(1, HOUR_MS).map(trustingClocks)];
   await write(batch);
@@ -87,7 +87,7 @@ test('a put that trusts the clocks asks the store if the write was slow, also by
   assert.equal(table.queries, 1);
 });
 
-test("a job's outcome needs no query of its lease, but a remembered id and a user's key do", (t) =>
+test("storing a job's outcome skips the lease query, unlike a deduplication id or a user's key", (t) =>
   calm(async ({ store }) => {
     withoutDeadlines(withOwnDispatcher(store));
     const { mock } = t.mock.method(store, 'secondsLeft');
@@ -102,7 +102,7 @@ test("a job's outcome needs no query of its lease, but a remembered id and a use
     assert.deepEqual(counts, [0, 1, 2]);
   }));
 
-test('the outcomes of many jobs have several leases', () =>
+test('the outcomes of many jobs are spread over several leases', () =>
   calm(async ({ store }) => {
     withoutDeadlines(withOwnDispatcher(store));
     const queue = store.queue('q');
@@ -113,7 +113,7 @@ test('the outcomes of many jobs have several leases', () =>
     for (const { length } of Map.groupBy(outcomes, ({ lease }) => lease).values()) assert.ok(length < 1_100);
   }));
 
-test('a write with many distinct TTLs asks about each lease once, and about all at the same time', (t) =>
+test('a write with many distinct TTLs queries each lease once, all in parallel', (t) =>
   calm(async ({ store }) => {
     withoutDeadlines(store);
     const secondsLeft = store.secondsLeft.bind(store);
@@ -132,7 +132,7 @@ test('a write with many distinct TTLs asks about each lease once, and about all 
     assert.ok(leases.size > 1);
     assert.deepEqual([queries.length, roundTrips()], [leases.size, 1]);
 
-    // A refused write first has to find the lease that is gone.
+    // After a rejected write, the client first has to find out which lease is gone.
     await store.queryLeases({ type: 'leaseRevoke', id: queries.splice(0)[0].id });
     await write();
     assert.deepEqual([roundTrips(), await store.count({ prefix: 'k/' })], [2, 100]);

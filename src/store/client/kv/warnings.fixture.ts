@@ -9,7 +9,7 @@ export interface Warning {
 
 /** Collects process warnings in place of printing them, until the test ends. */
 export function collectWarnings(t: TestContext): Warning[] {
-  emitted.clear(); // else an earlier test would hide a warning that is given once
+  emitted.clear(); // otherwise an earlier test would suppress a once-only warning
   const warnings: Warning[] = [];
   t.mock.method(process, 'emitWarning', (message: string, options: object) => {
     warnings.push({ message, ...options });

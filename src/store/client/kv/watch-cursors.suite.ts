@@ -4,7 +4,7 @@ import { type Change, op, type Store } from '../../../exports/coterie.ts';
 import { take } from './take.fixture.ts';
 
 const RANGE = { from: 'a', to: 'x' };
-/** Not in key order, and on both sides of the bounds that the sharded tests use. */
+/** Test keys, deliberately unsorted and on both sides of the shard boundaries that the sharded tests use. */
 const KEYS = ['w/c', 'a1', 'k3', 'b\n✓', 'c'];
 
 const summary = ({ type, keyText, revision }: Change): string => `${type} ${keyText} ${revision}`;
@@ -20,7 +20,7 @@ export function watchCursorsSuite(current: () => Store): void {
     for await (const change of store.watch(RANGE, { initial: true })) {
       changes.push(change);
       if (change.keyText === 'end') break;
-      // Each write follows the last change of the one before, so that the first watch gets events as they happen.
+      // Each write waits until the previous write's last change is delivered, so that the first watch gets live events.
       if (changes.length === KEYS.length) await putAll(['z', ...KEYS]);
       if (changes.length === 2 * KEYS.length) await store.commit({ success: [op.delete('k3'), op.delete(RANGE)] });
       if (changes.length === 3 * KEYS.length) await store.put('end', '');
@@ -34,7 +34,7 @@ export function watchCursorsSuite(current: () => Store): void {
     }
   });
 
-  it('yields a cursor for progress after all earlier changes, which outlives a compaction of theirs', async (t) => {
+  it('yields a progress cursor after all earlier changes, which stays valid when they are compacted', async (t) => {
     const store = current();
     if ((await store.status()).version === undefined) return t.skip('etcd reports progress only every ten minutes');
     const { revision: first } = await putAll(KEYS);
@@ -48,7 +48,7 @@ export function watchCursorsSuite(current: () => Store): void {
       }
       assert.deepEqual(changes, KEYS);
       after = item.cursor;
-      // The later revisions come after the watch has caught up, and wake no watch of these keys.
+      // The later revisions are written after the watch has caught up, and change none of the watched keys.
       if (item.revision >= outside + 2) break;
       await store.put('z', '');
     }

@@ -6,7 +6,7 @@ import { LONG_TIMEOUT, serveMember } from '../../server/served.fixture.ts';
 import { connectNatively } from '../connection.ts';
 import { WatchPacer } from './watch-pacer.ts';
 
-test('a watch waits until another has a response or has stalled, or until it is aborted', async () => {
+test('a watch over the concurrency limit waits until another gets a response or stalls, or until it is aborted', async () => {
   let onTimer = null;
   const after = (_, call) => {
     onTimer = call;

@@ -2,7 +2,7 @@ import { untilAborted } from '../../api/calls/until-aborted.ts';
 import type { Clock } from './clock.ts';
 
 const OPENING_MAX = 250;
-/** Watches that get no response must not hold up the others for longer than this. */
+/** Maximum time for which watches that get no response block the start of other watches. */
 const STALL_MS = 1_000;
 
 /**
@@ -11,18 +11,21 @@ const STALL_MS = 1_000;
  */
 export class WatchPacer {
   readonly #clock: Pick<Clock, 'after'>;
-  /** The watches that have had their turn, and no response yet. */
+  /** The watches that were admitted, and have no response yet. */
   readonly #opening = new Set<object>();
-  /** Resumes each waiting watch, in arrival order. */
+  /** For each waiting watch, in arrival order, the callback that admits it. */
   readonly #waiting = new Map<object, () => void>();
-  /** Null while no watch waits. */
+  /** Cancels the stall timer. Null while no watch waits. */
   #stopTimer: (() => void) | null = null;
 
   constructor(clock: Pick<Clock, 'after'>) {
     this.#clock = clock;
   }
 
-  /** Returns null if the watch may open at once. Otherwise resolves at its turn, or rejects when the signal aborts. */
+  /**
+   * Returns null if the watch may open at once. Otherwise returns a promise that resolves on admission, or rejects when
+   * the signal aborts.
+   */
   enter(watch: object, signal: AbortSignal): Promise<void> | null {
     if (this.#opening.size < OPENING_MAX || this.#opening.has(watch)) {
       this.#opening.add(watch);
@@ -34,7 +37,7 @@ export class WatchPacer {
     return untilAborted(promise, signal);
   }
 
-  /** Must be called at a watch's first response or key, and when it ends. */
+  /** Releases a watch's slot. Must be called at the watch's first response or key, and when it ends. */
   leave(watch: object): void {
     if (this.#opening.delete(watch) || this.#waiting.delete(watch)) this.#admit();
   }

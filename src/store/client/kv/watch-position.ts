@@ -1,4 +1,4 @@
-/** How far a watch has come. A new stream continues from here, so that no change is lost or repeated. */
+/** Tracks a watch's position. A new stream resumes from it, so that no change is lost or repeated. */
 import { toByteString } from '../../api/byte-string.ts';
 import { refuse } from '../../api/refusal.ts';
 import { RefusedError } from './errors.ts';
@@ -6,15 +6,18 @@ import { RefusedError } from './errors.ts';
 /** Keys are cut to this length, so that a checkpoint fits into an HTTP header. */
 const CHECKPOINT_KEY_BYTES_MAX = 256;
 
-/** A position at one moment. */
+/** An immutable snapshot of a watch's position. */
 export interface Checkpoint {
   /** Whether the watch is reading the existing keys, reading them again after a compaction, or following events. */
   readonly phase: 'initial' | 'reread' | 'events';
   /** First revision whose events have not all been delivered, or 0 if unknown. Keys are read at the revision before. */
   readonly revision: number;
-  /** In `events`, the number of delivered events of `revision`. In `initial`, that of delivered keys from `key` on. */
+  /**
+   * In phase `events`, the number of delivered events of `revision`. In phase `initial`, the number of delivered keys
+   * from `key` on.
+   */
   readonly count: number;
-  /** The start of the last key that `count` includes, as a byte string. */
+  /** The last key that `count` includes, as a byte string, truncated to `CHECKPOINT_KEY_BYTES_MAX`. */
   readonly key: string;
 }
 
@@ -28,7 +31,10 @@ export class WatchCompactedError extends RefusedError {
   /** The watch cannot start before this revision. */
   readonly oldestRevision: number;
 
-  /** @param lost  `previous` if revision `next` may still be there, but not the values that it has replaced */
+  /**
+   * @param lost  `previous` if only the previous values of revision `next` are known to be compacted, and not its
+   * events
+   */
   constructor(next: number, oldest: number, lost: 'events' | 'previous' = 'events') {
     const { code, message } = refuse('compacted');
     const problem =
@@ -48,7 +54,7 @@ export function startOf(phase: Checkpoint['phase'], revision: number): Checkpoin
 
 export class WatchPosition {
   #checkpoint: Checkpoint;
-  /** Number of delivered keys or events that the current stream has yet to repeat. */
+  /** Number of already delivered keys or events that the current stream will resend, and that must be skipped. */
   #repeats = 0;
 
   constructor(checkpoint: Checkpoint) {
@@ -86,8 +92,9 @@ export class WatchPosition {
   }
 
   /**
-   * Moves past an event. Returns false if it was delivered before.
-   * @param isLast  whether the event is known to be the last of its revision, which is then needed no more
+   * Advances past an event. Returns false if it was delivered before.
+   * @param isLast  whether the event is known to be the last of its revision, so that the position can move to the next
+   * revision
    */
   passEvent(revision: number, key: Uint8Array, isLast: boolean): boolean {
     const last = this.#checkpoint;
@@ -110,8 +117,9 @@ export class WatchPosition {
   }
 
   /**
-   * Every member sends a revision's events in the same order, also across shards. But an older etcd drops the deletes of
-   * the revision at which it compacts, and the count would then skip events that were never delivered.
+   * Returns the error for a resumed revision whose events differ from those delivered. Every member sends a revision's
+   * events in the same order, even across shards. But an older etcd drops the deletes of the revision at which it
+   * compacts, and the count would then skip events that were never delivered.
    */
   #lostEvents(): WatchCompactedError {
     const { revision } = this.#checkpoint;

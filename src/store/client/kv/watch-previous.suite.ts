@@ -14,7 +14,7 @@ export function watchPreviousSuite(current: () => Store): void {
     for (;;) assert.ok((await take(watch(), 1))[0]?.previous, 'a change must have its previous value');
   }
 
-  it('reports compacted instead of an update without its previous value, and the advice works', async () => {
+  it("reports compacted instead of an update without its previous value, and the error's advice works", async () => {
     const store = current();
     await store.put('p/a', '1');
     const [{ cursor } = assert.fail()] = await take(store.watch(KEYS, { initial: true }), 1);

@@ -17,7 +17,7 @@ async function caughtUp(store, options, initialCount = 0) {
   return next;
 }
 
-test('a watch delivers nothing of a transaction that has lost a previous value', async () => {
+test('a watch delivers no change of a transaction if one previous value was compacted', async () => {
   await using store = await open(':memory:');
   await store.put('b', '1');
   const { revision } = await store.commit({ success: [op.put('a', 'new'), op.put('b', '2')] });
@@ -28,7 +28,7 @@ test('a watch delivers nothing of a transaction that has lost a previous value',
   });
 });
 
-test('a watch resumes within a transaction if only its delivered changes have lost their previous values', async () => {
+test('a watch resumes mid-transaction if only already delivered changes have compacted previous values', async () => {
   await using store = await open(':memory:');
   await store.put('a', '1');
   const { revision } = await store.commit({ success: [op.put('a', '2'), op.put('b', 'new')] });
@@ -44,7 +44,7 @@ test('a key that one transaction creates and deletes needs no previous value', a
   assert.deepEqual(changes.map(summary), ['a: undefined to 1', 'a: undefined to undefined']);
 });
 
-test('a watch that a compaction overtakes delivers the complete changes, and then reports compacted', async () => {
+test('a watch that falls behind a compaction delivers its complete changes, and then reports compacted', async () => {
   await using store = await open(':memory:');
   const next = await caughtUp(store, {});
   await store.put('a', '1');
@@ -54,7 +54,7 @@ test('a watch that a compaction overtakes delivers the complete changes, and the
   await assert.rejects(next(), COMPACTED);
 });
 
-test('with initial, a watch that a compaction overtakes yields the differences with their previous values', async () => {
+test('with initial, a watch that falls behind a compaction yields the differences with their previous values', async () => {
   await using store = await open(':memory:');
   await store.commit({ success: ['changed', 'deleted', 'kept'].map((key) => op.put(key, '1')) });
   const next = await caughtUp(store, { initial: true }, 3);
@@ -75,12 +75,12 @@ for (const [count, outcome] of [
   [7, 'reads them again'],
   [9, 'reports compacted'],
 ]) {
-  test(`with initial and ${count} MiB of values, a watch that a compaction overtakes ${outcome}`, async () => {
+  test(`with initial and ${count} MiB of values, a watch that falls behind a compaction ${outcome}`, async () => {
     await using store = await open(':memory:');
     const value = new Uint8Array(2 ** 20);
     for (let index = 0; index < count; index += 1) await store.put(`large/${index}`, value);
     const next = await caughtUp(store, { initial: true }, count);
-    // A replaced value no longer counts.
+    // A replaced value no longer counts towards the watch's memory limit.
     for (let round = 0; round < 3; round += 1) await Promise.all([store.put('large/0', value), next()]);
     await store.compact((await store.put('first', 'changed')).revision);
     if (count === 9) await assert.rejects(next(), COMPACTED);

@@ -2,7 +2,8 @@
  * Keeps a watch with `previous` from showing an update as a creation.
  *
  * A compaction at a revision keeps that revision's events, but discards the values that they replaced. The store then
- * sends these events without a previous value, as etcd does. So it does for buffered events that a compaction overtakes.
+ * sends these events without a previous value, as etcd does. The same happens to buffered events that are compacted
+ * before they are sent.
  */
 import { toByteString } from '../../api/byte-string.ts';
 import type { Event } from '../../api/watch_pb.ts';
@@ -12,7 +13,10 @@ import type { Event } from '../../api/watch_pb.ts';
  * @param deliveredCount  number of events at the start that the caller has received before
  */
 export function revisionWithoutPrevious(events: readonly Event[], deliveredCount: number): number | null {
-  /** A transaction can create a key and delete it again. That delete has no previous value either. */
+  /**
+   * Keys created within a revision. If the same transaction deletes such a key, that delete rightly has no previous
+   * value.
+   */
   const created = new Set<string>();
   for (const [index, { type, kv, previous }] of events.entries()) {
     if (kv === null || previous !== null) continue;

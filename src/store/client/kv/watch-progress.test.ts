@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { open } from '../../../exports/coterie.ts';
 import { calm } from '../calm.fixture.ts';
 
-test('progress comes at most once in an interval, and not while the store is idle', async () => {
+test('progress is reported at most once per interval, and not while the store is idle', async () => {
   await calm(async ({ store }) => {
     const stop = new AbortController();
     const revisions: number[] = [];

@@ -3,15 +3,18 @@ import type { Clock } from './clock.ts';
 import type { Checkpoint } from './watch-position.ts';
 
 /**
- * Decides when a watch with `progressIntervalMs` reports its position. After each interval it asks the member for a
- * progress notification, and the report follows the stream's next response. So it never overtakes a change.
+ * Decides when a watch with `progressIntervalMs` reports its position. After each interval it requests a progress
+ * notification from the member, and reports after the stream's next response. So a report never overtakes a change.
  */
 export class ProgressSchedule {
   readonly #clock: Clock;
   readonly #intervalMs: number;
   /** Revision of the latest cursor that was reported, or that the watch was started with. */
   #reportedRevision: number;
-  /** Null between streams, and if the server cannot be asked. Its periodic notifications then set the pace. */
+  /**
+   * Requests a progress notification. Null between streams, and if the server does not support requests, in which case
+   * its periodic notifications set the pace.
+   */
   #requestProgress: (() => void) | null = null;
   #isDue = false;
   #cancelTimer: () => void;
@@ -32,7 +35,10 @@ export class ProgressSchedule {
     this.#requestProgress = null;
   }
 
-  /** Call it when all changes before `checkpoint` are delivered. Returns whether to report it. */
+  /**
+   * Returns whether to report `checkpoint` as progress now. Call it only when all changes before `checkpoint` are
+   * delivered.
+   */
   takeDue({ revision, count }: Checkpoint): boolean {
     if (!this.#isDue || count > 0) return false;
     this.#isDue = false;

@@ -24,12 +24,15 @@ export interface WatchSpec {
   readonly start: Checkpoint;
   /** Whether `start` comes from a cursor. */
   readonly isResumed: boolean;
-  /** `required` never delivers an update or a delete without its previous value, and `wanted` does. */
+  /**
+   * Whether to include previous values. If one is compacted, `required` does not deliver the change without it, and
+   * `wanted` does.
+   */
   readonly previous: 'none' | 'wanted' | 'required';
   readonly deletesOnly: boolean;
   readonly marksBatches: boolean;
   readonly reportsStart: boolean;
-  /** Null if the watch yields only changes. */
+  /** Interval of progress reports, or null if the watch yields only changes. */
   readonly progressIntervalMs: number | null;
   readonly cursors: CursorCodec;
 }

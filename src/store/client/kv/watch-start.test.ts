@@ -41,7 +41,7 @@ const STREAMS = {
 };
 
 for (const [name, [start, write, valueIn]] of Object.entries(STREAMS)) {
-  test(`${name} delivers what was written between its call and its loop, and nothing earlier`, async () => {
+  test(`${name} delivers the writes made between the call and the start of iteration, and nothing earlier`, async () => {
     await using store = await open(':memory:');
     await write(store, 0);
     const items = start(store);
@@ -49,7 +49,7 @@ for (const [name, [start, write, valueIn]] of Object.entries(STREAMS)) {
     assert.deepEqual((await take(items, 2)).map(valueIn), [1, 2]);
   });
 
-  test(`${name} delivers the writes that overtake its request for the revision`, async () => {
+  test(`${name} delivers the writes that overtake its request for the start revision`, async () => {
     const reads = Promise.withResolvers();
     await using store = await openDelayed({ beforeRead: () => reads.promise });
     await write(store, 0);
@@ -59,7 +59,7 @@ for (const [name, [start, write, valueIn]] of Object.entries(STREAMS)) {
     assert.deepEqual((await take(items, 2)).map(valueIn), [1, 2]);
   });
 
-  test(`${name} opens no stream and reports no error before its loop`, async () => {
+  test(`${name} opens no stream and reports no error before iteration starts`, async () => {
     const streams = [];
     const beforeRead = () => Promise.reject(new RefusedError('permissionDenied', 'denied'));
     await using store = await openDelayed({ beforeRead, onStream: () => void streams.push('opened') });
@@ -70,7 +70,7 @@ for (const [name, [start, write, valueIn]] of Object.entries(STREAMS)) {
   });
 }
 
-test('a watch waits for the response to a write that its revision may already include', async () => {
+test('a watch waits for the response to an in-flight write that its start revision may already include', async () => {
   const [executed, responses] = [Promise.withResolvers(), Promise.withResolvers()];
   const afterWrite = () => executed.resolve() ?? responses.promise;
   await using store = await openDelayed({ beforeRead: () => executed.promise, afterWrite });
@@ -84,7 +84,7 @@ test('a watch waits for the response to a write that its revision may already in
   assert.deepEqual(await keys, ['first']);
 });
 
-test('a watch that was called in an outage delivers the writes that followed, through any view of the store', async () => {
+test('a watch created during an outage delivers the later writes, made through any view of the store', async () => {
   let isDown = true;
   const beforeRead = async () => assert.ok(!isDown, new UnavailableError('not executed'));
   await using store = await openDelayed({ beforeRead });
@@ -96,7 +96,7 @@ test('a watch that was called in an outage delivers the writes that followed, th
   assert.deepEqual(await keysOf(changes, 2), ['counter', 'last']);
 });
 
-test('a watch delivers the deletes of a lease that is closed right after its call', async () => {
+test('a watch delivers the deletes of a lease that is closed right after the watch is created', async () => {
   await using store = await openDelayed({ beforeRead: () => setTimeout(50) });
   const [lease, unused] = [await store.lease(60), await store.lease(60)];
   await store.put('leased', '', { lease });
@@ -108,7 +108,7 @@ test('a watch delivers the deletes of a lease that is closed right after its cal
   assert.deepEqual([type, keyText], ['delete', 'leased']);
 });
 
-test("in an outage, closing a lease does not add its own timeout to that of a watch's request", async () => {
+test('in an outage, the timeouts of closing a lease and of a pending watch request do not add up', async () => {
   const backend = await EmbeddedBackend.start(null, 'a');
   const timedOut = [];
   let isDown = false;
@@ -139,7 +139,7 @@ test("a lease is revoked although a watch's request is refused", async () => {
   assert.equal(await store.get('leased'), null);
 });
 
-test('a write that changes nothing does not move the start of a watch before its call', async () => {
+test('a no-op write does not make a watch start before the revision of its call', async () => {
   const reads = Promise.withResolvers();
   await using store = await openDelayed({ beforeRead: () => reads.promise });
   await store.put('earlier', '');
@@ -163,7 +163,7 @@ test('a watch with `initial` yields the keys as they were at its call, and then 
   );
 });
 
-test('a second loop over a watch starts when that loop does', async () => {
+test('a second iteration over a watch starts at the time of that iteration', async () => {
   await using store = await open(':memory:');
   const changes = store.watch(ALL);
   await store.put('first', '');

@@ -1,9 +1,9 @@
 /**
- * Finds the first revision of a watch, so that it starts at the call of `watch()`, however late its loop begins.
+ * Finds the first revision of a watch, so that it starts at the call of `watch()`, however late its iteration begins.
  *
- * The call asks the store for its revision. But a write that follows the call can overtake that request, and the watch
- * would then start after it. So the watch starts no later than the writes that this client has sent since the call.
- * The response to a lease's revocation does not say whether it has deleted a key, so a revocation waits for the request.
+ * The call requests the store's revision. But a later write can overtake that request, and the watch would then miss
+ * the write. So the watch starts no later than the writes that this client has sent since the call. The response to a
+ * lease's revocation does not show whether it deleted a key, so a revocation waits for the request.
  */
 import { onAbort } from '../../api/calls/abort.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
@@ -15,21 +15,26 @@ import { RefusedError, UnavailableError } from './errors.ts';
 
 type Response = ResponseTo<ClientRequest> | StoreRefusal;
 
-/** Beyond this many requests in flight, the watches that are called together share one. */
+/**
+ * Once this many requests for the revision are in flight, further watches that are created together share one request.
+ */
 const REQUESTS_MAX = 100;
 
-/** Resolves with the first revision of a watch. After a rejection, the next call asks the store again. */
+/** Resolves with the first revision of a watch. After a rejection, the next call sends a new request. */
 export type WatchStart = (signal: AbortSignal) => Promise<number>;
 
-/** Every store can start watches, but that is not part of its public type. */
+/**
+ * The internal interface for requesting a watch's start revision. Every store has it, but it is not part of the public
+ * type.
+ */
 export interface WatchStarter {
   /** @param key  one of the watched keys, which the user must be allowed to read */
   requestStart(key: Uint8Array): WatchStart;
 }
 
 /**
- * Requests the start of a watch now. Returns a function that gives that start to the first iteration. Each further
- * iteration is a new watch, which starts when it does.
+ * Requests a watch's start revision now. Returns a function that gives that start to the first iteration. Each further
+ * iteration is a new watch, which starts at the time of that iteration.
  */
 export function startsFromNow(store: object, key: Uint8Array): () => WatchStart {
   const starter = store as WatchStarter;
@@ -37,17 +42,23 @@ export function startsFromNow(store: object, key: Uint8Array): () => WatchStart 
   return () => unused.pop() ?? starter.requestStart(key);
 }
 
-/** A linked list, of which the client keeps only the end. A watch keeps the rest until it knows its start. */
+/**
+ * A node in a linked list of sent writes. The client references only the tail, and a watch retains the earlier nodes
+ * until it knows its start revision.
+ */
 interface SentWrite {
   /** The write's revision, or Infinity if it is not known to have changed a key. A promise until the write has ended. */
   revision: number | Promise<number>;
   next: SentWrite | null;
 }
 
-/** Belongs to a store and all its namespaces. */
+/** Determines the start revisions of watches. A store and all its namespaces share one instance. */
 export class WatchStarts {
   #lastWrite: SentWrite = { revision: Number.POSITIVE_INFINITY, next: null };
-  /** The number of the latest watch, until a write sent after it has changed a key. Later writes cannot precede that one. */
+  /**
+   * Sequence number of the latest watch, or null once a write sent after that watch has changed a key. Later writes
+   * cannot have a lower revision, so they need no tracking.
+   */
   #waitingWatch: number | null = null;
   #watchCount = 0;
   /** The requests for the revision that are in flight. */
@@ -76,7 +87,7 @@ export class WatchStarts {
   }
 
   /**
-   * Calls `send` once the store has answered the requests of the watches that have been called so far. If it is
+   * Calls `send` once the pending requests for the start revisions of watches have finished. If the store is
    * unavailable, rejects instead: the caller has already waited for one timeout, and `send` would start a second.
    */
   afterRequests<T>(send: () => Promise<T>): Promise<T> {
@@ -87,7 +98,10 @@ export class WatchStarts {
     return Promise.all(Array.from(this.#requests, (request) => request.catch(throwIfOutage))).then(send);
   }
 
-  /** Sends a request, but opens no stream, and reports a failure to nobody. */
+  /**
+   * Requests a watch's start revision, without opening a stream. A failure is ignored, and the request is repeated when
+   * the iteration starts.
+   */
   request(backend: Backend, key: Uint8Array): WatchStart {
     this.#watchCount += 1;
     this.#waitingWatch = this.#watchCount;
@@ -117,13 +131,16 @@ export class WatchStarts {
       this.#unsent = null;
       return currentRevision(backend, key, undefined);
     });
-    // A refusal may be about the key of another watch.
+    // Retry a rejected shared request alone, because it may have been rejected for another watch's key.
     const askAlone = (error: unknown): Promise<number> =>
       error instanceof RefusedError ? currentRevision(backend, key, signal) : Promise.reject(error);
     return untilAborted(this.#unsent.catch(askAlone), signal);
   }
 
-  /** Waits only for the writes that have been sent so far. */
+  /**
+   * Returns the lowest revision of the writes sent after `before`. Waits only for the writes that have been sent so
+   * far.
+   */
   async #firstRevisionAfter(before: SentWrite | null): Promise<number> {
     const last = this.#lastWrite;
     let first = Number.POSITIVE_INFINITY;
@@ -139,7 +156,7 @@ function revisionOfChange(response: Response): number {
   return response.type !== 'refused' && hasChangedKey(response) ? response.revision : Number.POSITIVE_INFINITY;
 }
 
-/** A response to any other request has the revision of an earlier write. */
+/** Whether a write has changed a key. If not, its response carries the revision of an earlier write. */
 function hasChangedKey(response: Response): boolean {
   if (response.type === 'txn') return response.responses.some(hasChangedKey);
   return response.type === 'delete' ? response.deleted > 0 : response.type === 'put' || response.type === 'increment';
@@ -147,8 +164,8 @@ function hasChangedKey(response: Response): boolean {
 
 /**
  * Fetches the revision without reading a key, so that a watch gets its start revision even while its shard is down. The
- * read in the failure branch never runs. It has the permission checked, and makes the transaction linearizable in etcd,
- * which treats an empty one as serializable.
+ * read in the failure branch never runs. It triggers the permission check, and makes the transaction linearizable in
+ * etcd, which treats an empty transaction as serializable.
  */
 export async function currentRevision(
   backend: Backend,

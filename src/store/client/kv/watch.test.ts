@@ -30,7 +30,7 @@ async function openRelayed(relay) {
   return new BackedStore({ ...outliving(backend), isEmbedded: true, watch, close: () => backend.close() });
 }
 
-test('a copy of a change and its JSON have its cursor', async () => {
+test('a change keeps its cursor when copied or serialized to JSON', async () => {
   await using store = await open(':memory:');
   await store.put('a', '');
   const [change] = await take(store.watch(ALL, { initial: true }), 1);
@@ -59,7 +59,7 @@ test('stored cursors stay valid', async () => {
   assert.deepEqual(keysOf(await take(store.watch(ALL, { after: '1.e.2.1.Yg.1cKPvCSxqZe' }), 2)), ['a', 'c']);
 });
 
-test('a stored cursor stays valid if its namespace and range have quotes and other bytes than ASCII', () => {
+test('a stored cursor stays valid if its namespace and range contain quotes and non-ASCII bytes', () => {
   const codec = new CursorCodec(Uint8Array.of(0x22, 0x5c, 0xff), toKeyRange({ prefix: 'é\n' }));
   assert.deepEqual(codec.decode('1.e.7.2.6SI.oJI7W_gOEmN'), { phase: 'events', revision: 7, count: 2, key: '\xe9"' });
 });
@@ -122,7 +122,7 @@ test('cursors stay short and exact with long keys, and for a single key', async 
   }
 });
 
-test('a reread yields the differences, and only the cursors after it can be resumed', async () => {
+test('after a compaction, an initial watch yields the differences, and only later cursors can be resumed', async () => {
   await using store = await open(':memory:');
   await putAll(store, ['changed', 'deleted', 'kept']);
   const changes = store.watch(ALL, { initial: true })[Symbol.asyncIterator]();
@@ -139,7 +139,7 @@ test('a reread yields the differences, and only the cursors after it can be resu
   assert.deepEqual(keysOf(await take(store.watch(ALL, { after: (await next()).cursor }), 1)), ['y']);
 });
 
-test('a watch goes on after a disconnect within a revision that is too large to collect', async () => {
+test('a watch resumes after a disconnect in the middle of a revision that is too large to buffer', async () => {
   let cuts = 0;
   await using store = await openRelayed(function* (response) {
     cuts += 1;
@@ -154,7 +154,7 @@ test('a watch goes on after a disconnect within a revision that is too large to 
 });
 
 for (const [size, bytes] of Object.entries({ small: 1, 'too large to collect': 9 << 20 })) {
-  test(`the last change of a revision that is ${size} has no more after it, also if the last fragment is empty`, async () => {
+  test(`hasMore is false for the last change of a revision that is ${size}, even if the last fragment is empty`, async () => {
     await using store = await openRelayed(function* (response) {
       for (const event of withValuesOf(bytes, response.events)) yield { ...response, events: [event], fragment: true };
       yield { ...response, events: [] };
@@ -174,7 +174,7 @@ test('a watch rejects instead of skipping changes if its revision has lost event
     await assert.rejects(take(store.watch(ALL, { after: cursor }), 1), { code: 'compacted' });
 });
 
-test('a watch goes on if a member reports a compaction that its reported progress has passed', async () => {
+test('a watch continues if a member reports a compaction below the progress that it already reported', async () => {
   let compactRevision = 0;
   await using store = await openRelayed(function* (response) {
     if (compactRevision > 0) return yield response;
@@ -223,7 +223,7 @@ async function openCounted() {
 
 const ANY_VALUE = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } };
 
-/** Each has one item, and then waits. */
+/** Streams that each yield one item, and then wait. */
 const STREAMS = {
   watch: (store, signal) => store.watch('key', { revision: 1, signal }),
   'collection.watch': (store, signal) => store.collection('k', ANY_VALUE).watch({ revision: 1, signal }),
@@ -269,7 +269,7 @@ for (const [name, stream] of Object.entries(STREAMS)) {
 }
 
 for (const isWaiting of [true, false]) {
-  test(`a close that precedes an abort ends a watch as closed, ${isWaiting ? 'during a wait' : 'between changes'}`, async () => {
+  test(`a close that precedes an abort fails a watch with the closed error, ${isWaiting ? 'during a wait' : 'between changes'}`, async () => {
     const store = await open(':memory:');
     await store.put('a', '');
     const controller = new AbortController();

@@ -31,7 +31,10 @@ const EMBEDDED_JOIN_BYTES_MAX = 8 * 2 ** 20;
 
 export type WatchItem = WithCursor<Change> | WatchProgress;
 
-/** For a recipe that has an iterator of its own. Every store implements it, but it is not part of the public type. */
+/**
+ * The internal watch interface for recipes that have their own iterator. Every store implements it, but it is not part
+ * of the public type.
+ */
 export interface WatchPreparer {
   /** Starts a watch as `watch` does, and returns the function that runs one iteration until its signal aborts. */
   prepareWatch(keys: Selection, options: WatchOptions): (signal: AbortSignal) => AsyncIterable<WatchItem>;
@@ -59,9 +62,9 @@ class ChangeStream {
   readonly #spec: WatchSpec;
   readonly #signal: AbortSignal;
   readonly #position: WatchPosition;
-  /** Null if the watch ends at a compaction, instead of reading the keys again. */
+  /** The delivered keys, for a reread after a compaction. Null if the watch fails at a compaction instead. */
   #known: KnownKeys | null;
-  /** Null if the watch yields only changes. */
+  /** Schedules progress reports. Null if the watch yields only changes. */
   readonly #progress: ProgressSchedule | null = null;
   readonly #start: WatchStart | null;
   readonly #pacer: WatchPacer | null;
@@ -119,7 +122,7 @@ class ChangeStream {
     }
   }
 
-  /** Finds the revision at which the watch starts, or checks that of its cursor. */
+  /** Finds the revision at which the watch starts, or validates the revision of its cursor. */
   async #locate(): Promise<void> {
     const { range, start, isResumed } = this.#spec;
     const { checkpoint } = this.#position;
@@ -140,7 +143,10 @@ class ChangeStream {
     this.#position.enter('events', start.revision);
   }
 
-  /** After an interruption it starts again at the first key, and `#known` keeps it from repeating a change. */
+  /**
+   * Rereads the keys after a compaction, and yields the differences. After an interruption it restarts at the first
+   * key, and `#known` prevents duplicates.
+   */
   async *#rereadKeys(): AsyncGenerator<WithCursor<Change>, void> {
     const start = this.#position.beginStream();
     assert(this.#known !== null, 'a watch that rereads must know its keys');
@@ -210,17 +216,18 @@ class ChangeStream {
   }
 
   #toChange(key: Uint8Array, fields: ChangeFields): WithCursor<Change> {
-    // The caller may take any time over the keys that are read before the stream opens.
+    // Release the pacer's slot now, because the caller may take arbitrarily long to consume the keys that precede the
+    // stream.
     if (this.#position.checkpoint.phase !== 'events') this.#pacer?.leave(this);
     this.#known?.record(toByteString(key), fields.kv);
-    // A reread that has begun must be able to start again.
+    // Drop the known keys if they take too much memory, but not during a reread, which needs them to restart.
     if (this.#known?.isTooLarge && this.#position.checkpoint.phase !== 'reread') this.#known = null;
     const { cursors } = this.#spec;
     const { checkpoint } = this.#position;
     return withCursor(createChange(key, fields), () => cursors.encode(checkpoint));
   }
 
-  /** Throws unless the watch can go on. */
+  /** Prepares the watch to continue after an error, or rethrows the error if it is fatal. */
   #recoverFrom(error: unknown): void {
     if (error instanceof StoppedError) throw watchStopped(error.cause);
     if (error instanceof UnavailableError) return;
@@ -233,7 +240,8 @@ class ChangeStream {
 
 function requireResumable({ phase, revision, count }: Checkpoint, current: number): void {
   if (phase === 'reread') throw cannotResume();
-  // The watch would otherwise skip all changes until the store has reached that revision.
+  // Reject a cursor that is ahead of the store, or the watch would skip all changes until the store reaches that
+  // revision.
   const seen = phase === 'events' && count > 0 ? revision : revision - 1;
   if (seen <= current) return;
   throw new InvalidArgumentError(
@@ -242,8 +250,9 @@ function requireResumable({ phase, revision, count }: Checkpoint, current: numbe
 }
 
 /**
- * Releases of etcd 3.4 and 3.5 drop the deletes of the revision at which they compact, but let a watch start there:
- * https://github.com/etcd-io/etcd/issues/18089 and 19179. So on these, the revision before must be readable too.
+ * Whether the server may have dropped deletes at `revision`. Releases of etcd 3.4 and 3.5 drop the deletes of the
+ * revision at which they compact, but let a watch start there: https://github.com/etcd-io/etcd/issues/18089 and 19179.
+ * So on these releases, the previous revision must be readable too.
  */
 async function mayHaveLostDeletes(
   backend: Backend,
@@ -279,8 +288,9 @@ function cannotResume(): RefusedError {
 }
 
 /**
- * Beyond `bytesMax` it yields fragments, but keeps one event for the last. That of a sharded store may be empty, and no
- * change would then show that the revision is complete.
+ * Joins the fragments of a revision into one response. Beyond `bytesMax` it yields partial responses, but holds back
+ * one event for the final one. A sharded store's last fragment may be empty, and no change would then mark the revision
+ * as complete.
  */
 async function* joinFragments(
   responses: AsyncIterable<WatchResponse>,
@@ -310,7 +320,10 @@ function keysFrom({ key, end }: KeyRange, first: Uint8Array): Selection {
   return toSelection({ key: end.length > 0 && compareBytes(first, key) > 0 ? first : key, end });
 }
 
-/** A response without events is a progress notification, unless it only confirms that the watch was created. */
+/**
+ * Returns the last revision that a response completes, or 0. A response without events is a progress notification,
+ * unless it only confirms that the watch was created.
+ */
 function lastCompleteRevision({ events, created, revision }: WatchResponse): number {
   return events.at(-1)?.kv?.modRevision ?? (created ? 0 : revision);
 }

@@ -72,7 +72,7 @@ test('`all: true` deletes every key of a store or namespace, and a bound still n
   assert.equal((await store.delete({ prefix: '', all: true })).deleted, 2);
 });
 
-test('an undefined bound of a read is no bound', async () => {
+test('a read treats an undefined bound as unbounded', async () => {
   await using store = await open(':memory:');
   for (const key of ['a', 'b']) await store.put(key, '');
   assert.equal(await store.count({ from: undefined, to: 'b' }), 1);
@@ -90,14 +90,14 @@ test("options may be of another realm, have no prototype, or be an AbortControll
   await assert.rejects(store.get('k', controller), /enough/);
 });
 
-test('a key that was read selects itself, and a built transaction can be committed', async () => {
+test('delete() accepts the result of get(), and commit() accepts the result of op.txn()', async () => {
   await using store = await open(':memory:');
   await store.put('k', 'v');
   assert.equal((await store.delete(await store.get('k'))).deleted, 1);
   assert.ok((await store.commit(op.txn({ compares: [compare.version('k').equals(0)] }))).succeeded);
 });
 
-test('the index and the array that `map` passes are no options', async () => {
+test('the index and array arguments that `map` passes are not treated as options', async () => {
   await using store = await open(':memory:');
   const keys = ['a', 'b', 'c', 'd'];
   for (const key of keys) await store.put(key, '');
@@ -133,7 +133,7 @@ test('each call on one key, job or message can be the callback of `map`', async 
   });
 });
 
-test("a worker's close() takes the arguments of a listener", async () => {
+test("a worker's close() can be used as an event listener", async () => {
   await using store = await open(':memory:');
   for (const given of [['SIGTERM', 15], [new Event('abort')], [Object.assign(new Error(), { signal: 'SIGINT' })]]) {
     const worker = store.queue('q').work(() => {});
@@ -142,7 +142,7 @@ test("a worker's close() takes the arguments of a listener", async () => {
   }
 });
 
-test('a buffer can be reused as soon as a call has taken it, as a key, a value or a condition', async () => {
+test('a buffer passed as a key, value or condition can be reused right after the call', async () => {
   await using store = await open(':memory:');
   for (const bytes of [1, 100, 1_000]) {
     const buffer = Buffer.alloc(bytes);
@@ -174,7 +174,7 @@ test("a transaction's range keeps the bound that it was given", async () => {
   assert.deepEqual(found, ['a']);
 });
 
-test('an array of operations can be reused as soon as a call has taken it', async () => {
+test('an array of operations can be reused right after the call', async () => {
   await using store = await open(':memory:');
   const success = [op.put('a', '', { ttlMs: 60_000 })];
   const committed = store.commit({ success });

@@ -6,8 +6,8 @@ import { InvalidArgumentError } from '../errors.ts';
 const NO_OPTIONS: OptionTable = {};
 
 /**
- * Applies the rule of `kernel/options.ts` to a call of the store.
- * @param subject  what has the options, as users write it: `put()`, or `"backup"` for an option that has its own
+ * Validates the options of a store call, by the rules of `kernel/options.ts`.
+ * @param subject  the owner of the options, as users write it: `put()`, or `"backup"` for an option with nested options
  * @throws InvalidArgumentError  for an unknown option, or a value of the wrong type
  */
 export function checkOptions(subject: string, options: unknown, table: OptionTable): void {
@@ -15,7 +15,10 @@ export function checkOptions(subject: string, options: unknown, table: OptionTab
   if (problem !== null) throw new InvalidArgumentError(problem);
 }
 
-/** Returns the options of a call that may be the callback of `map`, which passes an index and its array instead. */
+/**
+ * Returns a call's options, or undefined if the call is the callback of `map`, which passes an index and its array
+ * instead.
+ */
 export function unlessMapped<Options>(options: Options, array: unknown): Options | undefined {
   return typeof options === 'number' && Array.isArray(array) ? undefined : options;
 }
@@ -39,7 +42,7 @@ export function itemOptions<Options extends object>(
 }
 
 /**
- * For a call that has no options, although a caller might expect it to take a condition or a limit.
+ * Rejects options for a call that has none, but that a caller might expect to take a condition or a limit.
  * @param array  the argument after `surplus`
  */
 export function refuseOptions(subject: string, surplus: unknown, array?: unknown): void {

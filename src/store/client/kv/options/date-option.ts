@@ -2,7 +2,10 @@ import { describe } from '../../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { parseTime } from './parse-time.ts';
 
-/** Stored times are microseconds since 1970, which must be safe integers that are not negative, also on a wrong clock. */
+/**
+ * The accepted years. Times are stored as microseconds since 1970, which must be non-negative safe integers even if a
+ * clock is wrong.
+ */
 const YEARS = { first: 1971, last: 2199 };
 const DAY = /^\d{4}-\d\d-\d\d$/;
 

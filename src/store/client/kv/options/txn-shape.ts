@@ -1,11 +1,11 @@
-/** Refuses malformed transactions, which JavaScript callers have no compiler to catch. */
+/** Rejects malformed transactions at run time, for JavaScript callers, which have no type checks. */
 import { describe } from '../../../../kernel/text/describe-value.ts';
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { isOperation } from '../../../machine/validate.ts';
 import { InvalidArgumentError } from '../errors.ts';
 
 /**
- * A member in this process gets the operations without decoding them, so it relies on their types.
+ * Validates a list of operations. An embedded member receives them without decoding, so it relies on their types.
  * @param what  names the operations in the error
  */
 export function checkOperations(what: string, operations: readonly Operation[]): void {

@@ -4,7 +4,9 @@ import { compare, type Store } from '../../../../exports/coterie.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** The part of `storeSuite` for `tx.add`. A store that cannot add must give the same results by reading. */
+/**
+ * The part of `storeSuite` for `tx.add`. A store without server-side addition must give the same results by reading.
+ */
 export function additionSuite(current: () => Store): void {
   const textOf = async (key: string) => (await current().get(key))?.valueText;
 
@@ -27,7 +29,7 @@ export function additionSuite(current: () => Store): void {
     }
   });
 
-  it('sells no more than the stock, and writes nothing of a refused transaction', async () => {
+  it('never takes a counter below its minimum, and a rejected transaction writes nothing', async () => {
     const store = current();
     await store.put('stock', '3');
     const buy = (buyer: number) =>
@@ -49,7 +51,7 @@ export function additionSuite(current: () => Store): void {
   it('checks the bounds of each addition in turn, however else the transaction uses the key', async () => {
     const store = current();
     const take = (tx, count: number) => tx.add('k', -count, { min: 0 });
-    /** Each has the value that it leaves if it takes 5, and is refused if it takes 6. */
+    /** Each case starts with the value 5, and lists the final value for a count of 5. A count of 6 is out of bounds. */
     const cases = [
       ['9', (tx, count) => [take(tx, count), tx.add('k', 9)]],
       ['0', (tx, count) => [take(tx, 2), take(tx, count - 2)]],
@@ -98,7 +100,7 @@ export function additionSuite(current: () => Store): void {
     assert.deepEqual([read?.valueText, sum], ['2', 3]);
   });
 
-  it('runs again, instead of refusing an addition, if a read is outdated too', async () => {
+  it('retries a transaction with an out-of-bounds addition if one of its reads is also outdated', async () => {
     const store = current();
     await store.put('stock', '1');
     await store.put('cart', '2');
@@ -115,7 +117,7 @@ export function additionSuite(current: () => Store): void {
     );
   });
 
-  it('refuses to add to what is no safe integer, and refuses invalid bounds', async () => {
+  it('rejects invalid bounds, and adding to a value that is not a safe integer', async () => {
     const store = current();
     for (const [value, code] of [
       ['text', 'notANumber'],

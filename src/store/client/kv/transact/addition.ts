@@ -1,8 +1,9 @@
 /**
- * The calls of `tx.add` for one key, and how they reach the store without a read (see `machine/txn/numbers.ts`).
+ * Combines the `tx.add` calls for one key, and commits them without a read (see `machine/txn/numbers.ts`).
  *
  * The commit has a put that adds their total, and two compares that hold exactly if the stored number keeps every
- * intermediate sum within its bounds. If the commit fails, the client reads the key to tell a bound from a conflict.
+ * intermediate sum within its bounds. If the commit fails, the client reads the key to distinguish a violated bound
+ * from a conflict.
  */
 
 import type { OptionTypes } from '../../../../kernel/options.ts';
@@ -29,7 +30,7 @@ interface Term {
 export interface Addition {
   readonly type: 'add';
   readonly key: Uint8Array;
-  /** In the order of the calls. Only the first can create the key, so only its TTL counts. */
+  /** The `tx.add` calls, in call order. Only the first can create the key, so only its TTL counts. */
   readonly terms: readonly [Term, ...Term[]];
 }
 

@@ -1,4 +1,4 @@
-/** A fake `process.nextTick` never fires by itself, so a fixed number of microtasks takes its place. */
+/** Number of microtasks to wait under fake timers, where a faked `process.nextTick` never fires by itself. */
 const MICROTASKS_UNDER_FAKE_TIMERS = 100;
 
 /**

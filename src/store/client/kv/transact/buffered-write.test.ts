@@ -9,7 +9,7 @@ import { type BufferedWrite, type VisibleWrites, WriteSet } from './buffered-wri
 const NAMES = ['a', 'b', 'c', 'd'];
 const SPAN = { single: false, from: 'b', to: 'd' };
 
-test('a view keeps the writes of its moment, as a copy would', async () => {
+test('a view of the write set is a snapshot that later writes do not change', async () => {
   const step = fc.tuple(fc.constantFrom('set', 'delete', 'view', 'range'), fc.constantFrom(...NAMES));
   const check = (visible: VisibleWrites, expected: Map<string, BufferedWrite>): void => {
     for (const name of NAMES) assert.equal(visible.get(name), expected.get(name));
@@ -32,7 +32,7 @@ test('a view keeps the writes of its moment, as a copy would', async () => {
   await fc.assert(property, { numRuns: 500 });
 });
 
-test("a query in a transaction does not go through the transaction's other writes", async (t) => {
+test('a query in a transaction does not scan buffered writes outside its range', async (t) => {
   await using store = await open(':memory:');
   const notes = store.collection('notes/', ANY_JSON);
   await store.transact(async (tx) => {

@@ -1,4 +1,4 @@
-/** A transaction's writes: what the transaction's own reads see of them, and what the commit sends. */
+/** A transaction's buffered writes, which its own reads see and its commit sends. */
 import { SortedMap } from '../../../../kernel/data/sorted-map.ts';
 import { compareBytes } from '../../../api/byte-string.ts';
 import type { DeleteRequest, Operation, PutRequest } from '../../../api/kv_pb.ts';
@@ -24,21 +24,21 @@ export interface VisibleWrites {
   within(span: Span): [name: string, BufferedWrite][];
 }
 
-/** What a key's write was when the views up to number `lastView` were taken. */
+/** An overwritten entry of the write set, as seen by the snapshot views up to number `lastView`. */
 interface ReplacedWrite {
   readonly lastView: number;
   readonly write: BufferedWrite | undefined;
 }
 
 /**
- * The latest write to each key. A transaction may run a query before each of its thousands of writes, so neither a view
- * nor a range may take time for all of them.
+ * The latest buffered write to each key. A transaction may run a query before each of its thousands of writes, so
+ * neither a view nor a range read may take time linear in the number of writes.
  */
 export class WriteSet implements VisibleWrites {
   readonly #latest = new Map<string, BufferedWrite>();
   /** For each key that has changed since the first view, its earlier states, oldest first. */
   readonly #replaced = new Map<string, ReplacedWrite[]>();
-  /** All keys of both maps. Null until the first range is read. */
+  /** The sorted keys of `#latest` and `#replaced`. Null until the first range is read. */
   #sortedNames: SortedMap<null> | null = null;
   #lastView = 0;
 
@@ -132,7 +132,7 @@ export function afterWrite(before: KeyValue | null, write: BufferedWrite, keysOn
     case 'put':
       return written(write.value, write.ignoreLease ? storedLease : write.lease);
     case 'add': {
-      // A read of keys only has no stored value to add to.
+      // A keys-only read has no stored value to add to.
       const { sum } = evaluate(write, keysOnly ? undefined : before?.value);
       return sum === null ? before : written(toDecimal(sum), storedLease);
     }

@@ -17,16 +17,25 @@ import type { CallOptions } from '../options/call-options.ts';
 import { keysRead, type OperationResult } from '../results.ts';
 
 const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
-/** The longest lists of all levels may total `txnOperationsMax`, and there are three levels. */
+/**
+ * Operations per nested list. The longest lists of all levels may total `txnOperationsMax`, and there are three levels.
+ */
 const FAN_OUT = Math.floor(txnOperationsMax / 3);
-/** The part of the limit that is left for the lists within a write, such as those that add a job to a group. */
+/**
+ * The part of the operations limit that is reserved for lists nested in a write, such as those that add a job to a
+ * group.
+ */
 const NESTED_OPERATIONS_MAX = 16;
-/** Three levels hold this many writes. More take two further levels, and a lower fan-out leaves space for the compares' lists. */
+/**
+ * Maximum number of writes for three levels of nesting. More writes take two further levels, with a lower fan-out that
+ * leaves room for the lists of compares.
+ */
 const SHALLOW_WRITES_MAX = 1_024;
 const DEEP_FAN_OUT = 20;
 /**
- * A member executes a transaction without pauses for other work, so this bounds how long it holds up other calls. More
- * writes are sent as one list, which the store refuses unless it is an etcd whose limit was raised that far.
+ * Maximum number of writes in a transaction. A member executes a transaction without yielding, so this bounds how long
+ * it blocks other calls. More writes are sent as one flat list, which the store rejects unless it is an etcd whose
+ * limit was raised that far.
  */
 export const WRITES_MAX = 20_000;
 
@@ -80,7 +89,10 @@ export function guards(compares: readonly Compare[]): Operation[] {
   return inGroups(compares, FAN_OUT).map((group) => op.txn({ compares: group, failure: [refusedRead(group[0])] }));
 }
 
-/** It reads the key of a condition, for which the user has permission. */
+/**
+ * Returns a read at a future revision, which fails the whole request. It uses a condition's key, for which the user has
+ * permission.
+ */
 function refusedRead(condition: Compare): Operation {
   const read = op.get(condition.key, { revision: Number.MAX_SAFE_INTEGER });
   return { ...read, ...(isOfRoot(condition) && { isOfRoot: true }) };
@@ -91,12 +103,15 @@ export function nested(operations: readonly Operation[], fanOut: number = FAN_OU
   return inGroups(operations, fanOut).map((success) => op.txn({ success }));
 }
 
-/** etcd checks puts before reads, so the increment of a key that has been deleted is refused before its guard is. */
+/**
+ * Whether an error means that a guard's compares failed. That includes `keyNotFound`: etcd checks puts before reads, so
+ * the increment of a deleted key fails before its guard does.
+ */
 export function isGuardFailure(error: unknown): boolean {
   return error instanceof RefusedError && (error.code === 'futureRevision' || error.code === 'keyNotFound');
 }
 
-/** Whether the store may accept a smaller transaction. */
+/** Whether the error is about a size limit, so that a smaller transaction may succeed. */
 export function isTooLarge(error: unknown): boolean {
   return error instanceof RefusedError && (error.code === 'requestTooLarge' || error.code === 'tooManyOperations');
 }

@@ -1,4 +1,4 @@
-/** Finds a key over which a transaction has lost a conflict. The store says only that some compare has failed. */
+/** Finds a key that caused a transaction's conflict. The store reports only that some compare has failed. */
 import { toByteString } from '../../../api/byte-string.ts';
 import { describeKey } from '../../../api/calls/describe-key.ts';
 import type { Compare } from '../../../api/kv_pb.ts';

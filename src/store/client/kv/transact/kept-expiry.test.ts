@@ -22,7 +22,7 @@ async function leasesIn(view) {
   return (await Array.fromAsync(view.range({ prefix: '' }), ({ lease }) => lease)).filter((lease) => lease !== 0n);
 }
 
-/** Each changes the entry `ada`, or adds a row for it. `meanwhile` runs after the entry has been read. */
+/** Writes that change the entry `ada` or add an index row for it. `meanwhile` runs after the entry has been read. */
 const WRITES = {
   update: (view, meanwhile) =>
     usersIn(view).update('ada', (user) => meanwhile().then(() => toBlue(user)), { keepTtl: true }),
@@ -46,7 +46,7 @@ const WRITES = {
   },
 };
 
-/** Asserts that the entry has changed or got its second row, and that all its keys end together. */
+/** Asserts that the entry has changed or got its second index row, and that all its keys expire together. */
 async function assertWritten(view, name) {
   const isBuild = name === 'an index build';
   assert.equal((await usersIn(view).get('ada')).value.team, isBuild ? 'red' : 'blue', name);
@@ -59,7 +59,7 @@ async function assertWritten(view, name) {
 
 const putAda = (view, tx) => usersIn(view).in(tx).put('ada', { name: 'Ada', team: 'red' }, TTL);
 
-test('writes that have read a deadline survive shards grow, as do puts with a TTL', async () => {
+test('writes that keep or set a TTL succeed across `shards grow`', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   const grown = Promise.withResolvers();
@@ -88,7 +88,7 @@ test('writes that have read a deadline survive shards grow, as do puts with a TT
   assert.deepEqual([leases.length, leases.filter((lease) => deadlineOf(lease) !== null)], [puts, []]);
 });
 
-test('a put with a TTL that is retried across shards grow is applied once', async () => {
+test('a put with a TTL that is retried across `shards grow` is applied once', async () => {
   await using served = await serveMember();
   await using direct = connect(served.address, LONG_TIMEOUT);
   await using link = await Link.open(served.port);
@@ -97,7 +97,7 @@ test('a put with a TTL that is retried across shards grow is applied once', asyn
   link.cut();
   const lostReply = store.put('lost reply', '', TTL);
   await eventually(async () => {
-    link.heal(); // delivers only what is already on its way
+    link.heal(); // delivers only the bytes that are already in flight
     link.cut();
     await setTimeout(200);
     return await direct.get('lost reply');
@@ -115,7 +115,7 @@ test('a put with a TTL that is retried across shards grow is applied once', asyn
   assert.ok(isReplacementId(kvs[0].lease) && !isReplacementId(kvs[1].lease));
 });
 
-test('a transaction that names a deadline which has passed fails after one more run', async () => {
+test('a transaction that writes with an expired deadline fails after one retry', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   await store.put('k', '', { ttlMs: 1 });
@@ -159,7 +159,7 @@ for (const isGrown of [false, true]) {
       const view = ann.namespace(`own/${name}/`);
       await write(view, async () => {});
       assert.equal((await assertWritten(view, name)) === before, !isGrown, name);
-      // A lease that somebody renews has no remaining time to keep.
+      // A lease that a client keeps alive has no fixed remaining time to preserve.
       await assert.rejects(
         WRITES.update(ann.namespace('own/held/'), async () => {}),
         { code: 'permissionDenied' },

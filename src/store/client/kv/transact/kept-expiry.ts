@@ -1,10 +1,10 @@
 /**
  * Lets a transaction keep a key's expiry although the key's deadline has become a lease (`leaseForDeadline`).
  *
- * - `shards grow` changes the id without a new revision, so no compare fails. The commit is refused with `leaseNotFound`,
- *   and the body runs again to read the new id.
- * - Such a lease may have the keys of many tenants, and writing with it needs permission for all of them. A client that
- *   has been denied this gives its keys a TTL of the remaining time instead.
+ * - `shards grow` changes the lease id without a new revision, so no compare fails. The commit is rejected with
+ *   `leaseNotFound`, and the body is retried to read the new id.
+ * - Such a lease may hold the keys of many tenants, and writing with it needs permission for all of them. A client
+ *   that is denied this permission gives its keys a TTL of the remaining time instead.
  */
 import { assert } from '../../../../kernel/assert.ts';
 import { deadlineOf, isReplacementId } from '../../../api/deadline.ts';
@@ -18,10 +18,10 @@ interface LeaseReader {
   secondsLeft(id: bigint): Promise<number>;
 }
 
-/** The clients that were denied a write with a replacement lease. */
+/** The clients that got `permissionDenied` for a write with a lease that replaces a deadline. */
 const denied = new WeakSet<object>();
 
-/** The expiries that one run of a transaction keeps. */
+/** Tracks the TTLs and leases that one run of a transaction preserves on the keys that it rewrites. */
 export class KeptExpiries {
   readonly #store: object;
   readonly #secondsLeft = new Map<bigint, Promise<number>>();
@@ -41,10 +41,10 @@ export class KeptExpiries {
     assert(isLeaseReader(store), 'the store of a transaction must be able to read leases');
     const secondsLeft = this.#secondsLeft.get(lease) ?? store.secondsLeft(lease);
     this.#secondsLeft.set(lease, secondsLeft);
-    return { ttlMs: 1_000 * (Math.max(0, await secondsLeft) + 1) }; // the store rounds down
+    return { ttlMs: 1_000 * (Math.max(0, await secondsLeft) + 1) }; // the store rounds the remaining seconds down
   }
 
-  /** Call this if the commit was refused with `permissionDenied`. Returns whether another run may succeed. */
+  /** Handles a commit that was rejected with `permissionDenied`. Returns whether a retry may succeed. */
   onDenied(): boolean {
     if (this.#hasReplacementLease) denied.add(rootOf(this.#store));
     return this.#hasReplacementLease;

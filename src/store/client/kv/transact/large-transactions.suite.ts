@@ -3,14 +3,14 @@ import { it } from 'node:test';
 import { op, type Store } from '../../../../exports/coterie.ts';
 
 const HOUR_MS = 3_600_000;
-/** They lie in several shards of the store of ranges. */
+/** Returns keys that span several shards of the range-sharded test store. */
 const keysOf = (length: number): string[] => Array.from({ length }, (_, at) => `${'abk'[at % 3]}${at}`);
 
 /** The part of `storeSuite` for transactions with more writes than one list of operations may have. */
 export function largeTransactionsSuite(current: () => Store): void {
-  // The larger number needs deeper nesting.
+  // The larger count needs more levels of nested transactions.
   for (const count of [1_024, 1_099])
-    it(`commits ${count} writes at one revision, and only if none of as many reads has changed`, async () => {
+    it(`commits ${count} writes at one revision, only if none of its ${count} reads has changed`, async () => {
       const store = current();
       const keys = keysOf(count);
       const changes = [() => store.put(keys.at(-1) ?? '', 'changed')];
@@ -49,7 +49,7 @@ export function largeTransactionsSuite(current: () => Store): void {
     assert.equal(await store.count({ prefix: 'a' }), 0);
   });
 
-  it('runs a large transaction again if a key that it read has expired with the lease that it writes', async () => {
+  it('retries a large transaction if a key that it read expired with the lease that its writes use', async () => {
     const store = current();
     const lease = await store.lease(60);
     await store.put('leased', '', { lease });

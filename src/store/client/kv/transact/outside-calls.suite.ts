@@ -12,7 +12,7 @@ export function outsideCallsSuite(current: () => Store): void {
     assert.equal((await store.get('k'))?.valueText, '5');
   });
 
-  it('runs a transaction again if what it read without tx has changed, also outside its namespace', async () => {
+  it('retries a transaction if a key read without tx has changed, even outside its namespace', async () => {
     const store = current();
     const keys = { prefix: 'b' };
     const cases: [read: () => Promise<unknown>, change: () => Promise<unknown>][] = [

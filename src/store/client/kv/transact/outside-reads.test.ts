@@ -8,7 +8,7 @@ const all = (items) => Array.fromAsync(items);
 const times = (length, call) => Promise.all(Array.from({ length }, (_, index) => call(index)));
 const usersOf = (store) => store.collection('users/', ANY_JSON, { indexes: { n: { fields: ['n'], unique: true } } });
 
-/** The users `u0` to `u39` take more than one page. */
+/** Opens a store with the users `u0` to `u39`, which take more than one page. */
 async function openWithUsers() {
   const store = await open(':memory:');
   const users = usersOf(store);
@@ -35,7 +35,7 @@ async function countRuns(store, read, change, view = store) {
 }
 
 const USERS = { prefix: 'users/' };
-/** Each depends on `u9`, which is the last key. */
+/** Reads that all depend on `u9`, which is the last key. */
 const READS = {
   get: (store) => store.get('users/u9'),
   'get with unset options': (store) => store.get('users/u9', { revision: undefined, consistency: undefined }),
@@ -62,7 +62,7 @@ const READS = {
 };
 
 for (const [name, read] of Object.entries(READS)) {
-  test(`${name} is checked at the commit, and is refused after a write to what it reads`, async () => {
+  test(`${name} without tx is validated at commit, and is rejected after the transaction wrote its keys`, async () => {
     await using store = await openWithUsers();
     const users = usersOf(store);
     for (const view of [store, store.namespace('other/')]) {
@@ -103,7 +103,7 @@ test("a read of an entry is refused while an unawaited write to it is in progres
   });
 });
 
-test('a read that names a revision or a consistency is neither checked nor refused', async () => {
+test('a read with an explicit revision or consistency is neither validated nor rejected', async () => {
   await using store = await openWithUsers();
   const { revision } = await store.put('k', '');
   const reads = [{ revision }, { consistency: 'stale' }, { consistency: 'linearizable' }].flatMap((options) => [
@@ -136,14 +136,14 @@ test('a read depends on the part of a range that it fetched, and on the writes m
   });
 });
 
-test("a range that reaches beyond the transaction's namespace is checked on all sides", async () => {
+test("a range read that extends beyond the transaction's namespace is validated in full", async () => {
   await using store = await open(':memory:');
   const read = () => store.count({ from: 'a' });
   for (const key of ['a', 'm/', 'm/k', 'm0', 'z'])
     assert.equal(await countRuns(store, read, () => store.put(key, ''), store.namespace('m/')), 2, key);
 });
 
-test('a function that throws or writes nothing runs again if it saw a state that never existed', async () => {
+test('a transaction that throws or writes nothing is retried if it saw an inconsistent state', async () => {
   await using store = await open(':memory:');
   for (const end of [(sum) => sum, (sum) => (sum === 1 ? sum : assert.fail('money is missing'))]) {
     await store.commit({ success: [op.put('a', '0'), op.put('b', '1')] });
@@ -163,7 +163,7 @@ test('a function that throws or writes nothing runs again if it saw a state that
   await assert.rejects(failing, /for good/);
 });
 
-test('a report whose reads without tx agree with its snapshot does not run again', async () => {
+test('a read-only transaction is not retried if its reads without tx match its snapshot', async () => {
   await using store = await open(':memory:');
   await store.put('setting', '');
   let runs = 0;
@@ -176,7 +176,7 @@ test('a report whose reads without tx agree with its snapshot does not run again
   assert.equal(runs, 1);
 });
 
-test('two reads of one key that differ cause another run, even if the first holds again', async () => {
+test('two differing reads of one key cause a retry, even if the key changes back', async () => {
   await using store = await open(':memory:');
   let runs = 0;
   await store.transact(async (tx) => {
@@ -234,7 +234,7 @@ test('locks, rate limiters and tasks that the function starts cost at most one r
   for (const work of works) assert.equal(await countRuns(store, work, () => {}), 2, String(work));
 });
 
-test('the other keys of a range stay checked beside a lock that the function takes', async () => {
+test('a range read stays validated although the function takes a lock inside that range', async () => {
   await using store = await open(':memory:');
   let runs = 0;
   await store.transact(async (tx) => {
@@ -269,7 +269,7 @@ test('a function that overwrites its own read in every run is rejected, and not 
   assert.equal(await store.get('result'), null);
 });
 
-test('conflicts on reads through tx have no limit, whoever causes them', async () => {
+test('conflicts on reads through tx are retried without limit, regardless of their cause', async () => {
   await using store = await open(':memory:');
   let runs = 0;
   await store.transact(async (tx) => {

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { op, open } from '../../../../exports/coterie.ts';
 import { ANY_JSON } from '../../../recipes/collection/indexes/catalog.ts';
 
-test('each kind of write without tx is refused with the right call, and writes nothing', async () => {
+test('each kind of write without tx is rejected with the name of the call to use, and writes nothing', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const collection = store.collection('c/', ANY_JSON, { indexes: { n: { fields: ['n'] } } });
@@ -61,7 +61,7 @@ test('each kind of write without tx is refused with the right call, and writes n
   assert.equal((await store.commit({})).revision, revision);
 });
 
-test('a refusal fails the transaction, unless its function awaits and catches it', async () => {
+test('a rejected write without tx fails the transaction, unless its function awaits and catches the error', async () => {
   await using store = await open(':memory:');
   const writes = [
     () => store.put('k', ''),
@@ -97,7 +97,7 @@ test('the commit does not wait for the transaction of a task that the function h
   await outer.then(committed.resolve);
 });
 
-test('tasks that a function only starts or wakes, coordination recipes and other stores may write', async () => {
+test('writes without tx are allowed from background tasks, from coordination recipes and to other stores', async () => {
   await using store = await open(':memory:');
   await using other = await open(':memory:');
   const queue = store.queue('q');

@@ -1,4 +1,7 @@
-/** Notices a function that invalidates its reads without `tx` by a write outside its transaction, and so would be retried forever. */
+/**
+ * Detects a transaction function that invalidates its own reads without `tx` by writing outside the transaction, and so
+ * would be retried forever.
+ */
 import { withCallerStack } from '../caller-stack.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
@@ -7,7 +10,10 @@ import { nameKey } from './describe-conflict.ts';
 import type { Attempt } from './transact-attempt.ts';
 import { allHold } from './validate-reads.ts';
 
-/** A function that does so in this many runs in a row is taken to do so in every run. */
+/**
+ * After this many consecutive conflicts with its own writes, a transaction is assumed to conflict in every run, and
+ * fails.
+ */
 const OWN_CONFLICTS_MAX = 10;
 
 /** The conflicts of one transaction with itself, over all of its runs. */
@@ -22,11 +28,14 @@ export class OwnConflicts {
     this.#options = options;
   }
 
-  /** @throws InvalidArgumentError if another run is pointless */
+  /**
+   * Counts a conflict if the run's own writes caused it.
+   * @throws InvalidArgumentError after `OWN_CONFLICTS_MAX` such conflicts in a row
+   */
   async afterConflict({ outside }: Attempt): Promise<void> {
     const suspects = outside?.overwrittenCompares() ?? [];
     const [first] = suspects;
-    // The write may have come before the read.
+    // If the compares still hold, the run wrote the key before it read it, which is no conflict.
     if (first === undefined || (await allHold(this.#store, suspects, this.#options))) {
       this.#inARow = 0;
       return;

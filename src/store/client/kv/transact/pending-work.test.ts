@@ -39,7 +39,7 @@ for (const [name, step] of Object.entries(STEPS)) {
   });
 }
 
-test('a call that fails in such a callback fails the whole transaction', async () => {
+test('a failed call in an unawaited callback fails the whole transaction', async () => {
   await using store = await open(':memory:');
   const calls = [
     (tx) => tx.get(''),
@@ -58,7 +58,7 @@ test('a call that fails in such a callback fails the whole transaction', async (
   assert.equal(await store.get('done/first'), null);
 });
 
-test('a refused read in such a callback fails the whole transaction', async () => {
+test('a rejected read in an unawaited callback fails the whole transaction', async () => {
   await using store = await open(':memory:');
   const { error } = await transactEach(store, () => store.get('done/first'));
   assert.equal(error?.code, 'invalidArgument');
@@ -73,7 +73,7 @@ test('a callback that resumes after the commit gets an error that names forEach'
   assert.equal(errors.filter(({ message }) => /commits or fails without this call.*forEach/.test(message)).length, 3);
 });
 
-test('a task that reads for ever neither holds up the commit nor causes a conflict', async () => {
+test('a background task that reads forever neither delays the commit nor causes a conflict', async () => {
   await using store = await open(':memory:');
   let [runs, isDone, polling] = [0, false, null];
   const poll = async () => {

@@ -31,14 +31,14 @@ test('a collection without a prefix stays inside its namespace, and shares its k
   assert.throws(() => all.in(ended), { code: 'invalidArgument', message: /after its body returned/ });
 });
 
-test('prefixes that differ only in bytes that are not text keep their jobs apart', async () => {
+test('prefixes that differ only in non-UTF-8 bytes keep their jobs apart', async () => {
   await using store = await open(':memory:');
   const queues = [0xfe, 0xff].map((byte) => store.namespace(Uint8Array.of(byte, 0x2f)).queue('q'));
   await store.transact((tx) => queues.map((queue) => queue.in(tx).add(1, { id: 'one' })));
   for (const queue of queues) assert.equal((await queue.counts()).waiting, 1);
 });
 
-test("tenants' first writes do not wait for each other, and take the leases of the view that commits", async () => {
+test("first writes in different namespaces do not conflict, and share the committing store's lease", async () => {
   await using served = await serveMember({ avoidsDeadlines: true });
   await using store = new BackedStore(new EmbeddedBackend(served.member, undefined, { close: async () => {} }));
   let runs = 0;

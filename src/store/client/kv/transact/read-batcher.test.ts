@@ -1,4 +1,4 @@
-/** The requests that the reads of a transaction take. */
+/** Tests how the reads of a transaction are batched into requests. */
 import assert from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -37,7 +37,7 @@ async function requestsOf(body) {
   return requests;
 }
 
-test('concurrent reads share requests, which name each key once', async () => {
+test('concurrent reads share requests, with duplicate keys removed', async () => {
   const requests = await requestsOf(async (tx) => {
     await times(600, (at) => tx.get(`k${at % 300}`));
     await times(20, (at) => tx.get(`k${290 + at}`));

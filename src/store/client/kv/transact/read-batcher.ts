@@ -1,8 +1,9 @@
 /**
- * Sends the concurrent reads of a transaction together.
+ * Batches the concurrent reads of a transaction.
  *
- * A request leaves a few microtasks after its first key was asked for, so a lone read waits for no timer. It waits longer,
- * and takes more keys, while the first request is in flight, which chooses the snapshot, and while `IN_FLIGHT_MAX` are.
+ * A batch is sent a few microtasks after its first key was requested, so a single read waits for no timer. A batch
+ * waits longer, and collects more keys, while the first request, which fixes the snapshot, or `IN_FLIGHT_MAX` requests
+ * are in flight.
  */
 import { toByteString } from '../../../api/byte-string.ts';
 import { type Bytes, toKey } from '../bytes.ts';
@@ -30,10 +31,10 @@ export class ReadBatcher {
   readonly #outcomes: Promise<void>[] = [];
   /** The batch of each key that is being read, by its name. */
   readonly #batches = new Map<string, Batch>();
-  /** The batch that takes further keys, or null. */
+  /** The batch that still accepts keys, or null. */
   #open: Batch | null = null;
 
-  /** @param send  reads the keys in one request, and keeps the results */
+  /** @param send  reads the keys in one request, and stores the results */
   constructor(send: (keys: readonly NamedKey[]) => Promise<void>) {
     this.#send = send;
   }
@@ -47,7 +48,10 @@ export class ReadBatcher {
     return Promise.all(Array.from(parts, ([batch, own]) => batch && this.#waitFor(batch, own)));
   }
 
-  /** A read must not fail because of another caller's keys, so it is repeated alone if they may be the cause. */
+  /**
+   * Waits for a batch. If the batch was rejected, possibly because of another caller's keys, retries this caller's keys
+   * alone.
+   */
   async #waitFor(batch: Batch, own: readonly NamedKey<Bytes>[]): Promise<void> {
     try {
       await batch.done;

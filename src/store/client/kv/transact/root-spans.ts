@@ -1,4 +1,4 @@
-/** Converts between the key ranges of a namespace and spans of the whole store, in which all views agree. */
+/** Converts between a namespace's key ranges and ranges of the root store, which are the same for all namespaces. */
 import { afterPrefix, MAX_KEY } from '../../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { spanInside } from '../../../api/namespace-prefix.ts';
@@ -29,7 +29,10 @@ export function partInside(view: object, span: Span): Span | null {
   return inside?.from === '' ? { ...inside, from: justAfter('') } : inside;
 }
 
-/** Returns the ranges by which a request of `view` names a span, even if that reaches beyond the view. */
+/**
+ * Converts a root span to the ranges for a request of the namespace `view`. Parts outside the namespace become
+ * `RootRange`s.
+ */
 export function rangesIn(view: object, span: Span): (KeyRange | RootRange)[] {
   const prefix = toByteString(prefixOf(view));
   if (prefix === '') return [toRange(span)];
@@ -57,7 +60,7 @@ function toRange({ single, from, to }: Span): KeyRange {
   return { key, end: to === MAX_KEY ? Uint8Array.of(0) : fromByteString(to) };
 }
 
-/** Keys and ranges, in which a single key is found in constant time. */
+/** A set of keys and ranges, with constant-time lookup of single keys. */
 export class SpanSet {
   readonly #keys = new Set<string>();
   readonly #ranges: Span[] = [];

@@ -18,9 +18,9 @@ export class RangeRead {
   readonly #range: KeyRange;
   readonly #revision: number;
   readonly #isDescending: boolean;
-  /** The stored keys that the read has passed. */
+  /** The stored keys that the iteration has consumed so far. */
   readonly #stored: Pick<KeyValue, 'key' | 'modRevision'>[] = [];
-  /** The last key that the read has passed, or null before the first. */
+  /** The last key that the iteration has reached, or null before the first. */
   #position: string | null = null;
   #isComplete = false;
 
@@ -32,7 +32,7 @@ export class RangeRead {
 
   /** Merges the transaction's writes into the stored keys, and records how far the caller has read. */
   async *merge(stored: AsyncIterable<KeyValue>, writes: readonly OwnWrite[]): AsyncGenerator<KeyValue> {
-    // The next write is the last element.
+    // Sort in reverse, so that the next write can be popped from the end.
     const pending = writes.toSorted((a, b) => (this.#comesBefore(a.name, b.name) ? 1 : -1));
     for await (const kv of stored) {
       const name = toByteString(kv.key);
@@ -48,8 +48,8 @@ export class RangeRead {
   }
 
   /**
-   * One compare on the part of the range that was read detects inserts and updates. A deleted key is not in the range
-   * any more, so each stored key needs a compare of its own.
+   * Returns the compares that validate the read. One compare on the consumed part of the range detects inserts and
+   * updates. It cannot see a deleted key, so each stored key also gets its own compare.
    */
   compares(): Compare[] {
     const covered = this.#covered();

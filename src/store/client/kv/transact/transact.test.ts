@@ -1,5 +1,5 @@
 // Slow: the quick run omits this file.
-/** Contention and joining. The shared suites check what `transact` commits. */
+/** Tests contention, and recipes that join a transaction. The shared suites check what `transact` commits. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { forever } from '../../../../../test/support/values.ts';
@@ -21,7 +21,7 @@ async function countRuns(store, key, options = {}) {
   return runs;
 }
 
-/** Starts a transaction on `k` that loses its first run, and resolves once it calls `inTurn` in its second. */
+/** Starts a transaction on `k` whose first run conflicts, and resolves once its second run calls `inTurn`. */
 async function takeTurn(store, other, inTurn) {
   const started = Promise.withResolvers();
   let runs = 0;
@@ -37,7 +37,7 @@ async function takeTurn(store, other, inTurn) {
   return { ended };
 }
 
-test('callers in one process need two runs each', () =>
+test('contending transactions in one process need two runs each', () =>
   calmCluster(async ({ store }) => {
     assert.equal(Math.max(...(await times(20, () => countRuns(store, 'k')))), 2);
   }));
@@ -82,7 +82,7 @@ test('thirty clients need few runs for a commit on one key, and leave no long ba
       assert.ok((await durationOf(store, 'k')) < 2 * (await durationOf(store, 'other')));
   }));
 
-test('a body that hangs delays only transactions on its keys, and a signal or close() ends their wait', () =>
+test('a hanging transaction delays only transactions on its keys, and a signal or close() ends their wait', () =>
   calmCluster(async ({ connect, store: other }) => {
     const store = await connect('client');
     await takeTurn(store, other, forever);
@@ -100,7 +100,7 @@ test('a body that hangs delays only transactions on its keys, and a signal or cl
     await Promise.all([store.close(), waiting]);
   }));
 
-test('several bodies that hang delay the others for one turn in all', () =>
+test('the delay from several hanging transactions on one key does not add up', () =>
   calmCluster(async ({ connect, store: other }) => {
     const store = await connect('client');
     await takeTurn(store, other, forever);
@@ -133,7 +133,7 @@ for (const [title, count, bodyMs, keyOf] of [
   ['slow transactions on several keys', 5, 200, (index) => `report/${index}`],
   ['a quick transaction that writes their key', 1, 0, () => 'stock/own'],
 ]) {
-  test(`others keep their speed beside ${title}, whose losses cause one warning and end with the signal`, (t) =>
+  test(`other transactions stay fast beside ${title}, whose conflicts cause one warning and stop on abort`, (t) =>
     calmCluster(async ({ connect, store: other }) => {
       const warnings = collectWarnings(t);
       const store = await connect('client');
@@ -160,7 +160,7 @@ for (const [title, count, bodyMs, keyOf] of [
     }));
 }
 
-test('a transaction of similar length does not queue behind many losers, and later losers warn again', (t) =>
+test('a transaction does not queue behind many starving ones of similar duration, and later starvation warns again', (t) =>
   calmCluster(async ({ connect, store: other }) => {
     const warnings = collectWarnings(t);
     const store = await connect('client');
@@ -181,7 +181,7 @@ test('a transaction of similar length does not queue behind many losers, and lat
     }
   }));
 
-test('a slow transaction commits among quick ones of its client, also after it has lost a turn', () =>
+test("a slow transaction commits among its client's fast ones, even after repeated conflicts", () =>
   calmCluster(async ({ connect, store: other }) => {
     const store = await connect('client');
     const selling = sell(store, 110);
@@ -211,7 +211,7 @@ test('a body that waits for a transaction on its own key does not deadlock', () 
     assert.equal((await store.get('k')).valueText, '6');
   }));
 
-test('a recipe refuses the transaction of another store, one that has ended, and anything else', async () => {
+test("a recipe rejects another store's transaction, a finished transaction, and a non-transaction", async () => {
   await using store = await open(':memory:');
   await using other = await open(':memory:');
   const queue = store.queue('q');
@@ -248,7 +248,7 @@ for (const [cause, read, change, named] of [
   ['a key with a line break', (tx) => tx.get('a\nb'), (other) => other.put('a\nb', ''), /key "a\\x0ab"/],
 ]) {
   for (const prefix of ['', 'tenant/']) {
-    test(`the warning of starvation names the key that has changed: ${cause}, with the prefix "${prefix}"`, (t) =>
+    test(`the starvation warning names the key that has changed: ${cause}, with the prefix "${prefix}"`, (t) =>
       calmCluster(async ({ connect, store: whole }) => {
         const warnings = collectWarnings(t);
         const [store, other] = [connect('client'), whole].map((each) => (prefix ? each.namespace(prefix) : each));

@@ -1,4 +1,4 @@
-/** What the body of `transact` sees. `transact-attempt.ts` implements it. */
+/** The public interface of a transaction. `transact-attempt.ts` implements it. */
 import type { Compare } from '../../../api/kv_pb.ts';
 import type { Bytes } from '../bytes.ts';
 import type { KeyValue } from '../key-value.ts';

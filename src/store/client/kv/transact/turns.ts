@@ -1,21 +1,23 @@
 /**
  * Contention control for optimistic transactions. It affects only when a transaction runs, never whether it may commit.
  *
- * Within a client, transactions that have had a conflict take turns, first come, first served. Each waits only for
- * earlier ones that write what it reads, or read what it writes. A turn has a time limit, because a transaction's body
- * may hang, or wait for a transaction that is behind it. A long turn ends early once its run can no longer commit.
+ * Within a client, transactions that have had a conflict retry in FIFO order. A transaction's "turn" is a retry during
+ * which conflicting transactions of this client wait. Each waits only for earlier transactions that write what it
+ * reads, or read what it writes. A turn has a time limit, because a transaction's body may hang, or wait for a
+ * transaction that is behind it. A long turn ends early once its run can no longer commit.
  *
- * A turn cannot stop other clients, so it may be lost, and the others have then waited in vain. A transaction that keeps
- * losing goes to the back of the queue. A transaction always holds up its peers, which gain by waiting for it.
- * To hold up others it needs priority, and for a while nothing gets priority over the keys of one that has waited in vain.
- * Priority must return, or the quick transactions of a client would starve a slow one.
+ * A turn cannot block other clients, so it may still end in a conflict (a "loss"), and the waiters have then waited in
+ * vain. A transaction that keeps losing goes to the back of the queue. A transaction always blocks its "peers": those
+ * that gain by waiting for it. To block others it needs priority. After a transaction has waited in vain, nothing gets
+ * priority over its keys for a while. Priority must return, or a client's fast transactions would starve a slow one.
  *
  * Between clients there is backoff with jitter. The backoff window passes from one turn to the next, so that the client
  * that has just won waits too, and a transaction's share of the window shrinks with each conflict that it loses.
  *
- * That window suits a few clients. Many need one in proportion to their number, so a client widens it for the keys on
- * which it loses often, by additive increase and multiplicative decrease, under which the clients' windows converge.
- * Only a transaction that has lost a turn uses the wider window, so nothing waits for it once the contention has ended.
+ * That window suits a few clients. Many clients need a window in proportion to their number, so a client widens it for
+ * the keys on which it loses often. It uses additive increase and multiplicative decrease, under which the clients'
+ * windows converge. Only a transaction that has lost a turn uses the wider window, so nothing waits for it once the
+ * contention has ended.
  */
 
 import { untilAborted } from '../../../api/calls/until-aborted.ts';
@@ -32,35 +34,58 @@ export interface ReadWriteSet {
   readonly writes: readonly string[];
 }
 
-/** A turn lasts for at most this long, plus twice the duration of the transaction's previous run. */
+/**
+ * Time limit of a turn (a retry that blocks conflicting transactions), on top of twice the duration of the previous
+ * run.
+ */
 const TURN_MS = 500;
 /** Bounds of the backoff window after a conflict with another client, as multiples of the duration of a run. */
 const WINDOW_MIN = 3;
 const WINDOW_MAX = 8;
-/** The factor by which the window shrinks with each turn. */
+/** The factor by which the backoff window shrinks as it passes to the next queued transaction. */
 const WINDOW_DECAY = 0.8;
-/** A client that always wins cannot see the others, so it leaves them a gap after this many turns. */
+/**
+ * A client that always wins sees no conflicts, so it pauses after this many consecutive turns to let other clients
+ * commit.
+ */
 const TURNS_PER_GAP = 16;
-/** The longest gap, as a multiple of the duration of a run. */
+/** The longest pause for other clients, as a multiple of the duration of a run. */
 const GAP_RUNS_MAX = 64;
 const BACKOFF_MS_MAX = 1_000;
-/** Once a transaction has lost this many turns, and its lost runs have taken this long, each loss widens the window. */
+/**
+ * Once a transaction has lost this many conflicts, and its lost runs have taken this long, each further loss widens the
+ * backoff window.
+ */
 const WIDENING_THRESHOLD = { losses: 4, ms: 50 };
 const WIDENING_RUNS = 12;
-/** The share of the added width shrinks as if a transaction had this many more losses, so no first wait is very long. */
+/**
+ * Added to a transaction's losses when its share of the extra backoff window is computed, so that its first wait is not
+ * very long.
+ */
 const WIDENING_PRIOR_LOSSES = 8;
-/** The factor by which the added width shrinks with each commit, so a few clients that win often add little. */
+/**
+ * The factor by which the extra backoff window shrinks with each commit, so that it stays small if a few clients win
+ * often.
+ */
 const WIDENING_DECAY = 0.9;
-/** The added width is forgotten after this long without a lost turn. */
+/** The extra backoff window for hot keys expires after this long without a lost conflict. */
 const HOT_KEYS_MS = 2 * BACKOFF_MS_MAX;
-/** A transaction keeps its position until it has lost this many turns, or its lost runs have taken `TURN_MS`. */
+/**
+ * A transaction keeps its queue position until it has lost this many conflicts, or its lost runs have taken `TURN_MS`.
+ */
 const LOSSES_IN_PLACE_MAX = 6;
-/** The time without priority, as a multiple of the duration of the lost run. */
+/**
+ * How long no transaction gets priority over a waiter that waited in vain, as a multiple of the duration of the lost
+ * run.
+ */
 const EXEMPTION_RUNS = 20;
 /** A run is much slower than another if it takes this many times as long, plus an allowance for jitter. */
 const SLOWER_FACTOR = 3;
 const JITTER_MS = 20;
-/** The warning needs both losses and time, since a quick transaction on a hot key can lose often in a short time. */
+/**
+ * Thresholds of the starvation warning. It needs both lost conflicts and time, since a fast transaction on a hot key
+ * can lose often in a short time.
+ */
 const WARNING_THRESHOLDS = [
   { losses: 10, ms: 2_000 },
   { losses: 3, ms: 5_000 },
@@ -68,21 +93,21 @@ const WARNING_THRESHOLDS = [
 
 interface Backoff {
   readonly window: number;
-  /** Number of consecutive turns that have led to this one. */
+  /** Number of consecutive queued transactions through which this backoff has passed. */
   readonly turns: number;
-  /** Duration of the latest run that had its turn. */
+  /** Duration of the latest run at the head of the queue. */
   readonly runMs: number;
 }
 
-/** Keys on which this client has recently lost many turns. */
+/** Keys on which this client has recently lost many conflicts to other clients. */
 interface HotKeys {
   readonly readWriteSet: ReadWriteSet;
-  /** Added to the backoff window. */
+  /** Added to the backoff window, as a multiple of the duration of a run. */
   extraWindow: number;
   untilMs: number;
 }
 
-/** A transaction, as its latest run has shown it. */
+/** A transaction that competes for keys, described by its latest run. */
 interface Contender {
   readonly arrival: number;
   readonly readWriteSet: ReadWriteSet;
@@ -91,29 +116,35 @@ interface Contender {
 }
 
 interface Place extends Contender {
-  /** Whether it holds up every later transaction that conflicts with it, or only its peers. False until its turn. */
+  /**
+   * Whether this transaction blocks all later conflicting transactions, or only those that gain by waiting (`isPeer`).
+   * False until its turn.
+   */
   hasPriority: boolean;
   readonly left: PromiseWithResolvers<Backoff>;
 }
 
-/** The transactions of one client that wait for their turn, or have it. */
+/** The FIFO queue of one client's transactions that are retrying, or waiting to retry, after a conflict. */
 export class TurnQueue {
   /** Sorted by arrival. */
   readonly places: Place[] = [];
-  /** For each recently lost turn, the keys of one transaction that it held up in vain. */
+  /**
+   * The keys of transactions that recently waited in vain for a run that then lost. Until `untilMs`, no conflicting
+   * transaction gets priority.
+   */
   exemptions: { readonly readWriteSet: ReadWriteSet; readonly untilMs: number }[] = [];
   hotKeys: HotKeys[] = [];
   lastArrival = 0;
-  /** The transaction that caused the latest warning. There is no other warning until it ends. */
+  /** The transaction that caused the latest starvation warning. Further warnings are suppressed until it ends. */
   starved: Turn | null = null;
   isClosed = false;
 
-  /** Whether no conflict is recent enough to matter. A commit then need not list its keys for its `Turn`. */
+  /** Whether there is no recent contention. A commit can then skip computing its read/write set. */
   get isIdle(): boolean {
     return this.places.length === 0 && this.hotKeys.length === 0;
   }
 
-  /** Ends every wait. */
+  /** Wakes all queued transactions, without backoff. */
   releaseAll(): void {
     for (const { left } of this.places.splice(0)) left.resolve(NO_BACKOFF);
   }
@@ -125,11 +156,11 @@ const NO_BACKOFF: Backoff = { window: 0, turns: 0, runMs: 0 };
 export class Turn {
   readonly #queue: TurnQueue;
   readonly #clock: Clock;
-  /** Order of arrival in the queue. Infinite until the first conflict. */
+  /** Sequence number of arrival in the queue. Infinite until the first conflict. */
   #arrival = Number.POSITIVE_INFINITY;
   #place: Place | null = null;
   #backoff = NO_BACKOFF;
-  /** Number of conflicts in spite of having the turn. */
+  /** Number of conflicts that this transaction has lost although it was at the head of the queue. */
   #losses = 0;
   #isRunning = true;
   readonly #createdAtMs: number;
@@ -143,15 +174,18 @@ export class Turn {
     this.#startedAtMs = this.#createdAtMs;
   }
 
-  /** Whether a commit would cause a conflict for a transaction that came first. */
+  /**
+   * Whether this transaction must not commit yet, because it would invalidate the reads of an earlier queued
+   * transaction.
+   */
   mustYield(readWriteSet: ReadWriteSet): boolean {
     const own = this.#contender(readWriteSet, this.#clock.now() - this.#startedAtMs);
     return this.#queue.places.some((place) => holdsUp(place, own) && invalidates(readWriteSet, place.readWriteSet));
   }
 
   /**
-   * Call this after a conflict. Resolves when the transaction should run again.
-   * @param describeConflict  names a key for the warning of starvation, and must not reject
+   * Queues the transaction after a conflict. Resolves when it should be retried.
+   * @param describeConflict  names a key for the starvation warning, and must not reject
    */
   async wait(
     readWriteSet: ReadWriteSet,
@@ -172,7 +206,8 @@ export class Turn {
     const goesToBack = previous === null || this.#contender(readWriteSet, runMs).keepsLosing;
     const place = this.#enter(readWriteSet, runMs, goesToBack);
     this.#stopTimer?.();
-    // Those that move up have not lost, and need no backoff.
+    // If this transaction goes to the back, the transactions that move up have not lost a conflict, and need no
+    // backoff.
     if (previous !== null) this.#vacate(previous, goesToBack ? { ...this.#backoff, window: 0 } : this.#backoff);
     const releaseProcess = this.#clock.keepProcess();
     try {
@@ -188,7 +223,7 @@ export class Turn {
     this.#startedAtMs = this.#clock.now();
   }
 
-  /** Call this when a run starts. `canCommit` asks the store whether all that the run has read so far is unchanged. */
+  /** Starts the time limit of a run. `canCommit` checks with the store whether the run's reads so far are unchanged. */
   limit(canCommit: () => Promise<boolean>): void {
     const place = this.#place;
     if (place === null) return;
@@ -201,13 +236,13 @@ export class Turn {
     });
   }
 
-  /** Call this when a run has committed its writes. */
+  /** Shrinks the extra backoff window of hot keys. Call it when a run has committed its writes. */
   onCommitted(readWriteSet: ReadWriteSet): void {
     const hot = this.#hotKeysOf(readWriteSet);
     if (hot !== undefined) hot.extraWindow *= WIDENING_DECAY;
   }
 
-  /** Call this when the transaction has ended, in any way. */
+  /** Removes the transaction from the queue. Call it when the transaction has committed or failed. */
   leave(): void {
     if (this.#place === null) return;
     if (this.#queue.starved === this) this.#queue.starved = null;
@@ -261,7 +296,8 @@ export class Turn {
       hot.extraWindow += extraWindow;
       hot.untilMs = untilMs;
     } else if (extraWindow > 0 && invalidates(readWriteSet, readWriteSet)) {
-      // A transaction that writes none of the keys that it reads does not compete with others of its kind.
+      // Only a transaction that writes a key that it reads competes with its own copies in other clients, and so makes
+      // its keys hot.
       this.#queue.hotKeys.push({ readWriteSet, extraWindow, untilMs });
     }
   }
@@ -286,7 +322,10 @@ export class Turn {
     place.hasPriority ||= !queue.exemptions.some(({ readWriteSet }) => conflicts(readWriteSet, place.readWriteSet));
   }
 
-  /** Also releases those that wait for `place`. Their bodies may hang too, and would use up one turn after another. */
+  /**
+   * Ends a turn that has timed out, and releases all its waiters. Their bodies may hang too, and would otherwise time
+   * out in sequence.
+   */
   #expire(place: Place): void {
     this.#exemptWaiting(place);
     const waiting = this.#queue.places.filter((other) => holdsUp(place, other));
@@ -317,7 +356,7 @@ export class Turn {
       const { window, turns, runMs } = await untilAborted(other.left.promise, signal);
       if (isPeer(other, place)) this.#backoff = { window: window * WINDOW_DECAY, turns: turns + 1, runMs };
     }
-    // Without a backoff the turn begins now, before the later transactions that were woken together with this one.
+    // Without a backoff, take priority now, before the later transactions that were woken together with this one.
     if (this.#backoff.window === 0 && this.#extraWindow(place) === 0) this.#requestPriority(place);
   }
 
@@ -339,7 +378,10 @@ export class Turn {
   }
 }
 
-/** Gaps of twice the length are half as frequent, so that even a much slower transaction finds one in the end. */
+/**
+ * Returns the pause that lets other clients commit, in runs. Pauses of twice the length are half as frequent, so that
+ * even a much slower transaction eventually fits into one.
+ */
 function gap(turns: number): number {
   if (turns === 0 || turns % TURNS_PER_GAP !== 0) return 0;
   const number = turns / TURNS_PER_GAP;
@@ -352,13 +394,13 @@ function holdsUp(place: Place, later: Contender): boolean {
   return place.hasPriority ? conflicts(place.readWriteSet, later.readWriteSet) : isPeer(place, later);
 }
 
-/** Whether `later` itself gains by waiting: the wait is short, and a commit of `place` would make it run again. */
+/** Whether `later` gains by waiting for `place`: the wait is short, and a commit of `place` would force it to retry. */
 function isPeer(place: Place, later: Contender): boolean {
   if (place.keepsLosing && !later.keepsLosing && readsMore(place.readWriteSet, later.readWriteSet)) return false;
   return place.runMs <= SLOWER_FACTOR * later.runMs + JITTER_MS && invalidates(place.readWriteSet, later.readWriteSet);
 }
 
-/** Whether `a` may be losing for a reason that `b` does not share. */
+/** Whether `a` reads keys or ranges that `b` does not, and so may be losing conflicts that `b` would not have. */
 function readsMore(a: ReadWriteSet, b: ReadWriteSet): boolean {
   return a.ranges.length > b.ranges.length || [...a.reads].some((name) => !b.reads.has(name));
 }

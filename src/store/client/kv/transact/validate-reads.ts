@@ -12,8 +12,9 @@ import type { Attempt } from './transact-attempt.ts';
 const COMPARES_MAX = 2_048;
 
 /**
- * Resolves with whether those reads are current, and held at one moment with the reads of the snapshot. If they agree with
- * the snapshot, it need not be current. So a long report on busy keys still ends, even if it reads a setting without `tx`.
+ * Resolves with whether the reads without `tx` are still current, and consistent with the snapshot's reads. If they
+ * agree with the snapshot, the snapshot need not be current. So a long read-only transaction on busy keys still
+ * finishes, even if it reads a setting without `tx`.
  */
 export async function areOutsideReadsValid(
   store: KeyValueStore,
@@ -27,7 +28,10 @@ export async function areOutsideReadsValid(
   return allHold(store, agrees ? outside.compares() : attempt.compares(), options);
 }
 
-/** Takes any number of conditions. All the reads came before the first request, so they held together at that moment. */
+/**
+ * Checks any number of compares, in several requests if needed. All the reads preceded the first request, so if they
+ * pass, they all held at that moment.
+ */
 export async function allHold(
   store: KeyValueStore,
   compares: readonly Compare[],
