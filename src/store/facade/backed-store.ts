@@ -47,7 +47,7 @@ import { CollectionOverlaps, checkClear } from './namespaces/overlaps.ts';
 import { UsedPrefixes } from './namespaces/used-prefixes.ts';
 import type { Store } from './store.ts';
 
-/** What a store shares with all its namespaces. */
+/** The state that a store shares with all its namespaces. */
 interface Shared {
   readonly root: BackedStore;
   /** The root's backend, which adds no prefix. */
@@ -62,10 +62,10 @@ interface Shared {
 export class BackedStore extends BackedKeyValueStore implements Store {
   readonly #rateLimiters: RateLimiters;
   readonly #shared: Shared;
-  /** Null until the first backup. */
+  /** The backups of this store. Created by the first call of `backup()`. */
   #backups: Backups | null = null;
 
-  /** @param shared  only for a namespace */
+  /** @param shared  the root store's shared state. Given only for a namespace */
   constructor(backend: Backend, shared?: Shared) {
     super(backend, shared?.root);
     this.#shared = shared ?? {
@@ -89,7 +89,8 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     const whole = nestedPrefix(this.prefix, prefix);
     const { namespaces, prefixes } = this.#shared;
     if (this.isClosed) {
-      // As with a queue or a collection of a closed store, it is the calls that fail.
+      // Return a closed namespace instead of throwing. As with a queue or a collection of a closed store, its calls
+      // fail.
       const closed = new BackedNamespace(this.#shared, whole);
       closed.#closeAlone();
       return closed;
@@ -102,7 +103,10 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return created;
   }
 
-  /** For one request of the console. The store does not keep this view, so it needs no closing. It is not part of `Store`. */
+  /**
+   * Returns a namespace for one console request. The store does not cache it, so it needs no closing. It is not part of
+   * `Store`.
+   */
   temporaryNamespace(prefix: Bytes): BackedStore {
     if (this.isClosed) return this.namespace(prefix);
     return new BackedNamespace(this.#shared, nestedPrefix(this.prefix, prefix));
@@ -128,7 +132,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   }
 
   override close(): Promise<void> {
-    // A second call must not close the views that have replaced these.
+    // A repeated close() must not close namespaces that were reopened under the same prefixes.
     if (this.isClosed) return super.close();
     const { root, namespaces, prefixes } = this.#shared;
     for (const view of namespaces.within(this.prefix)) {
@@ -138,7 +142,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return super.close();
   }
 
-  /** A namespace stops its work at once, and has no connection to wait for. */
+  /** Closes only this namespace. It stops its work synchronously, because it has no connection to wait for. */
   #closeAlone(): void {
     this.#shared.namespaces.delete(this.prefix, this);
     void super.close();
@@ -162,7 +166,8 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     if (typeof optionsOrWork === 'function') {
       if (work !== undefined)
         throw new InvalidArgumentError('lock() takes its options before the function: write lock(name, options, work)');
-      // Bun's stack follows only `await`, and a transaction needs it to refuse the writes of `work`.
+      // Keep the `await`: Bun's async stack traces follow only `await`, and an enclosing transaction needs the stack to
+      // reject the writes of `work`.
       return await this.lock(name, {}, optionsOrWork);
     }
     checkOptions('lock()', optionsOrWork, LOCK_OPTIONS);
@@ -312,7 +317,9 @@ class BackedNamespace extends BackedStore {
   }
 }
 
-/** A function in the place that it has in `lock()` would never run, and nobody would release what the call has acquired. */
+/**
+ * Rejects a callback passed as for `lock()`. It would never run, and nothing would release what the call has acquired.
+ */
 function refuseWork(call: string, work: unknown): void {
   if (typeof work === 'function')
     throw new InvalidArgumentError(

@@ -12,7 +12,7 @@ import { socketTransport } from '../client/connection.ts';
 import { LONG_TIMEOUT, serveMember } from '../server/served.fixture.ts';
 import { connect } from './connect.ts';
 
-test('the timeout of a TLS handshake does not run during the lookup', async (t) => {
+test('the TLS handshake timeout does not include the DNS lookup', async (t) => {
   const lookup = t.mock.method(dns, 'lookup', () => {});
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const closed = Promise.withResolvers<void>();
@@ -25,7 +25,7 @@ test('the timeout of a TLS handshake does not run during the lookup', async (t) 
   await closed.promise;
 });
 
-test('a lookup may fail, throw or return a single address, and the next one starts afresh', async (t) => {
+test('a DNS lookup may fail, throw or return a single address, and its result is not cached', async (t) => {
   const lookup = t.mock.method(dns, 'lookup', (_name, _options, callback) => callback(new Error('not found')));
   await assert.rejects(lookUp('member.test'), /not found/);
   lookup.mock.mockImplementation(() => assert.fail('thrown'));

@@ -50,7 +50,7 @@ test('connect() refuses options and endpoints that disagree about TLS', () => {
     assert.throws(() => connect(endpoints, options), { code: 'invalidArgument', message });
 });
 
-test('connect() accepts options and endpoints that agree', async () => {
+test('connect() accepts options and endpoints that agree about TLS', async () => {
   for (const [endpoints, options] of [
     ['http://127.0.0.1:1,127.0.0.1:2', { tls: false, ca: undefined }],
     ['https://127.0.0.1:1,127.0.0.1:2', { tls: undefined, timeoutMs: undefined, discover: undefined }],

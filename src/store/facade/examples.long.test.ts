@@ -29,7 +29,10 @@ async function examples(): Promise<Example[]> {
   return found;
 }
 
-/** Runs an example as a user would: a fragment gets a store first, and the cluster is one that is there. */
+/**
+ * Returns an example as a runnable program: a fragment gets a store first, and cluster addresses point to the test
+ * server.
+ */
 function runnable({ code }: Example, server: EtcdServer): string {
   const index = join(import.meta.dirname, '../../exports/coterie.ts');
   const whole = code.includes('import ')
@@ -52,7 +55,7 @@ it('the examples in doc comments run', async ({ signal }) => {
 async function runsWithoutComplaint(example: Example, server: EtcdServer, signal: AbortSignal): Promise<void> {
   const cwd = await mkdtemp(join(tmpdir(), 'coterie-example-'));
   try {
-    // Stripped here, because loading the type stripper would take each process longer than its example.
+    // Strip the types here, because loading the type stripper in each child process would take longer than its example.
     await writeFile(join(cwd, 'example.mjs'), stripTypeScriptTypes(runnable(example, server)));
     const { stderr } = await promisify(execFile)(process.execPath, ['example.mjs'], { cwd, signal });
     assert.equal(stderr, '', example.name);

@@ -51,10 +51,10 @@ describe('while the only member of two shards is down', () => {
     assert.equal((await live[0]?.member.call(put(Buffer.from('a'), Buffer.from('')), LONG_TIMEOUT))?.type, 'put');
   });
 
-  it('a job that needs one of them uses up no attempt', async () => {
+  it('a job that needs an unavailable shard uses up no attempt', async () => {
     await using store = connect(addresses, { timeoutMs: 2_000 });
     const errors: unknown[] = [];
-    // Of the queues, only those of crons lie in the live shard.
+    // Only the queues of crons are in the available shard.
     await using _cron = await store.cron('c', '* * * * * *', () => store.get('n'), {
       onError: (error) => errors.push(error),
     });
@@ -81,7 +81,7 @@ describe('while the only member of two shards is down', () => {
     await Promise.all(blocked);
   });
 
-  it("a burst of writes to them leaves memory for the member's other requests", async () => {
+  it("a burst of writes to unavailable shards leaves memory for the member's other requests", async () => {
     const member = live[0]?.member;
     assert(member !== undefined);
     const stop = new AbortController();

@@ -5,7 +5,7 @@ import { recipesSuite } from '../recipes/recipes.suite.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../server/served.fixture.ts';
 
 describe('recipes', () => {
-  // Recipes draw their keys, which only hashing is certain to part.
+  // Recipes use random keys, which only hash partitioning reliably spreads over shards.
   let served: Served;
   after(() => served[Symbol.asyncDispose]());
   before(async () => {
@@ -15,5 +15,5 @@ describe('recipes', () => {
 
   const connectTo = () => connect(served.address, LONG_TIMEOUT);
   for (const suite of [queueSuite, recipesSuite])
-    suite('a store of partitions', async () => ({ connect: connectTo, tearDown: async () => {} }));
+    suite('a hash-partitioned store', async () => ({ connect: connectTo, tearDown: async () => {} }));
 });

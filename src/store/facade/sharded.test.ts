@@ -6,10 +6,13 @@ import { transactionCases } from '../recipes/queue/producer/transactions.suite.t
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../server/served.fixture.ts';
 import { storeSuite } from './store.suite.ts';
 
-/** The bounds lie among the keys of the store's suite. Recipes draw theirs, which only hashing is certain to part. */
+/**
+ * The shard boundaries fall among the keys of the store's suite. Recipes use random keys, which only hash partitioning
+ * reliably spreads over shards.
+ */
 const STORES = [
-  { name: 'a store of ranges', into: ['a050', 'b', 'b050', 'c', 'k1', 'k5', 'w/b'], recipes: [] },
-  { name: 'a store of partitions', into: 3, recipes: [lockSuite, jobTransactions] },
+  { name: 'a range-sharded store', into: ['a050', 'b', 'b050', 'c', 'k1', 'k5', 'w/b'], recipes: [] },
+  { name: 'a hash-partitioned store', into: 3, recipes: [lockSuite, jobTransactions] },
 ];
 
 /** The part of the queue's suite that checks atomicity. `sharded.long.test.ts` runs all of it, and the other recipes. */

@@ -1,4 +1,7 @@
-/** Lets `simulate()` answer the `connect()` and `open()` of a simulated program, without the client importing the simulator. */
+/**
+ * Lets `simulate()` intercept the `connect()` and `open()` of a simulated program, without the client importing the
+ * simulator.
+ */
 
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { RetentionPolicy } from '../api/member-status.ts';
@@ -32,7 +35,10 @@ export interface SimulatedConnect {
   open(settings: OpenSettings): Promise<Store>;
 }
 
-/** A registered symbol, because a test runner or bundler may load the client a second time. */
+/**
+ * The global key of the simulation's hook. It is a registered symbol, because a test runner or bundler may load the
+ * client twice.
+ */
 export const SIMULATED_CONNECT: symbol = Symbol.for('coterie.simulatedConnect');
 
 /** Returns the `connect` of the simulated machine whose code is running, or undefined outside a simulation. */

@@ -11,7 +11,7 @@ import { watchCursorsSuite } from '../client/kv/watch-cursors.suite.ts';
 import { watchPreviousSuite } from '../client/kv/watch-previous.suite.ts';
 import { tenantsSuite } from './namespaces/tenants.suite.ts';
 
-/** Gives an empty store of its own, and takes it down again. */
+/** Creates an empty store for one suite, and tears it down. */
 export interface StoreFixture {
   readonly store: Store;
   /** A sharded store skips revision numbers. */
@@ -19,7 +19,7 @@ export interface StoreFixture {
   tearDown(): Promise<void>;
 }
 
-/** Every implementation of `Store` passes this suite, whatever is behind it. */
+/** The suite that every implementation of `Store` must pass, on any backend. */
 export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): void {
   describe(name, () => {
     let fixture: StoreFixture;
@@ -57,7 +57,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       }
     });
 
-    it('gives back what was put, with its history in numbers', async () => {
+    it('returns the value that was put, with its revisions and version', async () => {
       assert.equal(await store.get('k'), null);
       const first = await store.put('k', 'one');
       const second = await store.put('k', 'two', { previous: true });
@@ -77,7 +77,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       );
     });
 
-    it('keeps bytes as they are', async () => {
+    it('stores binary keys and values unchanged', async () => {
       const key = Uint8Array.of(0xff, 0, 1);
       const value = Uint8Array.from({ length: 256 }, (_, byte) => byte);
       await store.put(key, value);
@@ -88,7 +88,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal(found(await store.get('empty')).value.length, 0);
     });
 
-    it('gives key-values a plain JSON form: text where the bytes are text, and base64', async () => {
+    it('serializes key-values to JSON as base64, and also as text if they are valid UTF-8', async () => {
       const { revision } = await store.put('k', 'grüße');
       const numbers = { createRevision: revision, modRevision: revision, version: 1, lease: '0' };
       assert.deepEqual(JSON.parse(JSON.stringify(await store.get('k'))), {
@@ -103,7 +103,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.deepEqual([key, keyBase64, type, kv.value], ['k', 'aw==', 'put', 'grüße']);
     });
 
-    it('reads the past by revision', async () => {
+    it('reads at an earlier revision', async () => {
       const { revision } = await store.put('k', 'one');
       const second = await store.put('k', 'two');
       await store.delete('k');
@@ -116,7 +116,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       });
     });
 
-    it('ranges over prefixes, bounds and everything', async () => {
+    it('reads ranges by prefix, by bounds and over all keys', async () => {
       for (const key of ['a', 'b/1', 'b/2', 'c', 'd']) await store.put(key, key.toUpperCase());
       assert.deepEqual(await keys(store.range({ prefix: 'b/' })), ['b/1', 'b/2']);
       const prefix = Buffer.from('b/');
@@ -147,7 +147,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       );
     });
 
-    it('pages through small values and large ones, in pages of a bounded weight', async () => {
+    it('pages through small and large values, with a bounded page size in bytes', async () => {
       const large = new Uint8Array(1 << 18);
       for (let n = 0; n < 160; n += 1) await store.put(`a${String(n).padStart(3, '0')}`, 'small');
       for (let n = 0; n < 20; n += 1) await store.put(`b${String(n).padStart(3, '0')}`, large);
@@ -160,7 +160,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.deepEqual({ count, bytes }, { count: 180, bytes: 160 * 5 + 20 * large.length });
     });
 
-    it('shows one state of the store however long an iteration takes', async () => {
+    it('iterates over one snapshot, however long the iteration takes', async () => {
       for (let n = 0; n < 6; n += 1) await store.put(`k${n}`, 'before');
       const seen: string[] = [];
       for await (const kv of store.range({ prefix: 'k' }, { pageSize: 2 })) {
@@ -174,7 +174,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.deepEqual(seen, ['k0=before', 'k1=before', 'k2=before', 'k3=before', 'k4=before', 'k5=before']);
     });
 
-    it('can be iterated twice, and left early', async () => {
+    it('lets a range be iterated twice, or abandoned early', async () => {
       for (let n = 0; n < 5; n += 1) await store.put(`k${n}`, '');
       const range = store.range({ prefix: 'k' }, { pageSize: 2, keysOnly: true });
       for await (const { keyText } of range) {
@@ -184,7 +184,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal((await keys(range)).length, 5);
     });
 
-    it('sorts by what is asked for', async () => {
+    it('sorts a range by the requested field', async () => {
       for (const [key, value] of [
         ['a', '2'],
         ['b', '3'],
@@ -229,7 +229,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       await assert.rejects(store.put('a', '', { lease }), { name: 'RefusedError', code: 'leaseNotFound' });
     });
 
-    it('keeps a lease alive beyond its time', async () => {
+    it('keeps a lease alive beyond its TTL', async () => {
       const shortest = await store.lease(1);
       assert.equal(shortest.ttlSeconds, 2, 'the least there is');
       await shortest.close();
@@ -240,7 +240,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.notEqual(await store.get('k'), null);
     });
 
-    it('commits one side of a transaction, all of it at one revision', async () => {
+    it('commits one branch of a transaction, at a single revision', async () => {
       const take = (owner: string) =>
         store
           .txn()
@@ -280,7 +280,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal(await holds(compare.value({ prefix: '' }).equals('x')), false);
     });
 
-    it('executes transactions within transactions', async () => {
+    it('executes nested transactions', async () => {
       const inner = op.txn({ compares: [compare.version('no').greaterThan(0)], failure: [op.delete('k')] });
       await store.put('k', 'v');
       const { results } = await store.txn().then(inner, op.get('k')).commit();
@@ -302,7 +302,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       await assert.rejects(store.lease(9_000_000_001), refusal);
     });
 
-    it('forgets what was compacted', async () => {
+    it('rejects reads of compacted revisions', async () => {
       const { revision } = await store.put('k', 'one');
       const { revision: later } = await store.put('k', 'two');
       await store.compact(later);
@@ -311,7 +311,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal((await store.get('k', { revision: later }))?.valueText, 'two');
     });
 
-    it('ends an iteration whose revision is compacted meanwhile only if its remaining keys have changed', async () => {
+    it('fails an iteration whose revision gets compacted only if its remaining keys have changed', async () => {
       for (let n = 0; n < 4; n += 1) await store.put(`k${n}`, '');
       const iterating = async (written: string): Promise<void> => {
         for await (const _ of store.range({ prefix: 'k' }, { pageSize: 2 })) {
@@ -340,7 +340,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal(found(await store.get('n')).valueText, '10');
     });
 
-    it('transacts as if alone, though many do at once', async () => {
+    it('isolates concurrent transactions', async () => {
       const transfer = (): Promise<void> =>
         store.transact(async (tx) => {
           const [from, to] = await Promise.all([tx.get('from'), tx.get('to')]);
@@ -352,7 +352,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal(found(await store.get('to')).valueText, '8');
     });
 
-    it('begins a transaction again when what it read is changed, deleted or made', async () => {
+    it('retries a transaction if a key that it read is changed, deleted or created', async () => {
       await store.put('changed', '1');
       await store.put('deleted', '1');
       const disturbances = [
@@ -388,7 +388,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.throws(() => late.put('k', 'late'), { code: 'invalidArgument' });
     });
 
-    it('reads stale when asked to', async () => {
+    it('serves stale reads on request', async () => {
       await store.put('stale', 'v'); // no other test has this key, whose older values could be read
       const kv = await store.get('stale', { consistency: 'stale' });
       assert(kv === null || kv.valueText === 'v');
@@ -410,7 +410,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       );
     });
 
-    it('rejects with the reason of a signal', async () => {
+    it('rejects with the abort reason of a signal', async () => {
       const reason = new Error('enough');
       await assert.rejects(store.put('k', 'v', { signal: AbortSignal.abort(reason) }), reason);
       assert.equal(await store.get('k'), null);
@@ -420,7 +420,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       await assert.rejects(under, reason);
     });
 
-    it('says what is wrong with a call that can not be right', async () => {
+    it('explains invalid arguments in its errors', async () => {
       await assert.rejects(store.put('', 'v'), {
         name: 'InvalidArgumentError',
         code: 'invalidArgument',
@@ -447,7 +447,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       });
     });
 
-    it('watches what is there, and then every change, in order', async () => {
+    it('watches the existing keys, and then every change, in order', async () => {
       await store.put('w/a', '1');
       await store.put('x', 'another');
       const changes = iterate(store.watch({ prefix: 'w/' }, { initial: true, previous: true }));
@@ -469,7 +469,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       await changes.return(undefined);
     });
 
-    it('watches from any revision since the last compaction, and says what to do below', async () => {
+    it('watches from any revision since the last compaction, and gives advice for an older one', async () => {
       const { revision } = await store.put('k', '1');
       for (const value of ['2', '3']) await store.put('k', value);
       const last = await store.put('k', '4');
@@ -497,12 +497,12 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       await Promise.all([assert.rejects(closed, { code: 'closed' }), store.close()]);
     });
 
-    it('refuses to watch what can never be', () => {
+    it('rejects an invalid watch', () => {
       assert.throws(() => store.watch({ from: 'b', to: 'a' }), { code: 'invalidArgument' });
       assert.throws(() => store.watch('k', { initial: true, revision: 3 }), { code: 'invalidArgument' });
     });
 
-    it('is closed once and for all', async () => {
+    it('stays closed after close()', async () => {
       await store.close();
       await store.close();
       await assert.rejects(store.get('k'), { name: 'ClosedError', code: 'closed' });

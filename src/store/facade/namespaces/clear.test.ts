@@ -5,7 +5,7 @@ import { EmbeddedBackend } from '../../embedded/member/embedded.ts';
 import { ANY_JSON } from '../../recipes/collection/indexes/catalog.ts';
 import { BackedStore } from '../backed-store.ts';
 
-test('clear() refuses the store itself, and any argument that may be meant to delete less', async () => {
+test('clear() is rejected on the root store, and with any argument that looks like a filter', async () => {
   await using store = await open(':memory:');
   await store.put('t/k', '');
   await assert.rejects(store.clear(), { code: 'invalidArgument', message: /not the whole store/ });
@@ -24,7 +24,7 @@ test('clear() refuses the store itself, and any argument that may be meant to de
   assert.equal(await store.count({ prefix: '' }), 1);
 });
 
-test('clear() deletes in small batches through compactions, and no lookup uses a part of an index', async () => {
+test('clear() deletes in small batches despite compactions, and no lookup sees a half-deleted index', async () => {
   await using store = await open(':memory:');
   const tenant = store.namespace('t/');
   const users = tenant.collection('users/', ANY_JSON, { indexes: { n: { fields: ['n'] } } });
@@ -41,7 +41,7 @@ test('clear() deletes in small batches through compactions, and no lookup uses a
   assert.deepEqual(reported, [64, 128, 192, 201]);
 });
 
-test('clear() deletes keys so long that no request can name two of them', async () => {
+test('clear() deletes keys so long that two do not fit in one request', async () => {
   await using store = await open(':memory:');
   const tenant = store.namespace('t/');
   for (let n = 0; n < 62; n += 1) await tenant.put(`${n}`, '');

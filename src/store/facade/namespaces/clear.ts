@@ -1,10 +1,10 @@
 /**
- * Empties a namespace with a series of small range deletes, because other writes wait for each. It keeps no progress in
- * the store: what is left is what a second call finds.
+ * Empties a namespace with a series of small range deletes, because each delete blocks other writes. It stores no
+ * progress: a second call simply deletes the remaining keys.
  *
- * The keys are deleted in order. An index's definition sorts before its rows, so an index that has lost rows is not ready.
+ * The keys are deleted in order. An index's definition sorts before its rows, so a partly deleted index is never used.
  *
- * No lease is revoked, because a lease may have keys elsewhere. The view stays open.
+ * No lease is revoked, because a lease may have keys elsewhere. The namespace stays open.
  */
 
 import { assert } from '../../../kernel/assert.ts';
@@ -26,7 +26,7 @@ const CLEAR_OPTIONS: OptionTypes<ClearOptions> = { onProgress: 'function', signa
 const BATCH_KEYS_MAX = 64;
 /** One read serves several batches, because etcd walks all remaining keys for each read. */
 const PAGE_KEYS_MAX = 8 * BATCH_KEYS_MAX;
-/** A key can fill a request by itself, so a longer one is not used as a bound of a range. */
+/** Maximum length of a key that is used as a range bound, because a single long key can fill a request. */
 const BOUND_BYTES_MAX = 16 * 1024;
 
 /** Resolves with the number of deleted keys. */

@@ -8,7 +8,7 @@ import type { StoreFixture } from '../store.suite.ts';
 /** Several levels, with a character that is not ASCII and bytes that are not UTF-8. */
 export const ODD_PREFIX: Uint8Array = Buffer.concat([Buffer.from('ténants/'), Buffer.of(0xff, 0xff), Buffer.from('/')]);
 
-/** Returns a namespace that the suites can take for a store. `owner` compacts for it, and closing it closes `client`. */
+/** Returns a namespace that the suites can use as a store. `owner` compacts for it, and closing it closes `client`. */
 function asStore(client: Store, owner: Store): Store {
   const view = client.namespace(ODD_PREFIX);
   return Object.assign(view, {

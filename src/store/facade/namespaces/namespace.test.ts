@@ -54,7 +54,7 @@ test('every recipe keeps its keys under the prefix', () =>
     assert.deepEqual([...kinds].sort(), expected);
   }));
 
-test('an idle view has no timer, and makes no request', (t) =>
+test('an idle namespace has no timer, and makes no request', (t) =>
   calm(async ({ store }) => {
     await useRecipes(store.namespace('t/'));
     await store.clock.wait(10_000);
@@ -72,7 +72,7 @@ test('a prefix must end in a slash', async () => {
   assert.throws(() => store.namespace(undefined as never), { code: 'invalidArgument', message: /got undefined/ });
 });
 
-test('one prefix gives one view, however it is nested, until that view is closed', async () => {
+test('the same prefix returns the same namespace object, however it is nested, until that is closed', async () => {
   await using store = await open(':memory:');
   const prefix = Buffer.from('a/b/');
   const inner = store.namespace(prefix);
@@ -89,7 +89,7 @@ test('one prefix gives one view, however it is nested, until that view is closed
   assert.deepEqual([await keysOf(reopened), await keysOf(nested)], [['k'], []]);
 });
 
-test('closing a view stops its own work and that of nested views, and closing the store stops all', () =>
+test('closing a namespace stops its work and that of nested namespaces, and closing the store stops all', () =>
   calm(async ({ connect }) => {
     const store: Store = connect('service');
     const [closed, nested, sibling] = ['a/', 'a/b/', 'ab/'].map((prefix) => store.namespace(prefix));
@@ -183,7 +183,7 @@ test('a condition is valid in every view with its prefix, and a lease in every n
     assert.equal(await store.get('b/k'), null);
   }));
 
-test('a recipe of a closed view takes no part in the transactions of its successor or of the store', async () => {
+test('a recipe of a closed namespace cannot join transactions of the reopened namespace or of the store', async () => {
   await using store = await open(':memory:');
   const queue = store.namespace('a/').queue('q');
   await store.namespace('a/').close();
@@ -193,7 +193,7 @@ test('a recipe of a closed view takes no part in the transactions of its success
   await assert.rejects(outer, { code: 'closed', message: /closed view of namespace "a\/"/ });
 });
 
-test('a write through any view of the store is a write outside the transaction', async () => {
+test('a write without tx through any namespace of the store counts as a write outside the transaction', async () => {
   await using store = await open(':memory:');
   await using other = await open(':memory:');
   const [a, b] = [store.namespace('a/'), store.namespace('b/')];
@@ -225,7 +225,7 @@ test('a compare of a range without an end sees only the namespace', async () => 
   assert.deepEqual(await keysOf(store), ['t/k', 'u/k']);
 });
 
-test('a job that fails because another view is closed is reported, unlike one whose own view closes', () =>
+test('a job that fails on another closed namespace is reported, but not if its own namespace closes', () =>
   calm(async ({ store }) => {
     const [own, other] = [store.namespace('a/'), store.namespace('b/')];
     await other.close();

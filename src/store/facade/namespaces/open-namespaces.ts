@@ -4,7 +4,7 @@ import { prefixProblem } from '../../api/namespace-prefix.ts';
 import { type Bytes, toBytes, toText } from '../../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 
-/** Validates the argument of `namespace()`, and returns a copy that follows the prefix of the outer namespace. */
+/** Validates the argument of `namespace()`, and returns it appended to the outer namespace's prefix. */
 export function nestedPrefix(outer: Uint8Array, prefix: Bytes): Uint8Array {
   const inner = toBytes(prefix, 'the prefix of a namespace');
   const problem = prefixProblem(toText(inner));
@@ -14,7 +14,7 @@ export function nestedPrefix(outer: Uint8Array, prefix: Bytes): Uint8Array {
 
 /** The open namespaces of one store, at all levels of nesting. */
 export class OpenNamespaces<View> {
-  /** By whole prefix, as a byte string. */
+  /** The namespaces by their full prefix, as a byte string. */
   readonly #views = new Map<string, View>();
   /** The views at or below each prefix, so that closing one view does not visit all the others. */
   readonly #within = new Map<string, Set<View>>();

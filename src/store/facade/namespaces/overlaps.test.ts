@@ -24,7 +24,10 @@ const namespace = (prefix) => (view) => view.namespace(prefix);
 const inNamespace = (prefix, use) => (view) => use(view.namespace(prefix));
 const queue = (view) => view.queue('mail');
 
-/** The collection that makes the calls, what else is in use, and how the error names that. Null if there is no error. */
+/**
+ * Each case has the calling collection, the other things in use, and the error's name for the overlap (null for no
+ * error).
+ */
 const LAYOUTS = [
   [users('user'), comments('users/'), /the collection 'user' would reach the collection 'users\/'/],
   [users('user'), users('users/'), /'users\/'/],
@@ -66,7 +69,7 @@ const LAYOUTS = [
   [inNamespace('t/acme/', users('users/')), inNamespace('t/', comments('')), null],
 ];
 
-test('a bulk call is refused if it would reach something else, whichever was opened first', async () => {
+test('a bulk call is rejected if its range overlaps another open collection or recipe, in either opening order', async () => {
   for (const [at, [openOwn, useOther, message]] of LAYOUTS.entries()) {
     for (const isOwnFirst of [true, false]) {
       await using store = await open(':memory:');
@@ -81,7 +84,7 @@ test('a bulk call is refused if it would reach something else, whichever was ope
   }
 });
 
-test('an overlap refuses no call on one entry, and no bulk call that stays clear of it', async () => {
+test('an overlap blocks neither single-entry calls nor bulk calls outside the overlapping range', async () => {
   const tickets = store.collection('tickets/', User, INDEXED);
   const notes = store.collection('tickets/comments/', Comment);
   for (const key of ['a', 'z']) await tickets.put(key, { email: key });
@@ -102,7 +105,7 @@ test('an overlap refuses no call on one entry, and no bulk call that stays clear
   assert.deepEqual((await notes.get('c1')).value, { text: 'edited' });
 });
 
-test('a bulk call by an index changes nothing if one of its rows names a key of another collection', async () => {
+test('a bulk call by an index changes nothing if an index row points into another collection', async () => {
   const tickets = store.collection('tickets/', User, INDEXED);
   for (let n = 10; n < 30; n += 1) await tickets.put(`${n}`, { email: `${n}` });
   await tickets.put('comments/c1', { email: 'last' });
@@ -141,12 +144,12 @@ test('a write is refused if it would bypass the indexes of a collection that con
   await store.collection('', User).put('other', ADA);
 });
 
-test('a longer name is no part of an indexed collection', async () => {
+test("a key whose name only extends an indexed collection's name is not part of that collection", async () => {
   store.collection('user', User, INDEXED);
   assert.equal(await store.collection('users/', User).put('u1', ADA), true);
 });
 
-test('a schema that is created for each request, and a loop over tenants, overlap nothing', async () => {
+test('a per-request schema or a loop over tenants is not reported as an overlap', async () => {
   store.queue('mail');
   store.collection('accounts/', User, INDEXED);
   for (const tenant of ['a', 'ab', 'a']) {
@@ -163,7 +166,7 @@ test('a schema that is created for each request, and a loop over tenants, overla
   assert.equal(await store.count({ prefix: 'tenants/' }), 0);
 });
 
-test('clear() is refused if it would reach something that was opened outside the namespace', async () => {
+test('clear() is rejected if it would delete keys of something opened outside the namespace', async () => {
   for (const [prefix, useOther, message] of [
     ['queue/', queue, /clear\(\) of namespace "queue\/" would reach queues/],
     ['queue/mail/', queue, /queues/],
@@ -184,7 +187,7 @@ test('clear() is refused if it would reach something that was opened outside the
   }
 });
 
-test('a client forgets old closed namespaces, and all but its first and latest collections', async () => {
+test('overlap tracking evicts old closed namespaces, and all but the first and latest collections', async () => {
   const outer = store.collection('', User);
   await store.namespace('t/0/').close();
   store.namespace('t/0/');

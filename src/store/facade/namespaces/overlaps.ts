@@ -1,9 +1,10 @@
 /**
- * Refuses the calls that would damage something else that this client uses, because their prefixes overlap.
+ * Rejects calls that would damage another collection, recipe or namespace of this client, because their prefixes
+ * overlap.
  *
- * A key belongs to the longest prefix that it starts with, and a bulk call may reach only its own keys. Reserved keys and
- * namespaces own everything below their prefix. A collection with indexes also claims the collections nested in it,
- * because their writes would bypass those indexes. All prefixes here are whole, and byte strings.
+ * A key belongs to the longest prefix that it starts with, and a bulk call may touch only its own keys. Reserved
+ * prefixes and namespaces own everything below them. An indexed collection also claims the collections nested in it,
+ * because their writes would bypass its indexes. All prefixes here are byte strings, relative to the root store.
  */
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
@@ -38,7 +39,7 @@ export class CollectionOverlaps implements OverlapCheck {
 
   checkWrite(relativeKey: string, put: { readonly json: unknown } | null): void {
     const key = this.#own.prefix + utf8(relativeKey);
-    // An entry of another kind, which has no row in those indexes, leaves them right.
+    // An entry with another schema is harmless if it would have no row in the other collection's indexes.
     const hasRows = ({ view, indexes }: Use): boolean =>
       indexes.some((index) => index.rowKeys(fromByteString(key.slice(view.length)), put?.json).length > 0);
     const other = this.#used
@@ -77,7 +78,10 @@ export class CollectionOverlaps implements OverlapCheck {
   }
 }
 
-/** A namespace owns what was opened through it, and the namespaces that are nested in it. */
+/**
+ * Throws if `clear()` of a namespace would delete keys of something that was opened outside it. A namespace owns what
+ * was opened through it, and its nested namespaces.
+ */
 export function checkClear(used: UsedPrefixes, namespace: Uint8Array): void {
   const prefix = toByteString(namespace);
   const own: Use = { view: prefix, prefix, schemas: null, indexes: [] };
@@ -92,7 +96,10 @@ export function checkClear(used: UsedPrefixes, namespace: Uint8Array): void {
   throw new InvalidArgumentError(`${problem}: open that through the namespace, or give the namespace another prefix`);
 }
 
-/** If both collections have indexes, the one with the shorter prefix takes the writes, or else that of the inner namespace. */
+/**
+ * Whether a write through `own` would bypass the indexes of `other`. If both have indexes, writes must use the
+ * collection with the shorter prefix, or for equal prefixes that of the inner namespace.
+ */
 function bypassesIndexes(own: Use, other: Use): boolean {
   if (other.indexes.length === 0) return false;
   if (other.prefix === own.prefix && other.view === own.view) return false;
@@ -100,7 +107,7 @@ function bypassesIndexes(own: Use, other: Use): boolean {
   return own.indexes.length === 0 || (other.prefix === own.prefix && other.view.length > own.view.length);
 }
 
-/** Whether `inner` only has a longer name, as `users/` has beside `user`. Then it is no part of `outer`. */
+/** Whether `inner` merely extends the name of `outer`, as `users/` extends `user`. It is then not nested in `outer`. */
 function continuesName(outer: Use, inner: Use): boolean {
   return /[\p{L}\p{N}]$/u.test(textOf(outer.prefix)) && inner.prefix[outer.prefix.length] !== '/';
 }

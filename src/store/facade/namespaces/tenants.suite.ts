@@ -8,7 +8,10 @@ const usersIn = (view: Namespace) => view.collection('users/', ANY_JSON, { index
 const keysIn = (view: Namespace) => Array.fromAsync(view.range({ prefix: '' }), ({ keyText }) => keyText);
 const ADA = { email: 'ada', team: 'red' };
 
-/** The part of the store's suite for inner namespaces. In the store of ranges, `a/` and `c/` are in different shards. */
+/**
+ * The part of the store's suite for nested namespaces. In the range-sharded store, `a/` and `c/` are in different
+ * shards.
+ */
 export function tenantsSuite(current: () => Store): void {
   it('one transaction keeps equal job ids, topics and unique values of two tenants apart', async () => {
     const store = current();
@@ -38,7 +41,7 @@ export function tenantsSuite(current: () => Store): void {
     }
   });
 
-  it("an outer transaction reads and writes a tenant's collection exactly as the tenant's own does", async () => {
+  it("a parent's transaction reads and writes a tenant's collection like the tenant's own transaction", async () => {
     const store = current();
     const run = async (view: Namespace, committer: Namespace) => {
       for (const key of ['1', '2', '3']) await usersIn(view).put(key, { email: key, team: 'red' });
@@ -61,7 +64,7 @@ export function tenantsSuite(current: () => Store): void {
     assert.deepEqual(await run(inner, store), await run(own, own));
   });
 
-  it("an outer transaction runs again after a tenant's write, and then writes nothing if that is a duplicate", async () => {
+  it("a parent's transaction is retried after a tenant's write, and writes nothing if it then finds a duplicate", async () => {
     const store = current();
     const users = usersIn(store.namespace('a/'));
     const prepared = Promise.withResolvers<void>();
@@ -76,7 +79,7 @@ export function tenantsSuite(current: () => Store): void {
     assert.equal(await store.get('logins/ada'), null);
   });
 
-  it("a job of one queue commits with any tenant's entries and jobs", async () => {
+  it("a job's transaction can write the entries and jobs of any tenant", async () => {
     const store = current();
     const queue = store.queue<string>('welcome', { attempts: 1 });
     await using _worker = queue.work((job) =>
@@ -94,7 +97,7 @@ export function tenantsSuite(current: () => Store): void {
     }
   });
 
-  it('clear() empties only its namespace, goes on after an abort, and revokes no lease', async () => {
+  it('clear() empties only its namespace, can be resumed after an abort, and revokes no lease', async () => {
     const store = current();
     const tenant = store.namespace('w/');
     await using lease = await store.lease(600);

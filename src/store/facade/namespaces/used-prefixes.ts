@@ -6,9 +6,9 @@ import { enclosingPrefixes } from './open-namespaces.ts';
 
 /** A collection, or one of the reserved prefixes. */
 export interface Use {
-  /** The whole prefix of the namespace through which it was opened. Empty for the store. */
+  /** The full prefix of the namespace through which the collection was opened. Empty for the root store. */
   readonly view: string;
-  /** Starts with `view`. */
+  /** The full key prefix, which starts with `view`. */
   readonly prefix: string;
   /** The schemas with which the collection was opened, or null for reserved keys. */
   readonly schemas: WeakSet<object> | null;
@@ -19,17 +19,23 @@ export interface Use {
 interface ViewUses {
   readonly reserved: Use[];
   readonly collections: Map<string, Use>;
-  /** The prefixes of the collections that may be forgotten, the oldest first. */
+  /** The prefixes of the collections that may be evicted, oldest first. */
   readonly latest: string[];
 }
 
-/** A program may close its view after each request, so this many closed namespaces are remembered too. */
+/**
+ * Number of closed namespaces that are still tracked for overlaps, because a program may close its namespace after each
+ * request.
+ */
 const CLOSED_NAMESPACES_MAX = 1_000;
-/** Prefixes can come from data, as in `comments/ID/`. A view remembers this many of its first, and as many of its latest. */
+/**
+ * A store or namespace tracks this many of its first collection prefixes, and as many of its latest. The limit is
+ * needed because prefixes can come from data, as in `comments/ID/`.
+ */
 const KEPT_PREFIXES = { store: 500, namespace: 32 };
 
 export class UsedPrefixes {
-  /** By the whole prefix of each known view. */
+  /** The collections and reserved prefixes of each known namespace, by its full prefix. */
   readonly #views = new Map<string, ViewUses>([['', noUses()]]);
   /** The known namespaces, sorted. */
   readonly #namespaces: string[] = [];
@@ -37,7 +43,10 @@ export class UsedPrefixes {
   readonly #closed = new Set<string>();
   /** The length of the longest namespace so far. It bounds the work for a key with many slashes. */
   #longestNamespace = 0;
-  /** The lengths of the indexed collections' prefixes, without their views. A write looks up only these. */
+  /**
+   * The lengths of the indexed collections' prefixes, relative to their namespaces. A write looks up only prefixes of
+   * these lengths.
+   */
   readonly #indexedLengths = new Set<number>();
 
   onOpened(prefix: Uint8Array): void {
@@ -58,7 +67,10 @@ export class UsedPrefixes {
     }
   }
 
-  /** @param prefix  one of `RESERVED_PREFIXES`. It is remembered for as long as its view is */
+  /**
+   * Records a reserved prefix for as long as its namespace is tracked.
+   * @param prefix  one of `RESERVED_PREFIXES`
+   */
   addReserved(viewPrefix: Uint8Array, prefix: string): void {
     const view = toByteString(viewPrefix);
     const reserved = this.#views.get(view)?.reserved;
@@ -96,7 +108,7 @@ export class UsedPrefixes {
     return found;
   }
 
-  /** Returns the first use that passes `test`, among those of the view `inner` and of the views around it. */
+  /** Returns the first collection or reserved prefix that passes `test`, in the namespace `inner` or its parents. */
   findUse(inner: string, test: (use: Use) => boolean): Use | undefined {
     for (const view of this.#viewsAround(inner)) {
       const uses = this.#views.get(view);
