@@ -60,7 +60,7 @@ for (const [state, pauseMs] of Object.entries({ busy: 0, idle: 2_000 })) {
     });
   });
 
-  test(`waiting for its turn does not time out or repeat a get, on a store that was ${state}`, async (t) => {
+  test(`a queued get is neither timed out nor retried, on a store that was ${state}`, async (t) => {
     await using store = await openFilled(t);
     skipTime(pauseMs);
     const burst = () => Promise.all(KEYS.map((key) => store.get(key)));
@@ -99,7 +99,7 @@ test('a get that is aborted while it waits reads nothing', async (t) => {
 
 for (const name of ['puts', 'deletes', 'transactions'] as const) {
   test(`waiting for the disk does not time out a burst of ${name}`, async (t) => {
-    // A slot must take less than a minute, or the session expires before the next slot.
+    // Executing one log slot must take less than a minute, or the session expires before the next slot.
     const [lookupMs, timeoutMs] = [40, 15_000];
     await using store = await openFilled(t, { timeoutMs });
     const burst = () => Promise.all(KEYS.map((key) => CALLS[name](store, key)));

@@ -1,6 +1,6 @@
 /**
- * Fails an `open()` early if the process is nearly out of file descriptors. Later failures can outlast the shortage:
- * a worker thread that cannot start leaks descriptors.
+ * Fails an `open()` early if the process is nearly out of file descriptors. A later failure could do lasting harm,
+ * because a worker thread that cannot start leaks descriptors.
  */
 
 import { devNull } from 'node:os';
@@ -10,13 +10,19 @@ import type { GivenPath } from '../../runtimes/host/given-path.ts';
 import { requireDescriptors } from '../../runtimes/host/lmdb/shortage.ts';
 import { DirectoryError } from '../client/kv/errors.ts';
 
-/** No store opens with fewer. With more, a shortage strikes only at steps that name it. */
+/**
+ * Minimum number of free file descriptors. No store opens with fewer. With more, a shortage hits only steps whose
+ * errors report it.
+ */
 const DESCRIPTORS_MIN = 16;
 
-/** @throws DirectoryError */
+/**
+ * Checks that enough file descriptors are free.
+ * @throws DirectoryError
+ */
 export function checkDescriptors({ name }: GivenPath): void {
   try {
-    requireDescriptors(devNull, DESCRIPTORS_MIN); // the directory may not exist yet
+    requireDescriptors(devNull, DESCRIPTORS_MIN); // tests with /dev/null, because the directory may not exist yet
   } catch (cause) {
     const message = `cannot open "${name}": ${errorMessage(cause)}. ${environmentRemedy(cause)}`;
     throw new DirectoryError('directoryUnusable', message, { cause });

@@ -9,8 +9,8 @@ import { open } from '../../exports/coterie.ts';
 const urlOf = (path: string): string => JSON.stringify(import.meta.resolve(path));
 
 /**
- * Runs statements in a process that must end by itself. Its `threads` are those that it has started, except for the
- * periodic flush, which only a slow run reaches.
+ * Runs statements in a child process that must exit by itself. There, `threads` lists the worker threads started so
+ * far, except that of the periodic flush, which only a slow run reaches.
  */
 async function run(directory: string, statements: string): Promise<void> {
   const program = `
@@ -26,7 +26,7 @@ async function run(directory: string, statements: string): Promise<void> {
   assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
 }
 
-test('the thread starts before the modules of the member load, writes its log, and ends after the close', (t) =>
+test("the disk thread starts before the member's modules load, writes the log, and exits after close()", (t) =>
   run(
     temporaryDirectory(t),
     `const { registerHooks } = await import('node:module');
@@ -45,7 +45,7 @@ test('the thread starts before the modules of the member load, writes its log, a
     await eventually(() => threads.every(hasEnded));`,
   ));
 
-test('an open() that is refused keeps no thread, and the next one starts another', async (t) => {
+test('a failed open() leaves no disk thread, and the next open() starts a new one', async (t) => {
   const directory = temporaryDirectory(t);
   await using _held = await open(`${directory}/held`);
   await run(
@@ -58,7 +58,7 @@ test('an open() that is refused keeps no thread, and the next one starts another
   );
 });
 
-test('an open() that is refused leaves the thread to a store that is open', (t) =>
+test('a failed open() does not stop the disk thread of another open store', (t) =>
   run(
     temporaryDirectory(t),
     `const store = await open(directory);

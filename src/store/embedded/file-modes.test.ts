@@ -28,7 +28,7 @@ async function storeWithModes(t, folderMode, fileMode) {
   return directory;
 }
 
-test('a new store in a directory that everybody can read is closed to other users', {
+test('a new store in a world-readable directory is private to its user', {
   skip: skipWithoutPosix(),
 }, async (t) => {
   const directory = directoryWithMode(t, 0o755);
@@ -39,7 +39,7 @@ test('a new store in a directory that everybody can read is closed to other user
   assert.deepEqual([whileOpen, openTo(0o077, directory), modeOf(directory)], [[], [], 0o755]);
 });
 
-test("an existing store is closed, but not the user's directory, files and link targets", {
+test("an existing store's files are made private, but not the user's directory, files or symlink targets", {
   skip: skipWithoutPosix(),
 }, async (t) => {
   const directory = await storeWithModes(t, 0o755, 0o644);

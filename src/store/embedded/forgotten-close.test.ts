@@ -23,7 +23,7 @@ describe('a program that forgets to close its store', () => {
     return stdout;
   }
 
-  it('ends, and keeps what was acknowledged', async ({ signal }) => {
+  it('exits, and keeps its acknowledged writes', async ({ signal }) => {
     const program = `const store = await open('./data');
       await store.put('greeting', 'hello');
       console.log((await store.get('greeting')).valueText);`;
@@ -32,7 +32,7 @@ describe('a program that forgets to close its store', () => {
     assert.equal((await store.get('greeting'))?.valueText, 'hello');
   });
 
-  it('ends when it is the member of a cluster', async ({ signal }) => {
+  it('exits when it is a member of a cluster', async ({ signal }) => {
     const [port] = await freePorts(1);
     const program = `const store = await open('./member', { name: 'a', cluster: { a: '127.0.0.1:${port}' } });
       store.put('greeting', 'hello').then(() => console.log('acknowledged'));`;
@@ -47,7 +47,7 @@ describe('a program that forgets to close its store', () => {
     assert.equal(await run(program, signal), 'acknowledged\nacknowledged\n');
   });
 
-  it('ends when it is connected to a cluster, or to none', async ({ signal }) => {
+  it('exits when it is a client, whether or not its cluster is reachable', async ({ signal }) => {
     const server = await serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: 0 });
     try {
       const program = `connect('${server.address}').put('a', 'x').then(() => console.log('acknowledged'));

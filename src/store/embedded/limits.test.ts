@@ -45,7 +45,7 @@ function explains(remedy) {
   };
 }
 
-test('a start on a full disk says so, and leaves no temporary file, not even an old one', async (t) => {
+test('a start on a full disk reports that, and removes all temporary files, including old ones', async (t) => {
   const directory = temporaryDirectory(t);
   const { writeFileSync: write } = fs;
   const full = t.mock.method(fs, 'writeFileSync', (path) => {
@@ -66,7 +66,7 @@ test('a start on a full disk says so, and leaves no temporary file, not even an 
   assert.deepEqual(readdirSync(directory), names);
 });
 
-test('a file that cannot be read for lack of descriptors is taken neither as missing nor as damaged', async (t) => {
+test('a file that cannot be read for lack of descriptors is not treated as missing or damaged', async (t) => {
   const directory = temporaryDirectory(t);
   await seed(directory, 'kept');
   for (const file of [/identity\.json/, /peers\.json/, /removed\.json/]) {
@@ -77,7 +77,7 @@ test('a file that cannot be read for lack of descriptors is taken neither as mis
   await assert.rejects(ownerOf(directory), explains(/no free file descriptors/));
 });
 
-test('a node that cannot start advises a restore only for what may be damage', () => {
+test('a start-up error advises a restore only if the cause may be damaged data', () => {
   const messageFor = (cause) => new NodeStartError(cause, { node: 'a', directory: 'data' }).message;
   assert.match(messageFor(new Error('the storage ends at slot 1')), DAMAGE_ADVICE);
   for (const code of ['EMFILE', 'ENOSPC', 'EROFS', 'ENOMEM', 'EACCES', 'ERR_ACCESS_DENIED', 'ERR_DLOPEN_DISABLED'])

@@ -13,7 +13,10 @@ export const SHARED = { shared: true };
 /** Longer than the interval at which a busy node checks its directory. */
 export const CHECKED_MS = 20;
 
-/** If the running store creates or renames a file meanwhile, `rmSync` fails, or returns with files left. */
+/**
+ * Removes a path, with retries: if the running store creates or renames a file meanwhile, `rmSync` fails or leaves
+ * files behind.
+ */
 export function remove(path) {
   while (existsSync(path)) rmSync(path, { recursive: true, force: true, maxRetries: 10 });
 }
@@ -22,7 +25,7 @@ const empty = (directory) => readdirSync(directory).map((name) => remove(join(di
 /** Unlike `fs.cp`, this also copies sockets. */
 const copy = (from, to) => execFileSync('cp', ['-a', `${from}/.`, to]);
 
-/** Each leaves another store, or a copy, in the place of a running store. */
+/** Ways to replace a running store's directory with another store or a copy. */
 export const REPLACEMENTS = {
   'rm -rf DIR': async (directory) => {
     remove(directory);
@@ -60,7 +63,9 @@ export async function assertSeed(directory, replacement, options = {}) {
   assert.equal(await store.get('late'), null);
 }
 
-/** A call that is in flight when a client finds another store fails. */
+/**
+ * Reads the key `seed` with retries, because a call in flight fails when the client finds that the store was replaced.
+ */
 export async function readSeed(store) {
   return (await eventually(() => store.get('seed').catch(() => null))).valueText;
 }

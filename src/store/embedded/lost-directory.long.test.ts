@@ -25,7 +25,7 @@ import {
 import { open } from './open.ts';
 import { Replacement } from './shared/replacement.ts';
 
-/** Replaces the clock of the wait for a quiet directory. The client's retries and backoff go on in real time. */
+/** Mocks the clock of the wait for a directory to stop changing. The client's retries and backoff stay in real time. */
 function mockQuietClock(t, now: () => number) {
   const { hasFinished } = Replacement.prototype;
   return t.mock.method(Replacement.prototype, 'hasFinished', function (this: Replacement) {
@@ -38,7 +38,7 @@ function mockQuietClock(t, now: () => number) {
   });
 }
 
-test('an idle owner gives way to a new owner', POSIX, async (t) => {
+test('an idle owner of a lost directory yields to a new owner', POSIX, async (t) => {
   const warnings = collectWarnings(t);
   const directory = join(temporaryDirectory(t), 'data');
   await using old = await open(directory, SHARED);
@@ -49,29 +49,34 @@ test('an idle owner gives way to a new owner', POSIX, async (t) => {
   assert.equal(await readSeed(old), 'new');
 });
 
-test('a client that has moved to the new store takes it over without waiting for quiet', POSIX, async (t) => {
-  collectWarnings(t);
-  const directory = join(temporaryDirectory(t), 'data');
-  await using client = await open(directory, SHARED);
-  remove(directory);
-  await using successor = await open(directory, SHARED);
-  await successor.put('seed', 'new');
-  await eventually(async () => (await readSeed(client)) === 'new');
-  const logging = setInterval(() => appendFileSync(join(directory, 'application.log'), 'line\n'), 50);
-  try {
-    await successor.close();
-    assert.equal(await client.increment('count'), 1);
-  } finally {
-    clearInterval(logging);
-  }
-});
+test(
+  'a client that has switched to the new store becomes its owner without waiting for the directory to settle',
+  POSIX,
+  async (t) => {
+    collectWarnings(t);
+    const directory = join(temporaryDirectory(t), 'data');
+    await using client = await open(directory, SHARED);
+    remove(directory);
+    await using successor = await open(directory, SHARED);
+    await successor.put('seed', 'new');
+    await eventually(async () => (await readSeed(client)) === 'new');
+    const logging = setInterval(() => appendFileSync(join(directory, 'application.log'), 'line\n'), 50);
+    try {
+      await successor.close();
+      assert.equal(await client.increment('count'), 1);
+    } finally {
+      clearInterval(logging);
+    }
+  },
+);
 
 test('no client writes into a directory that is half deleted, or creates it again', POSIX, async (t) => {
   collectWarnings(t);
   const directory = join(temporaryDirectory(t), 'data');
   await using _owner = await open(directory, SHARED);
   await using client = await open(directory, SHARED);
-  // A stall between two steps of the deletion would otherwise look like its end.
+  // Control the clock, because a stall between two steps of the deletion would otherwise look as if the deletion had
+  // finished.
   let nowMs = localClock.now();
   const quietClock = mockQuietClock(t, () => nowMs);
   remove(join(directory, 'wal'));
@@ -94,7 +99,7 @@ test('no client writes into a directory that is half deleted, or creates it agai
 });
 
 for (const how of Object.keys(REPLACEMENTS)) {
-  test(`after ${how}, a server exits, says why, and touches nothing`, POSIX, async (t) => {
+  test(`after ${how}, a server exits with the reason, and modifies no file`, POSIX, async (t) => {
     const directory = join(temporaryDirectory(t), 'data');
     const at = `127.0.0.1:${(await freePorts(1))[0]}`;
     const flags = ['--data', directory, '--client', at, '--record'];

@@ -23,7 +23,10 @@ import {
 } from './lost-directory.fixture.ts';
 import { open } from './open.ts';
 
-/** Lets the writes that follow a put end, because they would find the loss before a read does. */
+/**
+ * Time for the background writes after a put to finish, because they would detect the lost directory before a read
+ * does.
+ */
 const IDLE_MS = 1_000;
 
 const CASES = Object.keys(MODES).flatMap((mode) => Object.keys(REPLACEMENTS).map((how) => [mode, how]));
@@ -111,7 +114,7 @@ test('an owner whose directory is replaced while its thread starts does not use 
   assert.deepEqual(listing(directory), before);
 });
 
-test('a store closes when a file has taken the place of its directory', POSIX, async (t) => {
+test('a store closes when its directory is replaced by a file', POSIX, async (t) => {
   const directory = join(temporaryDirectory(t), 'data');
   await using store = await open(directory);
   remove(directory);
@@ -119,7 +122,7 @@ test('a store closes when a file has taken the place of its directory', POSIX, a
   await assert.doesNotReject(store.close());
 });
 
-test('a store goes on without its lock files', POSIX, async (t) => {
+test('a store keeps running after its lock files are deleted', POSIX, async (t) => {
   const directory = temporaryDirectory(t);
   await using store = await open(directory);
   const lockFiles = readdirSync(directory).filter((name) => /^(claim|lock)-/.test(name));

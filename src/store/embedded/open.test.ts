@@ -35,7 +35,7 @@ describe('the embedded store', () => {
 
   afterEach(() => rm(parent, { recursive: true }));
 
-  it('is found again as it was left', async () => {
+  it('keeps its data when it is reopened', async () => {
     const directory = join(parent, 'made', 'when', 'missing');
     {
       await using store = await open(directory);
@@ -47,7 +47,7 @@ describe('the embedded store', () => {
     assert.equal((await store.put('k', 'v')).revision, 102);
   });
 
-  it('in memory: has no file, and as many as one wants at once know nothing of each other', async () => {
+  it('in memory: creates no file, and any number of stores are independent', async () => {
     const stores = await Promise.all(Array.from({ length: 50 }, () => open(':memory:')));
     await Promise.all(stores.map((store, index) => store.put('k', String(index))));
     for (const [index, store] of stores.entries()) {
@@ -74,7 +74,7 @@ describe('the embedded store', () => {
     assert.equal(existsSync(directory), false);
   });
 
-  it('ends a watch when its member stops, because there is none to fail over to', async (t) => {
+  it('fails a watch when its member stops, because there is no other member to fail over to', async (t) => {
     await using store = await open(parent);
     const changes = store.watch('k')[Symbol.asyncIterator]();
     const first = changes.next();
@@ -119,7 +119,7 @@ describe('the embedded store', () => {
     release();
   });
 
-  it('is not opened twice, and says who has it', async () => {
+  it('cannot be opened twice, and the error names the holder', async () => {
     await using _store = await open(parent);
     await assert.rejects(open(parent), (error: Error & { code?: string }) => {
       assert.equal(error.name, 'InUseError');
@@ -130,7 +130,7 @@ describe('the embedded store', () => {
     });
   });
 
-  it('says which directory can not be used', async () => {
+  it('names the unusable directory in its error', async () => {
     const file = join(parent, 'file');
     await writeFile(file, '');
     await assert.rejects(open(join(file, 'below')), (error: unknown) => {

@@ -162,7 +162,10 @@ function simulatedSettings(request: OpenRequest, cluster: OpenSettings['cluster'
   };
 }
 
-/** Must run before the first `await` of `open()`. */
+/**
+ * Resolves the data directory's path. Must run before the first `await` of `open()`, because the working directory may
+ * change.
+ */
 function findDirectory({ directory }: OpenRequest): DataPath {
   try {
     return dataPath(directory);
@@ -175,7 +178,10 @@ function unusable(cause: unknown): DirectoryError {
   return new DirectoryError('directoryUnusable', errorMessage(cause), { cause });
 }
 
-/** Runs before a member joins a cluster, which it would otherwise do with an empty directory. */
+/**
+ * Checks that a new store may be created at this path. It runs before a member joins a cluster, which the member would
+ * otherwise do with an empty directory.
+ */
 async function checkDirectory(directory: DataPath): Promise<void> {
   const { checkNewStorePath } = await import('../../runtimes/host/directory/new-store-path.ts');
   await checkNewStorePath(directory).catch((cause) => Promise.reject(unusable(cause)));
@@ -184,7 +190,7 @@ async function checkDirectory(directory: DataPath): Promise<void> {
 /** Checks that this process has the descriptors and permissions that a store needs. */
 function checkProcess(directory: DataPath, { isShared }: OpenRequest): void {
   checkDescriptors(directory);
-  // Without the network, a shared store would wait for an owner that it cannot reach.
+  // A shared store also needs network permission, or it would wait for an owner that it cannot reach.
   const scopes = isShared ? ['addon', 'worker', 'net'] : ['addon', 'worker'];
   if (scopes.some((scope) => process.permission?.has(scope) === false))
     throw new DirectoryError('directoryUnusable', `cannot open "${directory.name}". ${GRANT_ACCESS}`);

@@ -59,7 +59,7 @@ for (const [mode, optionsOf] of sample(Object.entries(MODES), ([mode]) => mode =
     assert.equal((await reopened.get('key')).valueText, 'kept');
   });
 
-  test(`the backups of a ${mode} store go where their path led at the call`, async (t) => {
+  test(`the backup path of a ${mode} store is resolved at the time of the call`, async (t) => {
     collectWarnings(t);
     const { own, other } = enterProject(t);
     await using store = await open('.data', await optionsOf());
@@ -89,15 +89,19 @@ test('errors show the directory as it was given', async (t) => {
   await assert.rejects(refusal('./.data', { name: 'b' }), /directory "\.\/\.data" belongs to node "a"/);
 });
 
-test('a path with ".." after a link finds its store beside the link, or else beside the target', POSIX, async (t) => {
-  const { root } = enterProject(t);
-  symlinkSync('../other', 'link');
-  await seed('link/../new', 'new');
-  assert.deepEqual([existsSync('new/wal'), existsSync(join(root, 'new'))], [true, false]);
-  await seed(join(root, 'old'), 'old');
-  await using store = await open('link/../old');
-  assert.equal((await store.get('seed')).valueText, 'old');
-});
+test(
+  'a path with ".." after a symlink finds its store beside the link, or else beside the link\'s target',
+  POSIX,
+  async (t) => {
+    const { root } = enterProject(t);
+    symlinkSync('../other', 'link');
+    await seed('link/../new', 'new');
+    assert.deepEqual([existsSync('new/wal'), existsSync(join(root, 'new'))], [true, false]);
+    await seed(join(root, 'old'), 'old');
+    await using store = await open('link/../old');
+    assert.equal((await store.get('seed')).valueText, 'old');
+  },
+);
 
 test('a relative path is refused once the working directory is deleted', POSIX, async (t) => {
   const { own } = enterProject(t);
@@ -127,7 +131,7 @@ test('a thread that cannot start in a deleted working directory says so', POSIX,
   assert.match(stderr, /working directory of this process was deleted\. Call process\.chdir/);
 });
 
-test('TLS files are read where they were given, and through their links', POSIX, async (t) => {
+test('TLS file paths are resolved at the call, and their symlinks are followed on each read', POSIX, async (t) => {
   const { own, other } = enterProject(t);
   for (const folder of ['1', '2']) await (await CertificateAuthority.open(folder)).issue('a', ['127.0.0.1'], 30);
   symlinkSync('1', 'tls');
@@ -147,7 +151,7 @@ test('TLS files are read where they were given, and through their links', POSIX,
   for (const part of Object.keys(files)) assert.notDeepEqual(credentials.current().settings[part], before[part], part);
 });
 
-test('a host, its recording and a request-reply client stay where they were given', async (t) => {
+test('the relative directories of a host, its recording and a request-reply client are resolved at the call', async (t) => {
   const { own, other } = enterProject(t);
   const recording = { directory: 'recording', bytesMax: 2 ** 20, subject: 'test' };
   const openings = [

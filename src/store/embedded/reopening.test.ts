@@ -4,11 +4,13 @@ import { test } from 'node:test';
 import { execute } from '../../../test/support/command.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
-/** The young generation has room for all garbage of a cycle, so that no collection hides any. */
+/**
+ * The young generation is large enough for all garbage of one open and close, so that no collection hides any of it.
+ */
 const NODE_FLAGS = ['--no-warnings', '--expose-gc', '--min-semi-space-size=64', '--max-semi-space-size=64'];
 const BUFFER_BYTES_MAX = 512 * 1024;
 
-// The allocator keeps the memory of such buffers even after a collection, which looks like a leak.
+// The allocator keeps the memory of large buffers even after a garbage collection, which looks like a leak.
 test('opening and closing a small store leaves no large buffer to the garbage collector', async (t) => {
   const program = `
     import { mock } from 'node:test';

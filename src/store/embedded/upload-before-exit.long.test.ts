@@ -18,7 +18,7 @@ const BUCKET = { to: 's3://shop', accessKeyId: 'id', secretAccessKey: 'secret' }
 const BUCKET_KEYS = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
 const WARNING = /\[backupFailing\] Coterie: this process is exiting, and the backup in \S+ lacks the last changes/;
 
-/** Lets the ten seconds pass sixty times as slowly, so that the upload also ends in time on a busy machine. */
+/** Slows the ten-second upload timeout sixtyfold, so that the upload finishes in time even on a busy machine. */
 const WITHOUT_LIMIT = `{
   const { uptime } = process;
   const { waitAsync } = Atomics;
@@ -27,7 +27,10 @@ const WITHOUT_LIMIT = `{
   Atomics.waitAsync = (words, at, value, ms) => waitAsync(words, at, value, ms > 5_000 ? 60 * ms : ms);
 }`;
 
-/** The script has `store`, and `backedUp()`, which waits until the backup has caught up. */
+/**
+ * Returns Node's arguments to run a script that can use `store`, and `backedUp()`, which waits until the backup has
+ * caught up.
+ */
 function argumentsOf(directory: string, options: object, script: string): string[] {
   const source = `
     import { setTimeout as sleep } from 'node:timers/promises';
@@ -96,7 +99,7 @@ for (const [kind, optionsOf] of Object.entries(KINDS)) {
   });
 }
 
-test("what the program's own beforeExit listener writes is backed up too", async () => {
+test("writes made in the program's own beforeExit listener are backed up too", async () => {
   const to = newPath();
   const script = `${WITHOUT_LIMIT}
     await store.put('a', '');
@@ -106,7 +109,7 @@ test("what the program's own beforeExit listener writes is backed up too", async
   assert.equal(await restoredKeys(to), 'a,b');
 });
 
-test('a run that only reads uploads what an earlier run has left, and a write that changes nothing is no cause to warn', async () => {
+test("a read-only run uploads an earlier run's backlog, and a no-op write causes no warning", async () => {
   const [directory, options] = [newPath(), { backup: { to: newPath(), intervalMs: HOUR_MS } }];
   await run(directory, options, `await backedUp(); await store.put('a', ''); process.exit();`);
   for (const script of [`${WITHOUT_LIMIT} await store.get('a');`, `await store.delete('absent'); process.exit();`])
@@ -114,7 +117,7 @@ test('a run that only reads uploads what an earlier run has left, and a write th
   assert.equal(await restoredKeys(options.backup.to), 'a');
 });
 
-test('a run that only reads fills a new destination, also after an owner without the option', async () => {
+test('a read-only run backs up to a new destination, even after an owner without the backup option', async () => {
   const [directory, first, second] = [newPath(), newPath(), newPath()];
   const read = (to: string) => run(directory, { backup: { to } }, `${WITHOUT_LIMIT} await store.get('a');`);
   await run(directory, { backup: { to: first } }, `await store.put('a', ''); await store.close();`);
@@ -167,7 +170,7 @@ test("a client that writes and closes during the owner's last upload is backed u
   assert.equal(await restoredKeys(backup.to, env), 'a,b');
 });
 
-test('the owner of a shared directory uploads what a client has left', async () => {
+test('the owner of a shared directory uploads the writes of a client that has exited', async () => {
   const [directory, options] = [newPath(), { shared: true, backup: { to: newPath(), intervalMs: HOUR_MS } }];
   const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready'); process.stdin.resume();`;
   await using owner = startOwner(directory, options, script);
@@ -178,7 +181,7 @@ test('the owner of a shared directory uploads what a client has left', async () 
   assert.equal(await restoredKeys(options.backup.to), 'a');
 });
 
-test('a timer that keeps writing, but does not keep the process alive, ends with the ten seconds', async () => {
+test("an unref'd timer that keeps writing delays the exit by at most the ten-second upload timeout", async () => {
   // A pending put keeps the process alive, so the next one must not start before it has ended.
   const script = `const beat = () => setTimeout(() => store.put('beat', '').then(beat), 1).unref();
     await backedUp(); beat(); await store.put('a', '');
@@ -214,7 +217,7 @@ test('a destination that hangs keeps the process alive only until ten seconds af
 });
 
 for (const [kind, optionsOf] of Object.entries(KINDS)) {
-  test(`a bucket that has never answered ends the wait of a ${kind} store, and the warning says so`, async () => {
+  test(`a ${kind} store stops waiting at exit for a bucket that has never responded, and warns about it`, async () => {
     await using gateway = await BucketGateway.start(() => new Promise(() => {}));
     const [directory, options] = [newPath(), await optionsOf()];
     await (await open(directory, options)).close();
@@ -226,7 +229,7 @@ for (const [kind, optionsOf] of Object.entries(KINDS)) {
   });
 }
 
-test('an exit blames a missing close() only if it has not waited for its own writes in vain', async () => {
+test('the exit warning advises close() only if the upload did not simply time out', async () => {
   const bucket = memoryBucket();
   await using gateway = await BucketGateway.start((request) =>
     request.method === 'PUT' ? new Promise(() => {}) : bucket(request),
@@ -254,7 +257,7 @@ test("a client of a shared directory says at its exit that the owner's backup is
   assert.match(stderr, /this process is exiting.* last changes: the backup is failing\./);
 });
 
-test('an exit that has given up on a bucket says why its connections fail', async () => {
+test('the exit warning for an unreachable bucket includes the connection error', async () => {
   const backup = { ...BUCKET, endpoint: `http://127.0.0.1:${await freePorts(1)}` };
   const { stderr } = await run(await existingStore(), { backup }, `${WITHOUT_LIMIT} await store.put('a', '');`);
   assert.match(stderr, /last changes: the bucket does not answer: the connection failed \(ECONNREFUSED\)/);
@@ -303,7 +306,7 @@ test("Node's flags silence the warning at an exit, as they do any other", async 
   }
 });
 
-test('a client of a shared directory stays until its write is uploaded, if need be as the next owner', async () => {
+test('a client of a shared directory delays its exit until its write is uploaded, becoming the owner if needed', async () => {
   const [directory, to] = [newPath(), newPath()];
   const start = (name: string, intervalMs: number, script: string) =>
     new Subprocess(name).spawn(
@@ -320,7 +323,7 @@ test('a client of a shared directory stays until its write is uploaded, if need 
   assert.equal(await restoredKeys(to), 'a');
 });
 
-test("a client of a shared directory does not wait out the owner's long interval", async () => {
+test("an exiting client of a shared directory does not wait for the owner's long upload interval", async () => {
   const [directory, options] = [newPath(), { shared: true, backup: { to: newPath(), intervalMs: HOUR_MS } }];
   await using _owner = await open(directory, options);
   const { code, stderr } = await run(
@@ -332,7 +335,7 @@ test("a client of a shared directory does not wait out the owner's long interval
   assert.doesNotMatch(stderr, /backupFailing/);
 });
 
-test('stores share their listeners, and leave none behind', async () => {
+test('stores share their process exit listeners, and leak none', async () => {
   const count = () => process.listenerCount('beforeExit');
   const before = count();
   const stores = await Promise.all([1, 2].map(() => open(newPath(), { backup: { to: newPath() } })));

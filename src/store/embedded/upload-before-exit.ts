@@ -1,9 +1,9 @@
 /**
- * Backs up the last writes of a program that ends without `close()`. Once nothing else keeps the process alive, it waits
- * for their upload. If it exits without them, it says so. The store stays open, because the program's own `beforeExit`
- * listeners may still write.
+ * Backs up the last writes of a program that exits without `close()`. Once nothing else keeps the process alive, it
+ * waits for their upload, and warns if the process exits without it. The store stays open, because the program's own
+ * `beforeExit` listeners may still write.
  *
- * A process that runs the uploader answers for all changes of the store, and any other process for its own writes.
+ * A process that runs the uploader waits for all changes of the store, and any other process only for its own writes.
  */
 import { writeSync } from 'node:fs';
 import { printable } from '../../kernel/text/printable.ts';
@@ -15,12 +15,15 @@ import { type Progress, SharedProgress } from '../backup/uploader/shared-progres
 import type { Backend, StoreStatus } from '../client/backends/backend.ts';
 import { isIdempotent } from '../machine/validate.ts';
 
-/** Limits both the time since the last write and the sum of all waits, during which a timer may write again. */
+/**
+ * Timeout of the upload at exit. It limits both the time since the last write and the total of all waits, because a
+ * timer may keep writing.
+ */
 const WAIT_MS_MAX = 10_000;
 const POLL_MS = 25;
 const STDERR = 2;
 
-/** Returns a backend that behaves like the given one, and watches over its writes until it has closed. */
+/** Wraps a backend to track its writes, and to wait for their upload before the process exits. */
 export function uploadingBeforeExit(backend: Backend, settings: BackupSettings): Backend {
   const writes = new LastWrites(backend, settings);
   add(writes);
@@ -44,7 +47,7 @@ export function uploadingBeforeExit(backend: Backend, settings: BackupSettings):
     watch: (request, signal, onOpen) => backend.watch(request, signal, onOpen),
     openQueue: (queue, hello, onMessage) =>
       backend.openQueue?.(queue, hello, (message) => {
-        // A dispatcher writes for this process's workers.
+        // A dispatcher's step counts as a write of this process, because it is made for this process's workers.
         if (message.type === 'step') writes.onResponse({ revision: message.token });
         onMessage(message);
       }) ?? null,
@@ -61,7 +64,7 @@ class LastWrites {
   readonly #backend: Backend;
   readonly #settings: BackupSettings;
   readonly #progress: SharedProgress;
-  /** Null for a directory. */
+  /** Tracks whether the bucket responds. Null if the destination is a directory. */
   readonly #contact: BucketContact | null;
   /** The store's revision after this process's last write, or 0 if there was none. */
   #writtenRevision = 0;
@@ -105,7 +108,10 @@ class LastWrites {
     releaseProcess();
   }
 
-  /** Writes to the descriptor, because `emitWarning` prints nothing once the process is exiting. */
+  /**
+   * Warns if the backup lacks the last writes. It writes to stderr directly, because `emitWarning` prints nothing once
+   * the process is exiting.
+   */
   warnIfLeftBehind(): void {
     const own = this.#progress.read();
     const hasGivenUp = this.#afterWait !== 'done';
@@ -118,7 +124,7 @@ class LastWrites {
     try {
       writeSync(STDERR, `(node:${process.pid}) [backupFailing] Coterie: ${printable(`${problem}: ${why}. ${rest}`)}\n`);
     } catch {
-      // An error in an exit listener would change the exit code.
+      // Ignore the error, because throwing in an exit listener would change the exit code.
     }
   }
 
@@ -134,14 +140,15 @@ class LastWrites {
 
   #allowedWaitMs(nowMs: number): number {
     const own = this.#progress.read();
-    if (own !== null && own.revision >= this.#writtenRevision) return this.#waitMsLeft; // for the changes of others
+    // keep waiting for other processes' changes
+    if (own !== null && own.revision >= this.#writtenRevision) return this.#waitMsLeft;
     if (this.#writtenRevision === 0) return 0;
     return Math.min(this.#waitMsLeft, this.#writtenAtMs + WAIT_MS_MAX - nowMs);
   }
 
   async #poll(waitMs: number, signal: AbortSignal): Promise<Upload> {
     for (;;) {
-      const own = this.#progress.read(); // before the status, which could otherwise be the older of the two
+      const own = this.#progress.read(); // read before the status, so that the status is never the older of the two
       const upload = await this.#backend.status(signal).then(
         (status) => (own === null ? this.#otherUpload(status, waitMs) : this.#ownUpload(status, own)),
         (): Upload => 'failing',
@@ -151,15 +158,19 @@ class LastWrites {
     }
   }
 
-  /** Changes made during the wait count too, because a client of a shared directory may close right after its write. */
+  /**
+   * Returns the upload's state if this process is the uploader. Changes made during the wait count too, because a
+   * client of a shared directory may close right after its write.
+   */
   #ownUpload({ revision }: StoreStatus, own: Progress): Upload {
     if (own.revision >= revision) return 'done';
     return own.isFailing || this.#contact?.isSilent ? 'failing' : 'pending';
   }
 
   /**
-   * The owner of a shared directory may be a script that is about to end, and then leaves the directory to this process.
-   * But no other process can shorten the owner's interval. A cluster's leader is not waited for.
+   * Returns the upload's state if another process is the uploader. A shared directory's owner is waited for, because it
+   * may be a script that is about to exit and hand the directory to this process. But there is no wait if the owner's
+   * upload interval is too long, which no other process can shorten, or for a cluster's leader.
    */
   #otherUpload({ backup }: StoreStatus, waitMs: number): Upload {
     if (this.#progress.read() !== null) return 'pending'; // this process has taken over meanwhile
@@ -169,7 +180,9 @@ class LastWrites {
   }
 }
 
-/** All stores share two listeners, because Node warns of more than ten. */
+/**
+ * The stores to back up before the exit. They share one pair of process listeners, because Node warns of more than ten.
+ */
 const openStores = new Set<LastWrites>();
 
 function add(writes: LastWrites): void {

@@ -1,4 +1,6 @@
-/** Says what to do with an instance's data directory, when the cluster rejects it or still needs it. */
+/**
+ * Advice for the operator on an instance's data directory, when the cluster rejects that directory or still needs it.
+ */
 
 import { MemberError, UnavailableError } from '../../client/kv/errors.ts';
 import { LostDataError, RemovedAsCorruptError, RemovedAsLostError, salvageAdvice } from '../../server/index.ts';

@@ -22,7 +22,9 @@ import type {
 } from './thread-protocol.ts';
 
 interface ActiveWatch {
-  /** Null until the first `next`, whose response reports the watch's progress anyway. */
+  /**
+   * Requests a progress notification. Null until the first `next`, whose response reports the watch's progress anyway.
+   */
   requestProgress: (() => void) | null;
   readonly parts: AsyncIterator<WatchResponse>;
   readonly end: AbortController;
@@ -37,7 +39,10 @@ const calls = new Map<number, AbortController>();
 // An encoded message is a view into a larger shared buffer. Copy it out, or postMessage would clone that whole buffer.
 const copy = (message: Uint8Array): Uint8Array => message.slice();
 
-/** A member that has stopped by itself stays open until the application closes the store. */
+/**
+ * Starts an instance's member, and serves its thread's requests. If the member stops by itself, it stays open until the
+ * application closes the store.
+ */
 export async function serveInstance(
   kind: InstanceKind,
   options: ThreadOptions,
@@ -47,7 +52,7 @@ export async function serveInstance(
   return {
     handle: (request) => handle(request, server, options),
     handleQueue: (command, post) => handleQueue(command, server, post),
-    // The requests that the close has ended get their responses before the thread exits.
+    // Wait one turn, so that the requests that the close has failed get their responses before the thread exits.
     close: () => server.close().finally(nextTurn),
   };
 }

@@ -1,6 +1,6 @@
 /**
  * Starts the cluster member that is embedded in one instance of an application, for `open()` with `cluster`. The
- * decisions are in `server/membership/`. This file gives them this machine's sockets and data directory.
+ * membership logic is in `server/membership/`. This file supplies it with this machine's sockets and data directory.
  */
 
 import { assert } from '../../../kernel/assert.ts';
@@ -75,7 +75,10 @@ async function localRuntime(options: InstanceOptions, security: Security): Promi
   };
 }
 
-/** Makes the member upload while it leads, and keeps it from founding a cluster beside an existing backup. */
+/**
+ * Adds the continuous backup: the member uploads while it is the leader, and refuses to bootstrap a new cluster if a
+ * backup already exists.
+ */
 async function withBackup(
   runtime: InstanceRuntime<Server>,
   { backup, directory, onWarning }: InstanceOptions,
@@ -84,7 +87,7 @@ async function withBackup(
   const { checkNewStore } = await import('../options/backup-option.ts');
   const { HostedUploader } = await import('../../backup/uploader/hosted-uploader.ts');
   const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
-  const destination = new BackgroundDestination(backup.destination); // its thread ends with the member's
+  const destination = new BackgroundDestination(backup.destination); // the destination's thread exits with the member's
   const startServer: typeof runtime.startServer = async (member) => {
     if (member.joins === undefined) await checkNewStore(backup, { directory, name: member.name, kind: 'instance' });
     const server = await runtime.startServer(member);
@@ -101,7 +104,8 @@ async function prepareListeners(
 ): Promise<Pick<ServerOptions, 'listeners' | 'peerPortListener'>> {
   const checkHost = await hostCheckFor(security, options.listen.host, formatEndpoint(options.advertised));
   const { mode, at } = options.console;
-  // Settings that come with a port apply only to that port, which is usually less exposed than the member's.
+  // If the console has its own port, its settings apply only to that port, which is usually less exposed than the
+  // member's.
   const console = memberConsole(at === null ? mode : undefined);
   return {
     listeners: [

@@ -31,7 +31,7 @@ export function localJoinRuntime(access: ConnectOptions): JoinRuntime {
       clusterClient(new Members(endpoints, timeoutMs === undefined ? access : { ...access, timeoutMs })),
     async findOutdated(endpoints) {
       const backend = connectNatively(endpoints, { ...access, discover: false });
-      const releaseProcess = keepProcess(); // the client's sockets and timers do not
+      const releaseProcess = keepProcess(); // the client's sockets and timers do not keep the process alive
       try {
         return await backend.findOutdated();
       } finally {

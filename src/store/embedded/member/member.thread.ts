@@ -1,4 +1,4 @@
-/** The thread of a member. `thread-host.ts` starts it, and describes its life. */
+/** The entry point of a member's worker thread. `thread-host.ts` starts it, and describes its lifecycle. */
 import { assert } from '../../../kernel/assert.ts';
 import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import { serializeError } from './thread-errors.ts';
@@ -36,7 +36,7 @@ async function run(): Promise<void> {
   await member.close();
 }
 
-/** Each kind loads only its own modules. */
+/** Starts a member of the given kind, and loads only that kind's modules. */
 async function startMember({ kind, options }: ThreadStart, events: MemberEvents): Promise<ThreadMember> {
   switch (kind.type) {
     case 'instance': {

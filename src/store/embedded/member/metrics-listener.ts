@@ -1,4 +1,4 @@
-/** Opens the port that the `metrics` option of `open()` asks for. Imported only then, because it loads the HTTP server. */
+/** Opens the port for the `metrics` option of `open()`. It is imported lazily, because it loads the HTTP server. */
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { serveMetrics } from '../../server/etcd.ts';
 import type { Listener, ServerParts } from '../../server/index.ts';

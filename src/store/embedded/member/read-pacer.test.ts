@@ -22,7 +22,7 @@ async function openSlowStore(t) {
   return { store, users, [Symbol.asyncDispose]: () => store.close() };
 }
 
-/** Returns how many calls end before the event loop takes a turn, up to `callsMax`. */
+/** Returns how many calls finish before the next turn of the event loop, up to `callsMax`. */
 async function callsInOneTurn(call, callsMax) {
   let hasTurned = false;
   realSetImmediate(() => {

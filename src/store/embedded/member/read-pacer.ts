@@ -1,9 +1,10 @@
 /**
- * An embedded read settles in microtasks, so a loop of awaited reads would keep timers, sockets and writes waiting. Once
- * reads have held the event loop for a time slice, their responses therefore wait for its next turn.
+ * Keeps embedded reads from starving the event loop. Such a read settles in microtasks, so a loop of awaited reads
+ * would block timers, sockets and writes. Once reads have used up a time slice, their responses therefore wait for the
+ * next turn of the event loop.
  *
- * Under fake timers, a test relies on all work being done before the next fake timer fires, however slow the machine is.
- * So there, only a long run of consecutive reads yields: one without a write, in which no fake time passes.
+ * Under fake timers, a test relies on all work being done before the next fake timer fires, however slow the machine
+ * is. So there, only a long run of consecutive reads yields: one without a write, in which no fake time passes.
  */
 import { fakeNow, nextRealTurn, realNow } from '../../../runtimes/host/time.ts';
 
@@ -17,15 +18,15 @@ interface Slice {
 
 interface ReadRun {
   readonly fakeTimeMs: number;
-  /** Concurrent reads count as one. */
+  /** Number of consecutive reads. Concurrent reads count as one. */
   length: number;
   isReading: boolean;
 }
 
 export class ReadPacer {
-  /** Null before the first read in this turn of the event loop. */
+  /** The current time slice. Null before the first read in this turn of the event loop. */
   #slice: Slice | null = null;
-  /** Only under fake timers. Null after a write. */
+  /** The current run of consecutive reads, tracked only under fake timers. Null after a write. */
   #run: ReadRun | null = null;
 
   onWrite(): void {
@@ -49,7 +50,7 @@ export class ReadPacer {
     return { endMs: nowMs + SLICE_MS, nextTurn };
   }
 
-  /** Returns the length of the run. */
+  /** Counts a read towards the current run of consecutive reads, and returns the run's length. */
   #extendRun(response: Promise<unknown>, fakeTimeMs: number): number {
     if (this.#run?.fakeTimeMs !== fakeTimeMs) this.#run = { fakeTimeMs, length: 0, isReading: false };
     const run = this.#run;

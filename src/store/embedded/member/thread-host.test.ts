@@ -29,7 +29,7 @@ const STARTS = {
 
 for (const [kind, prepare] of Object.entries(STARTS)) {
   describe(`the thread of a member of kind ${kind}`, () => {
-    test('has ended when a close resolves, and can be closed again', async (t) => {
+    test('has exited when close() resolves, and close() is idempotent', async (t) => {
       t.after(keepProcess());
       const host = new ThreadHost(await prepare(t));
       assert.equal(await host.started, null);
@@ -39,7 +39,7 @@ for (const [kind, prepare] of Object.entries(STARTS)) {
       await host.close();
     });
 
-    test('has ended when its start rejects, with the code of the error', async (t) => {
+    test('has exited when its start rejects, and the error keeps its code', async (t) => {
       t.after(keepProcess());
       const [port] = await freePorts(1);
       await using occupant = createServer().listen(port, HOST);
@@ -52,7 +52,7 @@ for (const [kind, prepare] of Object.entries(STARTS)) {
   });
 }
 
-test('an abort ends an instance that waits for its cluster, and frees its port', async (t) => {
+test('an abort stops an instance that waits for its cluster, and frees its port', async (t) => {
   const [own, absent] = await freePorts(2);
   const cluster = { a: `${HOST}:${own}`, b: `${HOST}:${absent}` };
   const opening = new AbortController();

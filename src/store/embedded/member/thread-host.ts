@@ -6,7 +6,7 @@
  *   2. It reports `stopped` if the member stops by itself.
  *   3. On `close`, it closes the member and exits. If the start or the close throws, it reports `failed` and exits.
  *
- * The thread keeps the process alive only while it closes. Callers do so while they wait for it.
+ * The thread keeps the process alive only while it closes. Callers that wait for it keep the process alive themselves.
  */
 import { printable } from '../../../kernel/text/printable.ts';
 import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
@@ -24,15 +24,18 @@ import type {
 } from './thread-protocol.ts';
 
 export class ThreadHost {
-  /** Resolves with the console's URL once the member serves. Rejects, after the thread has ended, if it never does. */
+  /**
+   * Resolves with the console's URL once the member is serving. If the start fails, rejects after the thread has
+   * exited.
+   */
   readonly started: Promise<string | null>;
-  /** Resolves with the cause once the thread has ended. */
+  /** Resolves with the cause once the thread has exited. */
   readonly ended: Promise<Error>;
   readonly #thread: Thread;
   readonly #start = Promise.withResolvers<string | null>();
   readonly #onResponse: ((response: ThreadResponse | QueueEvent) => void) | undefined;
   #stopCause: Error | null = null;
-  /** What the start or the close of the member has thrown. */
+  /** The error from starting or closing the member, or null. */
   #failure: Error | null = null;
   #hasEnded = false;
 
@@ -65,8 +68,8 @@ export class ThreadHost {
   }
 
   /**
-   * Closes the member, and waits until the thread has ended. A shared directory's start is cut short.
-   * @throws what the member's start or close throws meanwhile
+   * Closes the member, and waits until the thread has exited. For a shared directory, it aborts a start in progress.
+   * @throws the error of the member's start or close, if one fails meanwhile
    */
   async close(): Promise<void> {
     if (this.#hasEnded) return;

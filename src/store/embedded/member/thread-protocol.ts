@@ -1,4 +1,4 @@
-/** What passes between the application's thread (thread-host.ts) and a member's thread (member.thread.ts). */
+/** The messages between the application's thread (thread-host.ts) and a member's thread (member.thread.ts). */
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -17,7 +17,7 @@ export interface ThreadOptions {
   readonly directory: DataPath;
   readonly name: string;
   readonly settings: MemberSettings & Pick<ServerOptions, 'listen' | 'claim'>;
-  /** Timeout of the calls that come through `send`. Default: the member's. */
+  /** Timeout of the calls that the application's thread sends. Default: the member's timeout. */
   readonly timeoutMs?: number | undefined;
   readonly console: ConsoleSettings;
   readonly metrics: Endpoint | null;
@@ -31,7 +31,7 @@ export interface ThreadStart {
   readonly options: ThreadOptions;
 }
 
-/** How a member reports to the application's thread. */
+/** The callbacks through which a member reports to the application's thread. */
 export interface MemberEvents {
   /** Receives the URL of the console's own port, if it has one. */
   readonly onConsole: (url: string) => void;
@@ -43,9 +43,9 @@ export interface MemberEvents {
 
 /** A member that has started, as its thread sees it. */
 export interface ThreadMember {
-  /** Absent if the member's clients use a socket. */
+  /** Executes a request from the application's thread. Absent if the member's clients use a socket. */
   readonly handle?: (request: ThreadRequest) => Promise<unknown>;
-  /** Present if `handle` is. */
+  /** Handles a message of a worker's queue stream. Present if `handle` is. */
   readonly handleQueue?: (command: QueueCommand, post: (event: QueueEvent) => void) => void;
   close(): Promise<void>;
 }
@@ -69,7 +69,7 @@ export interface QueueEvent {
   readonly type: 'toWorker';
   readonly stream: number;
   readonly message: ToWorker;
-  /** Takes the place of the message's own error. */
+  /** The message's error in serialized form, which replaces the original because `postMessage` would drop its class. */
   readonly error: SerializedError | null;
 }
 

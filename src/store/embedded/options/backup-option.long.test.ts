@@ -48,7 +48,7 @@ async function clusterOf(...names: string[]): Promise<Record<string, string>> {
 }
 
 for (const kind of sample(['plain', 'shared', 'cluster'], (each) => each !== 'shared')) {
-  test(`a ${kind} store is backed up until it closes, and is not created anew beside its backup`, async () => {
+  test(`a ${kind} store is backed up until it closes, and no empty store is created if its backup exists`, async () => {
     const [directory, to, [port]] = [newPath(), newPath(), await freePorts(1)];
     const options = {
       backup: { to, intervalMs: HOUR_MS },
@@ -80,7 +80,7 @@ for (const kind of sample(['plain', 'shared', 'cluster'], (each) => each !== 'sh
   });
 }
 
-test('no store is created while its destination cannot be read, but one with data starts and warns', async () => {
+test('an unreadable backup destination blocks a new store, but an existing store starts with a warning', async () => {
   const [directory, to] = [newPath(), newPath()];
   writeFileSync(to, '');
   await assert.rejects(open(directory, { backup: { to } }), { code: 'directoryEmpty', message: /not a directory/ });
@@ -92,7 +92,7 @@ test('no store is created while its destination cannot be read, but one with dat
   await untilUploaded(store, revision);
 });
 
-test("a store with data starts beside another store's backup, and leaves that alone", async () => {
+test("an existing store starts if the destination holds another store's backup, and leaves that backup untouched", async () => {
   const [directory, to] = [newPath(), newPath()];
   await (await open(newPath(), { backup: { to } })).close();
   await (await open(directory)).close();
@@ -103,7 +103,7 @@ test("a store with data starts beside another store's backup, and leaves that al
   assert.equal(await revisionIn(to), 1);
 });
 
-test('openers of a new shared directory all start, see the backup, and the next owner continues it', async () => {
+test('all processes that open a new shared directory start and see the backup, and the next owner continues it', async () => {
   const [directory, to] = [newPath(), newPath()];
   const options = { shared: true, backup: { to, intervalMs: 20 } };
   await using first = await open(directory, options);
@@ -119,7 +119,7 @@ test('openers of a new shared directory all start, see the backup, and the next 
   );
 });
 
-test('an opener is not refused for the backup of a shared store that was created during its check', async (t) => {
+test('open() does not reject the backup of a shared store that was created during its check', async (t) => {
   const [directory, to] = [newPath(), newPath()];
   const options = { shared: true, backup: { to } };
   const { list } = DirectoryDestination.prototype;
@@ -137,7 +137,7 @@ test('an opener is not refused for the backup of a shared store that was created
   await (await slow).close();
 });
 
-test('an opener warns if the owner of a shared directory runs no backup', async () => {
+test('open() warns if the owner of a shared directory runs no backup', async () => {
   const directory = newPath();
   await using _owner = await open(directory, { shared: true });
   await (await open(directory, { shared: true, backup: { to: newPath() } })).close();
@@ -148,12 +148,12 @@ for (const [who, othersWithOption] of [
   ['the new owner', 0],
   ['the new owner and each process with the option', 2],
 ] as const) {
-  test(`after a process without the option has taken over, ${who} warns`, async (t) => {
+  test(`after a process without the backup option becomes the owner, ${who} warns`, async (t) => {
     const directory = newPath();
     const options = { shared: true, backup: { to: newPath() } };
     await using owner = await open(directory, options);
     await using next = await open(directory, { shared: true });
-    // The others must lose the race for the directory.
+    // Make the other processes lose the race for ownership of the directory.
     const { recover } = Ownership.prototype;
     const barred = new Set();
     const connected = t.mock.method(Ownership.prototype, 'onConnected');
@@ -175,7 +175,7 @@ for (const [who, othersWithOption] of [
   });
 }
 
-test('after the option was removed everywhere, a takeover does not warn', async () => {
+test('a change of owner does not warn once no process has the backup option', async () => {
   const directory = newPath();
   await (await open(directory, { shared: true, backup: { to: newPath() } })).close();
   await using owner = await open(directory, { shared: true });
@@ -188,7 +188,7 @@ test('after the option was removed everywhere, a takeover does not warn', async 
   );
 });
 
-test('a restart does not reset the lag while the destination is down', async () => {
+test('a restart does not reset the backup lag while the destination is down', async () => {
   const [directory, to] = [newPath(), newPath()];
   await (await open(directory)).close();
   writeFileSync(to, '');
@@ -211,7 +211,7 @@ test('a restart does not reset the lag while the destination is down', async () 
   assert.deepEqual(JSON.parse(readFileSync(record, 'utf8')), { ...saved, revision: 1, behindSinceMs: null });
 });
 
-test('only the leader of a cluster uploads, and an instance without data joins beside the backup', async (t) => {
+test('only the leader of a cluster uploads, and an empty instance can join although a backup exists', async (t) => {
   const [cluster, to] = [await clusterOf('a', 'b', 'c'), newPath()];
   // With the default timeout, a short stall would move the leadership before the test does.
   const options = { cluster, electionTimeoutMs: 10_000, backup: { to, intervalMs: 20 } };
@@ -235,7 +235,7 @@ test('only the leader of a cluster uploads, and an instance without data joins b
   await eventually(async () => (await revisionIn(to)) === after.revision);
 });
 
-test('a request that hangs does not keep a program from exiting', async (t) => {
+test('a hanging backup request does not keep a program from exiting', async (t) => {
   const directory = newPath();
   await (await open(directory)).close();
   await using program = new Subprocess('program');
@@ -254,7 +254,7 @@ test('a request that hangs does not keep a program from exiting', async (t) => {
   assert.equal(program.complaints, ''); // requests that had timed out would have caused a warning
 });
 
-test('a simulation ignores the option', async () => {
+test('a simulation ignores the backup option', async () => {
   const to = newPath();
   await simulate({ seed: 1 }, (cluster) =>
     cluster.run('app', async () => (await open('data', { backup: { to } })).close()),

@@ -77,9 +77,9 @@ interface NewStore {
 }
 
 /**
- * Refuses to create a store whose destination holds a backup, or may. Call it before anything is created, so that the
- * next attempt is refused too. It never restores the backup instead, because in a rolling deploy, where the old store
- * still runs, that would fork the store.
+ * Refuses to create a store if its backup destination holds a backup, or cannot be read. Call it before anything is
+ * created, so that the next attempt is refused too. It never restores the backup instead, because in a rolling deploy,
+ * where the old store still runs, that would fork the store.
  * @throws DirectoryError  `directoryEmpty`
  */
 export async function checkNewStore(
@@ -102,7 +102,10 @@ export async function checkNewStore(
   if (!(await holdsStore(directory))) throw new DirectoryError('directoryEmpty', refusal);
 }
 
-/** A store writes its identity before it starts a backup. If that cannot be read, opening the store reports why. */
+/**
+ * Whether the directory has a store, which writes its identity file before it starts a backup. An unreadable file
+ * counts as a store, so that opening it reports the error.
+ */
 async function holdsStore(directory: DataPath): Promise<boolean> {
   try {
     return (await readIdentityFile(directory)) !== null || (await needsMigration(directory));

@@ -29,9 +29,9 @@ export interface OpenConsoleOptions {
 
 /** The option as plain data, which can be passed to a member's thread. */
 export interface ConsoleSettings {
-  /** Undefined if the option was not given. */
+  /** Whether the console is off, read-only or writable. Undefined if the option was not given. */
   readonly mode: ConsoleMode | undefined;
-  /** Null if the console has no port of its own. */
+  /** The console's own address, or null if it has no port of its own. */
   readonly at: Endpoint | null;
 }
 

@@ -8,6 +8,7 @@ export function toDomainSettings(instance: string, settings: DomainSettings): Do
     if (value !== undefined && !isDomain(value))
       throw new InvalidArgumentError(`${option} ${DOMAIN_RULE}: got ${describe(value)}`);
   }
-  // A leader domain may name an instance, whose member gets another name when it is replaced.
+  // Default the domain to the instance's name, which `leaderDomain` may refer to. The member's own name changes when it
+  // is replaced.
   return settings.leaderDomain === undefined ? settings : { ...settings, domain: settings.domain ?? instance };
 }

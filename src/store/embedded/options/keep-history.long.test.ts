@@ -36,7 +36,7 @@ test('the age of a revision survives a restart, and a damaged record of it is ig
   assert.equal((await run()).compactRevision, revision);
 });
 
-test('a feed that was up to date is told why it cannot resume after a night, and the advice works', async (t) => {
+test('a caught-up watch that cannot resume after overnight compaction gets an explanation whose advice works', async (t) => {
   /** Returns the first change after the night, for a watch from a cursor and for one from a revision. */
   const resumeAfterNight = async (keepHistory) => {
     const directory = temporaryDirectory(t);
@@ -99,7 +99,7 @@ test('a program that exits at once, without closing its store, compacts what its
   assert((await run()) >= 2);
 });
 
-test('an instance warns of its history, and discards it once keepHistory is set', async (t) => {
+test('an instance warns of a large history, and compacts it once keepHistory is set', async (t) => {
   const warnings = collectWarnings(t);
   const directory = await directoryWithoutRetention(t);
   const [port] = await freePorts(1);

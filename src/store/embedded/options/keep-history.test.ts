@@ -54,7 +54,7 @@ test('a store in memory discards history that is older than the duration', async
   assert.equal((await store.get('k'))?.valueText, 'new');
 });
 
-test('many small old revisions beside a few large values are not most of the store', async (t) => {
+test('many small old revisions beside a few large values do not count as mostly history', async (t) => {
   await using store = await open(await directoryWithoutRetention(t));
   for (let count = 0; count < 12; count += 1) await store.put(`large/${count}`, LARGE);
   for (let round = 0; round < 4; round += 1) await putSmallKeys(store, 1_000);
@@ -63,7 +63,7 @@ test('many small old revisions beside a few large values are not most of the sto
   assert(historyBytes > 50_000 && historyBytes < 200_000, `estimated ${historyBytes} bytes`);
 });
 
-test('opening a large store with little history samples none of its live keys, but its status does', async (t) => {
+test('open() samples no live keys of a large store with little history, but status() does', async (t) => {
   const directory = await directoryWithoutRetention(t);
   {
     await using store = await open(directory);
@@ -97,7 +97,7 @@ for (const keys of [0, 1_000]) {
   });
 }
 
-test('a store of few keys that are large has no warning, and its status has the size of its history', async (t) => {
+test('a store with a few large keys gets no history warning, and its status shows the history size', async (t) => {
   await using store = await open(await directoryWithoutRetention(t));
   for (const key of [...'abcdefghijkl', 'a']) await store.put(key, LARGE);
   const { historyBytes = 0, isMostlyHistory } = await store.status();

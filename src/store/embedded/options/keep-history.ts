@@ -10,7 +10,7 @@ const FORMS = "'all', a duration with a unit, such as '7d', or { revisions: N } 
 /** Validates the `keepHistory` option of `open()`. */
 export function toRetentionPolicy(given: string | RetentionPolicy | undefined): RetentionPolicy | undefined {
   if (given === undefined || given === 'all') return given;
-  // A bare number could count revisions, as on the command line, or milliseconds, as other options do.
+  // Reject a bare number, which could mean revisions, as on the command line, or milliseconds, as in other options.
   if (typeof given === 'string' && !/^\s*\d+\s*$/.test(given)) {
     return { seconds: readDuration(given, 'keepHistory', ANY_DURATION, InvalidArgumentError) / SECOND_MS };
   }

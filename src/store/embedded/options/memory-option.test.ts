@@ -5,7 +5,7 @@ import { defaultEmbeddedMemory } from '../../api/memory-setting.ts';
 
 const MIB = 2 ** 20;
 
-test('the memory option takes a size or bytes, and refuses what is too small or no size', async () => {
+test('the memory option takes a size string or bytes, and rejects invalid or too small values', async () => {
   for (const memory of ['64MiB', '1 GB', 100 * MIB]) await (await open(':memory:', { memory })).close();
   for (const [memory, message] of [
     ['10MiB', /memory .* got '10MiB'; the minimum is 64MiB/],
@@ -25,7 +25,7 @@ test("the default leaves half of a container's memory to the application", () =>
   );
 });
 
-test('a response above half of the setting is refused, and a write with such a response is still executed', async () => {
+test('a response above half of the memory limit is rejected, but its write is still executed', async () => {
   await using store = await open(':memory:', { memory: '64MiB' });
   await store.put('large', new Uint8Array(MIB));
   const reads = (count: number) => Array.from({ length: count }, () => op.get('large'));

@@ -17,7 +17,7 @@ const LAST_BACKUP = 'coterie_backup_last_served_timestamp_seconds';
 const PUTS = 'grpc_server_started_total{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}';
 
 for (const kind of sample(['plain', ':memory:', 'shared', 'cluster'], (each) => each !== 'shared')) {
-  test(`a ${kind} store serves its metrics alone, and they show only a whole backup`, async (t) => {
+  test(`a ${kind} store serves only metrics on the metrics port, and they count only complete backups`, async (t) => {
     const [port, peerPort] = await freePorts(2);
     const address = `127.0.0.1:${port}`;
     const directory = temporaryDirectory(t);
@@ -32,7 +32,7 @@ for (const kind of sample(['plain', ':memory:', 'shared', 'cluster'], (each) => 
     assert.equal(values.get('coterie_disk_free_bytes') > 0, kind !== ':memory:');
     for (const path of ['/', '/keys']) assert.equal((await fetch(`http://${address}${path}`)).status, 404);
 
-    // The owner of a shared directory cannot know what becomes of a backup that it has sent.
+    // The owner of a shared directory cannot know whether a client has saved the backup that it sent.
     if (kind !== 'shared') {
       const failing = new Writable({ write: (_, __, done) => done(), final: (done) => done(new Error('no upload')) });
       await assert.rejects(store.backup(failing), /no upload/);

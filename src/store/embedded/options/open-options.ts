@@ -78,8 +78,9 @@ export interface OpenOptions
    */
   readonly backup?: ContinuousBackupOptions | false | undefined;
   /**
-   * The memory from which the store sizes its caches and buffers: a size such as `'256MiB'`, or a number of bytes. At
-   * least 64 MiB. It does not limit the process's heap. Default: 2 GiB, or half of the container's limit if that is less.
+   * The memory budget from which the store sizes its caches and buffers: a size such as `'256MiB'`, or a number of
+   * bytes. At least 64 MiB. It does not limit the process's heap. Default: 2 GiB, or half of the container's limit if
+   * that is less.
    */
   readonly memory?: string | number | undefined;
   /**
@@ -166,12 +167,12 @@ export interface OpenRequest {
   readonly directory: string;
   readonly name: string;
   readonly isShared: boolean;
-  /** Undefined for the default, which depends on the kind of store. */
+  /** The call timeout. Undefined for the default, which depends on the kind of store. */
   readonly timeoutMs: number | undefined;
   readonly cluster: ClusterSettings | null;
   readonly access: ConnectOptions & SecurityOptions & GivenTlsOptions;
   readonly keepHistory: ReturnType<typeof toRetentionPolicy>;
-  /** Its values are validated later, by code that is loaded only for it. */
+  /** The `backup` option. Its values are validated later, by code that is loaded only if it is set. */
   readonly backup: GivenBackup | null;
   readonly memoryBytes: number;
   readonly hasDefaultMemory: boolean;

@@ -1,4 +1,4 @@
-/** What a process must know about a shared directory before it connects, and before it takes the lock. */
+/** Checks of a shared directory that run before a process connects to it, and before it takes the lock. */
 
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -42,7 +42,10 @@ export async function requireStore(directory: DataPath): Promise<Identity> {
   throw new DirectoryError('directoryUnusable', `no store found in "${directory.name}": expected a data directory`);
 }
 
-/** Only a running member knows its current peers, so a command takes any former peer as the sign of a cluster. */
+/**
+ * Rejects a CLI command on the directory of a cluster member. Only a running member knows its current peers, so any
+ * former peer counts as the sign of a cluster.
+ */
 export function refuseClusterMember(directory: DataPath): void {
   if (!existsSync(join(directory.path, 'peers.json'))) return;
   const problem = `"${directory.name}" holds a member of a cluster, which a command does not start`;

@@ -19,7 +19,7 @@ import { OwnerLink } from './owner-link.ts';
 const SHARED = { shared: true };
 const POSIX = { skip: process.platform === 'win32' && 'needs file modes and links' };
 
-test('the option is refused with a cluster, in memory, and unless it is a boolean', async (t) => {
+test('the shared option is rejected with a cluster, in memory, or if it is not a boolean', async (t) => {
   const directory = join(temporaryDirectory(t), 'data');
   const cluster = { a: '127.0.0.1:0' };
   await assert.rejects(open(':memory:', SHARED), { code: 'invalidArgument', message: /needs a directory/ });
@@ -28,7 +28,7 @@ test('the option is refused with a cluster, in memory, and unless it is a boolea
   assert.equal(existsSync(directory), false);
 });
 
-test('shared and plain openers exclude each other, and both errors name the option', async (t) => {
+test('shared and non-shared opens of a directory exclude each other, and both errors name the option', async (t) => {
   const directory = temporaryDirectory(t);
   for (const shared of [false, true]) {
     await using _holder = await open(directory, { shared });
@@ -36,7 +36,7 @@ test('shared and plain openers exclude each other, and both errors name the opti
   }
 });
 
-test('calls, watches and locks outlast the owner, in a path that is too long for a socket', async (t) => {
+test('calls, watches and locks survive a change of owner, even if the path is too long for a socket', async (t) => {
   const parent = temporaryDirectory(t);
   const directory = join(parent, 'é %#'.repeat(30));
   await using owner = await open(directory, { ...SHARED, name: 'first' });
@@ -96,7 +96,7 @@ test('when the owner changes, a backup to a stream fails, and a download starts 
   assert.ok(bytes > 40_000_000, `${bytes} bytes`);
 });
 
-test('openers that start together find one owner, and need no password', async (t) => {
+test('processes that open a shared directory together agree on one owner, and need no password', async (t) => {
   const directory = temporaryDirectory(t);
   const backend = await EmbeddedBackend.start(directory, 'a');
   for (const action of ['addUser', 'addRole', 'grantRole', 'enable']) {
@@ -118,7 +118,7 @@ test('openers that start together find one owner, and need no password', async (
   }
 });
 
-test('a busy port for the console fails the first opener, but no takeover', async (t) => {
+test('a busy console port fails the first open(), but not a later change of owner', async (t) => {
   const directory = temporaryDirectory(t);
   await using busy = createServer().listen(0, '127.0.0.1');
   await once(busy, 'listening');
@@ -153,12 +153,16 @@ test('the socket is in a folder that only its user can enter', POSIX, async (t) 
   assert.deepEqual(readdirSync(folder), []);
 });
 
-test('without a private folder the option is refused, and the lock is released', POSIX, async (t) => {
-  const directory = temporaryDirectory(t);
-  symlinkSync(temporaryDirectory(t), join(directory, 'sockets'));
-  await assert.rejects(open(directory, SHARED), { code: 'directoryUnusable', message: /private socket/ });
-  await (await open(directory)).close();
-});
+test(
+  'without a private folder for the socket, the shared option is rejected and the lock is released',
+  POSIX,
+  async (t) => {
+    const directory = temporaryDirectory(t);
+    symlinkSync(temporaryDirectory(t), join(directory, 'sockets'));
+    await assert.rejects(open(directory, SHARED), { code: 'directoryUnusable', message: /private socket/ });
+    await (await open(directory)).close();
+  },
+);
 
 test('an owner that has responded is not reported as stopped when its connection ends', async (t) => {
   const directory = temporaryDirectory(t);

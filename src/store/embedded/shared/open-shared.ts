@@ -31,12 +31,18 @@ import { backoffMsSince, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.
 import { Ownership, type OwnershipOptions } from './ownership.ts';
 import { SharedBackend } from './shared-backend.ts';
 
-/** An obstacle is reported only if it lasts this long, because the lock may be passing from one owner to the next. */
+/**
+ * An error that blocks the open is reported only if it lasts this long, because the lock may be passing from one owner
+ * to the next.
+ */
 const OBSTACLE_MS_MIN = 1_000;
-/** A command waits this long for another to end before it becomes its client, because it could not take over. */
+/**
+ * How long a CLI command waits for another command that owns the directory to exit. Only then does it become that
+ * command's client, because it could not take over.
+ */
 const COMMAND_TURN_MS = 3_000;
 
-/** For `open(directory, { shared: true })`. */
+/** Opens a shared directory for `open(directory, { shared: true })`. */
 export function openShared(
   options: OwnershipOptions,
   signal: AbortSignal | undefined,
@@ -46,8 +52,8 @@ export function openShared(
 }
 
 /**
- * For a command of the CLI, which never creates a store, starts a member of a cluster or takes over.
- * With `needsOwner`, it does not take the lock at all.
+ * Opens a shared directory for a CLI command. A command never creates a store, starts a cluster member or takes over
+ * from another owner. With `needsOwner`, it does not take the lock at all.
  */
 export async function openForCommand(
   directory: string,
@@ -97,14 +103,17 @@ async function checkOwnersBackup(
   await warnUnlessOwnerUploads(backend, directory, signal);
 }
 
-/** A command is no cause for a warning, because it soon leaves the directory to this process or to another service. */
+/**
+ * Warns if the owner runs no backup. A CLI command as the owner causes no warning, because it soon hands the directory
+ * back to a service.
+ */
 async function warnUnlessOwnerUploads(
   backend: SharedBackend,
   directory: DataPath,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   if (backend.isOwner || findPrivateSocket(directory.path)?.isCommand) return;
-  const status = await backend.status(signal).catch(() => null); // the owner is changing
+  const status = await backend.status(signal).catch(() => null); // a failure means that the owner is changing
   signal?.throwIfAborted();
   if (status !== null && status.backup === undefined) warn('backupFailing', describeMissingBackup(directory.name));
 }
@@ -131,7 +140,8 @@ async function waitForOwner(
     }
     obstacleMs = outage.isTakeover ? 0 : obstacleMs + REDIAL_MS;
     if (obstacleMs >= OBSTACLE_MS_MIN || localClock.now() > deadlineMs) throw outage.error;
-    // The store is in use, so it keeps its name, was never closed, and has clients that a busy port must not keep waiting.
+    // The store is already in use, so treat this as a takeover: it keeps its name, counts no closed time, and a busy
+    // port must not block its clients.
     if (occasion === 'open' && outage.isTakeover && (await readOwner(directory).catch(() => null)))
       occasion = 'takeover';
     if (outage.isTakeover) await untilAborted(pause(backoffMsSince(startMs)), signal);

@@ -10,12 +10,20 @@ const GRPC_CONNECT_MS = 2_000;
 /** One connection to one owner: a native channel and, from its first use, a gRPC connection that closes with it. */
 export class OwnerConnection implements NativeChannel {
   readonly #listener: ChannelListener;
-  /** Null while the socket is being dialled. Nothing is sent before the owner has spoken. */
+  /**
+   * The native channel, or null while the socket is being dialled. Nothing is sent before the owner's first message.
+   */
   #native: { readonly at: PrivateSocket; readonly channel: NativeChannel } | null = null;
   #grpc: GrpcEndpoint | null = null;
-  /** A connection that has run out of stream ids stays open beside its successor until its calls end. */
+  /**
+   * All open gRPC sockets. A connection that has run out of stream ids stays open beside its replacement until its
+   * calls finish.
+   */
   readonly #grpcSockets = new Set<Socket>();
-  /** Removes the path of `#grpc`, if it is a temporary one. The endpoint dials it again for further watches. */
+  /**
+   * Removes the socket path of `#grpc`, if it is temporary. The path must exist until then, because the endpoint
+   * redials it for further watches.
+   */
   #releasePath: (() => void) | null = null;
   #isClosed = false;
 
@@ -86,7 +94,10 @@ export class OwnerConnection implements NativeChannel {
     });
   }
 
-  /** grpc-js keeps the process alive for as long as a watch is open. An embedded store does so only while one is read. */
+  /**
+   * Unrefs a gRPC socket permanently. grpc-js would keep the process alive while a watch is open, but an embedded store
+   * does so only while a watch is being read.
+   */
   #onGrpcSocket(socket: Socket): void {
     socket.unref().ref = () => socket;
     this.#grpcSockets.add(socket);

@@ -39,7 +39,7 @@ export class OwnerEndpoint implements Endpoint {
 
   async backedOff(): Promise<void> {}
 
-  /** There is no other endpoint to fail over to, so each call waits for its connection by itself. */
+  /** Always true. There is no other endpoint to fail over to, so each call waits for its own connection. */
   async connected(): Promise<boolean> {
     return true;
   }
@@ -114,15 +114,18 @@ export class OwnerEndpoint implements Endpoint {
 }
 
 /**
- * Whether a call has failed for want of a connection, and may be sent again. A gRPC connection that has run out of
- * stream ids cannot be replaced from within its endpoint if the socket's path was a temporary one.
+ * Whether a call failed because its connection was lost, and so may be resent. That includes a gRPC connection that has
+ * run out of stream ids, which its endpoint cannot replace if the socket's path was temporary.
  */
 async function isLost({ connection, grpc }: Connected, deadlineMs: number): Promise<boolean> {
   if (await hasClosed(connection)) return true;
   return localClock.now() < deadlineMs && !(await grpc.connected(0));
 }
 
-/** A gRPC call can learn that the owner has gone just before the native connection does. */
+/**
+ * Waits briefly for the native connection to close, because a gRPC call can detect the owner's exit just before that
+ * connection does.
+ */
 async function hasClosed(connection: OwnerConnection): Promise<boolean> {
   await until({ sleep: pause }, () => connection.isClosed, { intervalMs: REDIAL_MS, attemptsMax: CLOSE_WAITS_MAX });
   return connection.isClosed;

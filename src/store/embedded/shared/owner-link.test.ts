@@ -6,7 +6,9 @@ import { CALL_TIMEOUT_MS } from '../../client/backends/native.ts';
 import { localClock } from '../../client/kv/clock.ts';
 import { OwnerLink } from './owner-link.ts';
 
-/** A link to a directory without an owner. The test runs its checks, and ends its recoveries. */
+/**
+ * Creates a link to a directory without an owner. The test triggers the link's checks, and completes its recoveries.
+ */
 function controlledLink(t) {
   let check = () => {};
   let onRecover = () => {};
@@ -39,7 +41,7 @@ function controlledLink(t) {
   };
 }
 
-test('a process dials less often the longer it has waited for an owner, but about once a second at least', async (t) => {
+test('a process backs off while it waits for an owner, but still dials about once a second', async (t) => {
   const link = controlledLink(t);
   let nowMs = 0;
   t.mock.method(localClock, 'now', () => nowMs);
@@ -52,7 +54,7 @@ test('a process dials less often the longer it has waited for an owner, but abou
   );
 });
 
-test('contending for the lock is no stall, unless the last attempt found that waiting does not help', async (t) => {
+test('contending for the directory lock counts as a stall only if the last attempt found that waiting cannot help', async (t) => {
   const link = controlledLink(t);
   let endRecovery = await link.beginRecovery();
   assert.equal(link.stallsWithinTimeout(), false);
@@ -63,7 +65,7 @@ test('contending for the lock is no stall, unless the last attempt found that wa
   }
 });
 
-test('a process that only contends keeps naming the holder of the lock, and names itself once it is the owner', async (t) => {
+test('a process that contends for the lock reports the current holder, and itself once it is the owner', async (t) => {
   const link = controlledLink(t);
   const holder = 'process 7 has locked the directory, but does not serve it';
   (await link.beginRecovery())({ isTakeover: true, error: new Error(holder) });

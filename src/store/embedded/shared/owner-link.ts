@@ -1,4 +1,6 @@
-/** Connects a native client to whichever process owns a shared directory, and knows why it cannot. */
+/**
+ * Connects a native client to the process that currently owns a shared directory, and records why a connection fails.
+ */
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { dialPrivateSocket, findPrivateSocket } from '../../../runtimes/host/directory/private-socket.ts';
 import { repeat } from '../../../runtimes/host/time.ts';
@@ -12,10 +14,10 @@ import type { Ownership } from './ownership.ts';
 export const REDIAL_MS = 50;
 /** How long a call waits for a takeover in progress. */
 export const TAKEOVER_MS_MAX = 60_000;
-/** The part of that time which a call does not get unless a takeover is in progress. */
+/** The extra time, beyond the usual call timeout, that a call gets only while a takeover is in progress. */
 export const TAKEOVER_EXTRA_MS: number = TAKEOVER_MS_MAX - CALL_TIMEOUT_MS;
 const CHECK_INTERVAL_MS = 1_000;
-/** The share of its wait so far for which a process backs off. */
+/** The redial backoff, as a fraction of the time that the process has waited so far. */
 const BACKOFF_SHARE = 0.2;
 
 interface LinkOptions {
@@ -33,7 +35,7 @@ export class OwnerLink {
   connection: OwnerConnection | null = null;
   /** Why `connection` is null. */
   problem: string;
-  /** For how long the owner's disk has held up work, as the owner last reported. */
+  /** How long the owner's disk has been stalled, as the owner last reported. */
   heldUpMs = 0;
   readonly #options: LinkOptions;
   readonly #stopChecks: () => void;
@@ -42,7 +44,7 @@ export class OwnerLink {
   /** When a dial first failed since the owner responded, or null. */
   #waitingSinceMs: number | null = null;
   #isRecovering = false;
-  /** Whether the last recovery since the owner responded has found an obstacle that waiting does not remove. */
+  /** Whether the last takeover attempt since the owner responded has found an error that waiting cannot fix. */
   #hasObstacle = false;
   #isClosed = false;
 
@@ -100,7 +102,7 @@ export class OwnerLink {
     const socket = at && (await dialPrivateSocket(at));
     if (at === null || socket === null) {
       this.#waitingSinceMs ??= localClock.now();
-      // The client dials again soon after the connection has closed.
+      // Delay the close as a backoff, because the client redials soon after the connection has closed.
       afterRealTime(backoffMsSince(this.#waitingSinceMs), () => connection.close());
       return this.#recover();
     }
@@ -123,20 +125,20 @@ export class OwnerLink {
 
   #check(): void {
     const { directory, ownership, onStalled } = this.#options;
-    // Contending for the lock is part of a takeover. Looking again at a known obstacle is not.
+    // Contending for the lock counts as a takeover in progress. Rechecking a known, lasting error does not.
     if (this.#isRecovering && (ownership.isOwner || !this.#hasObstacle)) {
       if (ownership.isOwner) this.problem = `this process (${process.pid}) is still taking over "${directory.name}"`;
       this.#stalledMs = 0;
       return;
     }
-    this.#stalledMs += CHECK_INTERVAL_MS; // an owner sends a view every second, which resets this
+    this.#stalledMs += CHECK_INTERVAL_MS; // an owner's heartbeat resets this every second
     if (this.#isStalled && this.connection === null) onStalled();
   }
 }
 
 /**
- * Returns how much longer than usual a process waits before it looks for an owner again. A short takeover is hardly
- * delayed, and in a long one the waiting processes leave the CPU to the one that starts.
+ * Returns the extra delay before a process checks for an owner again. It grows with the wait, so that a short takeover
+ * is hardly delayed, and in a long one the waiting processes leave the CPU to the new owner.
  */
 export function backoffMsSince(startMs: number): number {
   return Math.min(BACKOFF_SHARE * (localClock.now() - startMs), CHECK_INTERVAL_MS);

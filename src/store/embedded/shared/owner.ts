@@ -14,8 +14,8 @@ interface Owner extends ThreadOptions, MemberEvents {
 const NO_LISTENER: Listener = { close: async () => {} };
 
 /**
- * Resolves once the socket is open.
- * @param closing  its abort cuts the start short, and makes the thread close the member
+ * Starts the owner's member, and resolves once its socket is open.
+ * @param closing  aborting it cancels the start, and makes the thread close the member
  */
 export async function startOwner(
   kind: SharedKind,
@@ -27,7 +27,7 @@ export async function startOwner(
   const { occasion } = kind;
   const owner = { ...options, ...events, occasion };
   let uploader: HostedUploader | null = null;
-  // As the first listener, it is closed last, when no process can write any more.
+  // The uploader is the first listener, so it is closed last, when no process can write any more.
   const upload = async (parts: ServerParts): Promise<Listener> => {
     const hosted = await startUploader(owner, parts);
     uploader = hosted;
@@ -46,7 +46,7 @@ export async function startOwner(
       closing.abort(); // so that another process can take over
     },
     onLog: (message, fields) => {
-      // A command cannot know whether the service compacts its history.
+      // A CLI command gives no history warning, because it cannot know whether the service compacts the history.
       if (occasion === 'command' && fields?.event === 'mostlyHistory') return;
       if (isWarningEvent(fields?.event)) events.onWarning(fields.event, message);
     },
@@ -75,13 +75,16 @@ async function startUploader(owner: Owner, parts: ServerParts): Promise<HostedUp
   }
   const { HostedUploader } = await import('../../backup/uploader/hosted-uploader.ts');
   const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
-  const destination = new BackgroundDestination(backup.destination); // its thread ends with this one
+  const destination = new BackgroundDestination(backup.destination); // the destination's thread exits with this thread
   const uploader = new HostedUploader(parts.member, { ...backup, destination, onWarning });
   uploader.start();
   return uploader;
 }
 
-/** The previous owner may have been the last process with the option, so that no other can warn. */
+/**
+ * Warns if a takeover by a process without the `backup` option stops a backup. The previous owner may have been the
+ * last process with the option, so no other could warn.
+ */
 function noteMissingBackup({ directory, occasion, onWarning }: Owner, { member }: ServerParts): void {
   const { guard } = member.node;
   if (guard === null || occasion === 'command') return;
@@ -106,7 +109,10 @@ async function serveMetrics(owner: Owner, parts: ServerParts): Promise<Listener>
   return metricsListener(owner.metrics)(parts).catch((error) => goOnWithout(owner, 'metrics', error));
 }
 
-/** A port that cannot be opened fails an `open()`, but not a takeover, for which other processes are waiting. */
+/**
+ * Handles a port that cannot be opened. That fails an `open()`, but only warns in a takeover, for which other processes
+ * are waiting.
+ */
 function goOnWithout({ directory, occasion, onWarning }: Owner, port: 'console' | 'metrics', error: unknown): Listener {
   if (occasion === 'open') throw error;
   const message = `this process has taken over "${directory.name}", but serves no ${port}: ${errorMessage(error)}`;

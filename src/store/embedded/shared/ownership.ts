@@ -1,4 +1,4 @@
-/** Makes this process the owner of a shared directory that has none, if it may be. */
+/** Makes this process the owner of a shared directory that has no owner, if it is allowed to. */
 
 import { asError } from '../../../kernel/realms.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
@@ -20,7 +20,10 @@ import { Replacement } from './replacement.ts';
 /** After its member has failed, a process leaves the lock to the others for this long. Each further failure doubles it. */
 const BACKOFF_MS_MIN = 1_000;
 const BACKOFF_MS_MAX = 30_000;
-/** The backoff starts over after this long without a failure. A start proves nothing, because a write may fail again. */
+/**
+ * The backoff resets after this long without a failure. A successful start does not reset it, because a write may fail
+ * again.
+ */
 const BACKOFF_RESET_MS = 120_000;
 
 export interface OwnershipOptions extends ThreadOptions {
@@ -31,7 +34,7 @@ export interface OwnershipOptions extends ThreadOptions {
 export interface Outage {
   /** Whether an owner is starting or closing, so that waiting helps. */
   readonly isTakeover: boolean;
-  /** Set while the owner is checking a large data file, which takes as long as it takes to read. */
+  /** Set while the owner is verifying a large data file, which takes as long as reading the whole file. */
   readonly isChecking?: true;
   readonly error: Error;
 }
@@ -58,7 +61,7 @@ export class Ownership {
     this.#replacement = new Replacement(options.directory.path);
   }
 
-  /** Call it whenever an owner first responds on a connection. */
+  /** Must be called whenever an owner first responds on a connection. */
   onConnected(): void {
     this.#replacement.rememberStore();
   }
@@ -68,8 +71,9 @@ export class Ownership {
   }
 
   /**
-   * Takes the lock and starts the member. Resolves with null once that serves, or else with what stands in the way.
-   * @param occasion  null to look without taking the lock
+   * Takes the lock and starts the member. Resolves with null once the member is serving, or else with the reason why
+   * the directory is unavailable.
+   * @param occasion  null to check the directory without taking the lock
    * @throws any error that keeps this process from opening the directory
    */
   claim(occasion: Occasion | null): Promise<Outage | null> {
@@ -90,7 +94,8 @@ export class Ownership {
       const isHeld = outage === null || outage.isTakeover || outage.error instanceof InUseError;
       return isBackingOff && !isHeld ? this.#cannotTakeOver(failure.error) : outage;
     } catch (error) {
-      // A shortage of descriptors may be over in a moment, and it fails an attempt before that has cost anything.
+      // No backoff after running out of file descriptors: that may pass in a moment, and such an attempt fails early
+      // and cheaply.
       if (!isBackingOff && !isOutOfDescriptors(error)) this.#backOff(asError(error));
       return this.#cannotTakeOver(asError(error));
     }
@@ -101,7 +106,10 @@ export class Ownership {
     await Promise.all([this.#claiming, this.#closeOwner()]);
   }
 
-  /** Also cuts a start short. A failure to close loses nothing, because the next owner recovers from the log. */
+  /**
+   * Closes this process's member, or aborts its start. A failed close loses nothing, because the next owner recovers
+   * from the log.
+   */
   async #closeOwner(): Promise<void> {
     await Promise.allSettled([this.#owner?.host.close(), this.#owner?.released]);
   }
@@ -127,7 +135,7 @@ export class Ownership {
     return null;
   }
 
-  /** Returns null unless the directory is being replaced, or has lost its store. */
+  /** Returns an outage if the directory is being replaced or no longer holds a store, and otherwise null. */
   async #findReplacement(): Promise<Outage | null> {
     if (!this.#replacement.hasBegun) return null;
     const { directory } = this.#options;
@@ -138,7 +146,7 @@ export class Ownership {
     return { isTakeover: false, error: notExecuted(`${lost}, and holds no store now: open it again to create one`) };
   }
 
-  /** Returns the member's name. */
+  /** Checks or migrates the directory before the member starts. Returns the member's name. */
   async #prepare(occasion: Occasion): Promise<string> {
     const { directory, name } = this.#options;
     if (occasion === 'open') {
@@ -158,7 +166,7 @@ export class Ownership {
     try {
       const settings = { ...options.settings, claim: lock.claim };
       const host = new ThreadHost({ kind: { type: 'shared', occasion }, options: { ...options, name, settings } });
-      // The lock's socket is closed even if its files remain.
+      // A failed release is ignored, because the lock's socket is closed even if its files remain.
       owner = { host, released: host.ended.finally(() => lock.release().catch(() => {})) };
       this.#owner = owner;
       if (this.#isClosed) void this.#closeOwner();
@@ -177,7 +185,8 @@ export class Ownership {
       const retry = `this process will not open it for ${backoffMs / 1000} s`;
       warn('ownerFailed', `the store in "${options.directory.name}" has stopped, and ${retry}: ${cause.message}`);
     });
-    // The application's exception must surface, and is no failure of the takeover.
+    // Run the callback in its own microtask, so that an exception from the application surfaces and does not fail the
+    // takeover.
     if (consoleUrl !== null) queueMicrotask(() => onConsole(consoleUrl));
   }
 

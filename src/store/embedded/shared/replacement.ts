@@ -13,7 +13,10 @@ const QUIET_MS = 1_000;
 
 export class Replacement {
   readonly #directory: string;
-  /** Identifies the log's folder of the store that this process knows. Null until it knows one. */
+  /**
+   * The file identity of the write-ahead log's folder of the store that this process has been using. Null until it has
+   * seen a store.
+   */
   #knownLog: string | null = null;
   #lastChange: { readonly contents: string; readonly atMs: number } | null = null;
 
@@ -21,21 +24,21 @@ export class Replacement {
     this.#directory = directory;
   }
 
-  /** Takes the store that is now in the directory as the known one. */
+  /** Records the identity of the store that is now in the directory. */
   rememberStore(): void {
     try {
       this.#knownLog = this.#identifyLog() ?? this.#knownLog;
     } catch {
-      // A client needs no access to the log. A takeover reports the cause.
+      // Ignore the error: a client needs no access to the log, and a takeover would report it.
     }
   }
 
-  /** Whether the known store has left the directory. */
+  /** Whether a replacement has begun: the directory no longer holds the recorded store. */
   get hasBegun(): boolean {
     return this.#knownLog !== null && this.#identifyLog() !== this.#knownLog;
   }
 
-  /** Compares the directory with what earlier calls have found. */
+  /** Whether the directory has been unchanged for `QUIET_MS`, compared with what earlier calls have found. */
   hasFinished(): boolean {
     const contents = this.#describeContents();
     const nowMs = localClock.now();

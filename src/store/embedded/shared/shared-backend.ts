@@ -31,9 +31,9 @@ const CONNECT_POLL_MS = 5;
 const BACKUP_ATTEMPTS_MAX = 5;
 
 /**
- * A native client of a shared directory's owner. Unless the program sets a timeout, each call gets the time that a takeover
- * may need, and is failed after the usual timeout if none is in progress. The store has one member, and any of the
- * processes may be that member's own, so their calls are exempt from load shedding.
+ * A native client of a shared directory's owner. Unless the program sets a timeout, each call may wait as long as a
+ * takeover can need, but fails after the usual timeout if no takeover is in progress. Calls are exempt from load
+ * shedding, because the store has one member, and any of the processes may be the one that runs it.
  */
 export class SharedBackend implements Backend {
   readonly isStandalone = true;
@@ -41,7 +41,7 @@ export class SharedBackend implements Backend {
   readonly clock: Clock = localClock;
   /** The part of this backend that speaks gRPC. It does not deduplicate writes. */
   readonly grpc: RemoteBackend;
-  /** Once set, it is called whenever an owner, which may be the same, first responds on a new connection. */
+  /** Called whenever an owner, new or the same, first responds on a new connection. */
   onReconnected: (() => void) | null = null;
   readonly #ownership: Ownership;
   readonly #link: OwnerLink;
@@ -52,7 +52,7 @@ export class SharedBackend implements Backend {
   constructor(directory: DataPath, ownership: Ownership, takesOver: boolean, timeoutMs?: number) {
     const onStalled = (): void => {
       if (timeoutMs === undefined) this.#native.failCallsDueWithin(TAKEOVER_EXTRA_MS);
-      // A process that only watches would see no error.
+      // Warn, because a process that only watches would otherwise see no error.
       if (takesOver) warnOnce('ownerUnavailable', link.problem, link.problem);
     };
     const onConnected = (): void => this.onReconnected?.();
@@ -154,7 +154,7 @@ export class SharedBackend implements Backend {
     await this.#ownership.close().finally(releaseProcess);
   }
 
-  /** Replaces the client's words about members and leaders with what is known about the owner and its disk. */
+  /** Replaces an error's generic cause, about members and leaders, with what is known about the owner and its disk. */
   readonly #explain = (error: unknown): never => {
     const { connection, heldUpMs } = this.#link;
     if (connection !== null && heldUpMs === 0) throw error;
