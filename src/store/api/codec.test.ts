@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import type { Codec } from './codec.ts';
 
-// protobufjs reads the same .proto files at run time: another implementation of the same format to agree with.
+// protobufjs loads the same .proto files at run time, and serves as the reference implementation.
 const proto = fileURLToPath(new URL('../../../proto/store/', import.meta.url));
 const root = new protobuf.Root();
 root.resolvePath = (_origin, target) => (target.startsWith(proto) ? target : `${proto}${target}`);
@@ -24,7 +24,7 @@ const SCALARS: Readonly<Record<string, fc.Arbitrary<unknown>>> = {
   uint32: fc.nat(2 ** 31),
 };
 
-/** Makes plain objects of a type as protobufjs has them, nested so deep at most. */
+/** Generates protobufjs plain objects of a message type, nested at most `depth` levels deep. */
 function plainOf(type: protobuf.Type, depth = 3): fc.Arbitrary<object> {
   const fields = type.fieldsArray.map((field) => ({ field, value: valuesOf(field, depth) }));
   const inOneof = fields.filter(({ field }) => isInOneof(field));
@@ -37,7 +37,7 @@ function plainOf(type: protobuf.Type, depth = 3): fc.Arbitrary<object> {
 
 function valuesOf(field: protobuf.Field, depth: number): fc.Arbitrary<unknown> {
   const { resolvedType, type, options } = field;
-  // No response is without one, ours or etcd's.
+  // Every response has a header, from Coterie and from etcd.
   if (resolvedType instanceof protobuf.Type && resolvedType.name === 'ResponseHeader') return plainOf(resolvedType);
   if (resolvedType instanceof protobuf.Type && depth <= 0 && !isInOneof(field)) {
     return fc.constant(field.repeated ? [] : null);
@@ -58,7 +58,9 @@ function isInOneof({ partOf, options }: protobuf.Field): boolean {
   return partOf !== null && options?.['proto3_optional'] !== true;
 }
 
-/** A field that can be missing is written only if it is not zero: who reads it takes nothing for zero. */
+/**
+ * Whether a value is non-zero. An optional field is encoded only then, because decoders treat a missing field as zero.
+ */
 function isSet(value: unknown): boolean {
   return value !== null && value !== '' && value !== '0' && value !== false;
 }
@@ -69,7 +71,7 @@ for (const file of readdirSync(proto)) {
   const name = file.replace('.proto', '');
   const codecs: Readonly<Record<string, Codec<unknown>>> = await import(`./${name}_pb.ts`);
   const types = Object.entries(codecs).filter(([, codec]) => 'encode' in codec);
-  test(`what protobufjs writes of ${name}.proto we read, and what we write of it protobufjs reads as the same`, async () => {
+  test(`messages of ${name}.proto round-trip between our codec and protobufjs`, async () => {
     assert.ok(types.length > 0);
     for (const [typeName, codec] of types) {
       const type = root.lookupType(typeName);
@@ -83,7 +85,7 @@ for (const file of readdirSync(proto)) {
   });
 }
 
-/** A status has its round in its header too, and it is the same. */
+/** Gives a status response the same `round` in its body and in its header, as real responses have. */
 function withOneRound(plain: object): object {
   if (!('round' in plain && 'header' in plain && typeof plain.header === 'object')) return plain;
   return { ...plain, round: '7', header: { ...plain.header, round: '7' } };

@@ -1,10 +1,10 @@
-/** What the web console shares with the member that serves it: its paths and its navigation. */
+/** The web console's paths and navigation, which the console shares with the member that serves it. */
 
 /** Whether a console shows the store's data, and whether it may change it. */
 export type ConsoleMode = 'off' | 'read' | 'write';
 export const CONSOLE_MODES: readonly ConsoleMode[] = ['off', 'read', 'write'];
 
-/** The page from which a namespace is entered, and the first segment of the paths inside one. */
+/** The path of the page that lists namespaces, which is also the first segment of all paths inside a namespace. */
 export const CONSOLE_NAMESPACES = 'namespaces';
 
 /** The paths of the console besides `/`. They are all on one level, so relative links work under any mount path. */
@@ -28,9 +28,9 @@ export const CONSOLE_PAGES = [
   'namespaces',
 ] as const;
 export type ConsolePage = (typeof CONSOLE_PAGES)[number];
-/** The only path that changes anything, and only by POST. */
+/** The path for all writes, which accepts only POST. */
 export const CONSOLE_ACTION = 'action';
-/** The largest form that an action reads. */
+/** Maximum size of a submitted form, in bytes. */
 export const CONSOLE_BODY_BYTES_MAX: number = 1 << 20;
 
 const IN_NAMESPACE = new RegExp(`^${CONSOLE_NAMESPACES}/([^/]+)/([^/]*)$`);
@@ -60,7 +60,11 @@ nav a:hover, nav [aria-current] { color: var(--ink); }
 nav [aria-current] { border-color: var(--blue); }
 `;
 
-/** @param hasOverview  whether the first page shows a namespace, or a store without a cluster */
+/**
+ * Renders the navigation bar.
+ * @param hasOverview  whether the home page is an overview (of a namespace, or of a store without a cluster) instead of
+ * the cluster page
+ */
 export function renderNavigation(current: ConsoleSection, hasOverview = false): string {
   const label = (name: string): string => (name === 'Cluster' && hasOverview ? 'Overview' : name);
   const links = Object.entries(SECTIONS).map(

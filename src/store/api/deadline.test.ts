@@ -14,23 +14,23 @@ import { TTL_MS_MAX } from './lease-limit.ts';
 
 const durationMs = fc.integer({ min: 0, max: 41 }).chain((bits) => fc.integer({ min: 1, max: 2 ** bits }));
 
-test('the ids of deadlines and of requests are stored, and never change', () => {
+test('the lease ids that encode deadlines and TTL requests have a stable format', () => {
   const digits = (id) => BigInt.asUintN(64, id).toString(16);
   assert.equal(digits(deadlineIdAfter(1_000, 1_027)), '8020000000001403');
   assert.equal(digits(ttlId(1_000)), '80210000000003e8');
 });
 
-test('the longest TTL has an id, and the id of the clock asks for none', () => {
+test('the longest TTL can be encoded in a lease id, and CLOCK_ID encodes no TTL', () => {
   assert.equal(requestedTtlMs(ttlId(TTL_MS_MAX)), TTL_MS_MAX);
   assert.equal(requestedTtlMs(ttlId(0.1)), 1);
   assert.equal(requestedTtlMs(CLOCK_ID), null);
 });
 
-test('a time beyond the range gives an id that is no deadline', () => {
+test('an out-of-range time gives a lease id that is not a deadline', () => {
   assert.equal(deadlineOf(deadlineIdAfter(Number.MAX_SAFE_INTEGER)), null);
 });
 
-test('the lease for a deadline is never shorter, at most a sixteenth longer in whole seconds, and positive', async () => {
+test('a lease that replaces a deadline has a positive TTL in whole seconds, never shorter and at most 1/16 longer', async () => {
   await fc.assert(
     fc.property(durationMs, durationMs, fc.nat(), (timeMs, ttlMs, revision) => {
       const deadline = deadlineIdAfter(timeMs + ttlMs, revision);
@@ -42,6 +42,6 @@ test('the lease for a deadline is never shorter, at most a sixteenth longer in w
   );
 });
 
-test('an ordinary lease is not converted', () => {
+test('an ordinary lease is not converted like a deadline', () => {
   for (const id of [0n, 1n, -1n, -(2n ** 63n), 2n ** 63n - 1n]) assert.equal(leaseForDeadline(id, 0), null);
 });

@@ -1,20 +1,21 @@
 /**
- * Deadlines: a key with a TTL holds the time at which it ends, by the store's replicated clock, in place of a lease id.
+ * Deadlines: in place of a lease id, a key with a TTL holds its expiry time by the store's replicated clock.
  *
  * In a store that has deadlines, one range of lease ids is reserved. The ids are negative, because neither etcd nor
- * Coterie generates those. In any other store they are ordinary ids.
+ * Coterie generates negative ids. In any other store they are ordinary ids.
  *
  *     0x8020_0000_0000_0000 + (steps of 250 ms << 10) + the low 10 bits of the write's revision     a deadline
- *     0x8021_0000_0000_0000 + milliseconds                                  in a put: asks for a deadline
+ *     0x8021_0000_0000_0000 + milliseconds                                  in a put: requests a deadline
  *
- * A store without deadlines refuses such a put with `leaseNotFound`, whereas it would ignore a new field. The keys of
- * one id end in one revision. The bits of the revision keep that group small, however many keys have the same deadline.
+ * A store without deadlines rejects such a put with `leaseNotFound`, whereas it would ignore a new field. All keys with
+ * the same id expire in one revision. The revision bits keep that batch small, however many keys have the same
+ * deadline.
  */
 import { TTL_SECONDS_MIN } from './lease-limit.ts';
 
 const FIRST_DEADLINE = BigInt.asIntN(64, 0x8020n << 48n);
 const FIRST_TTL = BigInt.asIntN(64, 0x8021n << 48n);
-/** The longest TTL is 139 years. */
+/** Number of bits for a TTL in milliseconds, which allows up to 139 years. */
 const TTL_BITS = 42n;
 const REVISION_BITS = 10n;
 const STEP_MS = 250;
@@ -46,17 +47,17 @@ export function isReservedId(id: bigint): boolean {
   return id < RESERVED_IDS.to && id >= RESERVED_IDS.from;
 }
 
-/** Returns whether an id is in the range of `leaseForDeadline`. Nobody renews such a lease. */
+/** Returns whether a lease id is in the range that `leaseForDeadline` uses. Such a lease gets no keep-alives. */
 export function isReplacementId(id: bigint): boolean {
   return id >= FIRST_REPLACEMENT && id < REPLACEMENT_IDS_END;
 }
 
-/** Returns the id with which a put asks for a deadline. */
+/** Returns the lease id with which a put requests a deadline `ttlMs` from now. */
 export function ttlId(ttlMs: number): bigint {
   return FIRST_TTL + BigInt(Math.ceil(ttlMs));
 }
 
-/** Returns the TTL for which an id asks, or null for any other id. */
+/** Returns the TTL that a lease id from `ttlId` encodes, or null for any other id. */
 export function requestedTtlMs(id: bigint): number | null {
   return id < RESERVED_IDS.to && id > FIRST_TTL ? Number(id - FIRST_TTL) : null;
 }
@@ -74,9 +75,10 @@ export function deadlineOf(id: bigint): number | null {
 }
 
 /**
- * Returns the lease that replaces a deadline when its key moves to another clock, or null for any other id. The TTL is
- * the remaining time, rounded up by at most a sixteenth, so that any number of deadlines needs few leases. One deadline
- * always gets one lease. An existing lease with that id may have a shorter TTL, as after `shards grow`.
+ * Returns the lease that replaces a deadline when its key moves to a store or group with a different clock, or null if
+ * `id` is not a deadline. The TTL is the remaining time, rounded up by at most a sixteenth, so that any number of
+ * deadlines needs few leases. The same deadline always maps to the same lease. An existing lease with that id may have
+ * a shorter TTL, as after `shards grow`.
  *
  * @param timeMs  the source's replicated time. It may lag, but must not be ahead.
  */

@@ -1,4 +1,4 @@
-/** Where a member runs, and where leaders should. */
+/** A member's failure domain, and the domain that is preferred for leaders. */
 export interface DomainSettings {
   /** Failure domain, such as a zone or `east/rack-2`. Default: the member's name. */
   readonly domain?: string | undefined;
@@ -6,7 +6,7 @@ export interface DomainSettings {
   readonly leaderDomain?: string | undefined;
 }
 
-/** Whether a member is in the domain that its own setting prefers. Domains nest: `east` contains `east/rack-2`. */
+/** Whether a member's `domain` is within its own `leaderDomain`. Domains nest: `east` contains `east/rack-2`. */
 export function isInLeaderDomain({ domain, leaderDomain }: DomainSettings): boolean {
   return leaderDomain !== undefined && domain !== undefined && `${domain}/`.startsWith(`${leaderDomain}/`);
 }

@@ -8,13 +8,13 @@ function places(members: string[], instances: string[]) {
   return members.map((member) => possibleAddresses(member, members, addresses).join(' '));
 }
 
-test('a member is expected only at the instance of its name', () => {
+test('a member is dialed only at the instance that has its name', () => {
   assert.deepEqual(places(['a', 'b.2', 'c', 'c.10'], ['a', 'b', 'c']), ['a', 'b', 'c', 'c']);
   assert.deepEqual(places(['a', 'b'], ['a', 'b', 'c']), ['a', 'b']);
   assert.deepEqual(places(['web.1', 'web.2.2'], ['web.1', 'web.2']), ['web.1', 'web.2']);
 });
 
-test('the member of a store that began in one process may be at the instance without a member', () => {
+test('the original member of a single-process store may be dialed at the instance that matches no member name', () => {
   assert.deepEqual(places(['a', 'y', 'z'], ['x', 'y', 'z']), ['x', 'y', 'z']);
   assert.deepEqual(places(['a', 'a.2', 'c'], ['a', 'b', 'c']), ['a b', 'a b', 'c']);
 });

@@ -1,4 +1,4 @@
-/** Relates the instances in the `cluster` of `open()` to the members that they run. */
+/** Maps the instances in the `cluster` option of `open()` to the members that they run. */
 
 /** Returns the instance after which a member is named, or null. Instance `c` runs `c`, and later `c.2`, `c.3`, … */
 export function namesakeOf(member: string, instances: ReadonlyMap<string, unknown>): string | null {
@@ -6,9 +6,9 @@ export function namesakeOf(member: string, instances: ReadonlyMap<string, unknow
 }
 
 /**
- * Returns the addresses of the instances that may run a member. Usually that is only its namesake. But a store that
- * began in one process keeps its member's name, whichever instance has it. So a member without a namesake of its own
- * may be at any instance after which no member is named.
+ * Returns the addresses of the instances that may run a member. Usually that is only the instance with the member's
+ * name. But a store that began as a single process keeps its member's name, whichever instance runs it. So a member
+ * that matches no instance name may be at any instance that matches no member name.
  */
 export function possibleAddresses<Address>(
   member: string,

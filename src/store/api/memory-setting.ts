@@ -6,15 +6,17 @@ const MIB = 2 ** 20;
 export const SERVER_MEMORY_BYTES_MIN: number = 256 * MIB;
 /** Minimum for an embedded store, whose setting sizes only its caches and buffers. */
 export const EMBEDDED_MEMORY_BYTES_MIN: number = 64 * MIB;
-/** The default where memory is plentiful. */
+/** The default memory setting on a machine with ample memory. */
 export const MEMORY_BYTES_DEFAULT: number = 2048 * MIB;
 
-/** The default of a server, which leaves a quarter of its container or machine to the page cache. */
+/** Returns a server's default memory setting, which leaves a quarter of its container or machine to the page cache. */
 export function defaultServerMemory(availableBytes: number): number {
   return limitedDefault(0.75 * availableBytes, SERVER_MEMORY_BYTES_MIN);
 }
 
-/** The default of an embedded store, which leaves half of its container or machine to the application. */
+/**
+ * Returns an embedded store's default memory setting, which leaves half of its container or machine to the application.
+ */
 export function defaultEmbeddedMemory(availableBytes: number): number {
   return limitedDefault(0.5 * availableBytes, EMBEDDED_MEMORY_BYTES_MIN);
 }

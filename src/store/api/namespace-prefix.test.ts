@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { MAX_KEY } from '../../kernel/storage/storage.ts';
 import { spanInside } from './namespace-prefix.ts';
 
-test('a span is cut to its part inside a namespace', () => {
+test('a key range is clipped to a namespace', () => {
   const cut = (prefix: string, from: string, to: string) => {
     const inside = spanInside(prefix, { single: false, from, to });
     return inside && [inside.from, inside.to];

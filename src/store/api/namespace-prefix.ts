@@ -1,19 +1,24 @@
-/** The rules for the prefixes of namespaces, and for what lies inside one. The key that equals the prefix is outside. */
+/**
+ * Validates namespace prefixes, and maps keys into a namespace. The key that equals the prefix is outside the
+ * namespace.
+ */
 import { afterPrefix, MAX_KEY } from '../../kernel/storage/storage.ts';
 import { compareBytes } from './byte-string.ts';
 import { justAfter, type Span } from './span.ts';
 
-/** Each costs at least one read in every scrape of `/metrics`. */
+/** Maximum number of monitored namespaces. Each costs at least one read in every scrape of `/metrics`. */
 const MONITORED_NAMESPACES_MAX = 1_000;
 
-/** Returns null, or the rest of a sentence about the setting. */
+/** Validates a namespace prefix. Returns null if it is valid, and otherwise the rest of an error message. */
 export function prefixProblem(prefix: string): string | null {
   return prefix.endsWith('/')
     ? null
     : `must end in "/", so that "t1" does not cover the keys of "t10": got "${prefix}"`;
 }
 
-/** Returns null, or the rest of a sentence about the setting. */
+/**
+ * Validates a list of monitored namespaces. Returns null if it is valid, and otherwise the rest of an error message.
+ */
 export function monitoredNamespacesProblem(prefixes: unknown): string | null {
   if (!Array.isArray(prefixes) || !prefixes.every((prefix) => typeof prefix === 'string' && prefix.isWellFormed()))
     return 'must be a list of prefixes, such as ["tenants/acme/"]';

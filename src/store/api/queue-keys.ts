@@ -22,7 +22,7 @@ export function nameIn(kind: 'cron' | 'queue' | 'topic', key: string): string | 
   }
 }
 
-/** The keys of one queue that both sides know. The client's `JobKeys` adds the others. */
+/** The keys of one queue that both clients and members use. The client's `JobKeys` adds the others. */
 export class QueueKeys {
   readonly prefix: string;
   /** The prefix of the state keys of jobs with a group or a dead-letter queue. */
@@ -56,8 +56,9 @@ export class QueueKeys {
   }
 
   /**
-   * The version of `TOTALS/KIND/N` is the number of times that N jobs of that kind have ended together. The count of single
-   * completions also has the stripes `TOTALS/completed/1/STRIPE`. Readers ignore what follows N, and add all keys up.
+   * The prefix of the job counters. The version of `TOTALS/KIND/N` counts the batches of N jobs that ended with that
+   * outcome. The counter of single completions is also striped, as `TOTALS/completed/1/STRIPE`. Readers ignore what
+   * follows N, and sum all keys.
    */
   get totals(): string {
     return `${this.prefix}_totals/`;
@@ -68,12 +69,15 @@ export class QueueKeys {
     return `${this.totals}minutes/`;
   }
 
-  /** Selects the state keys of one state that all releases know, optionally only those of one worker. A cron has no others. */
+  /**
+   * Selects the keys of one job state in the original key range, which all releases read, optionally only those of one
+   * worker. A cron uses only this range.
+   */
   stateKeys(state: JobState, worker?: string): Prefix {
     return { prefix: `${this.prefix}${state}/${worker === undefined ? '' : `${worker}/`}` };
   }
 
-  /** Selects the state keys of one state of the jobs with a group or a dead-letter queue, except the blocked ones. */
+  /** Selects the keys of one job state for jobs with a group or a dead-letter queue, except the blocked jobs. */
   newerStateKeys(state: JobState): Prefix {
     return { prefix: `${this.newer}${state}/` };
   }
@@ -95,12 +99,12 @@ export class QueueKeys {
     return `${this.newer}blocked/${group === undefined ? '' : `${encodeURIComponent(group)}:`}`;
   }
 
-  /** The prefix of all requests to check a group, or of those for one group. */
+  /** The prefix of all pending admission checks for groups, or of those for one group. */
   groupRequests(group?: string): string {
     return `${this.newer}groups/${group === undefined ? '' : `${encodeURIComponent(group)}/`}`;
   }
 
-  /** The prefix of the keys of the jobs that a group has admitted. */
+  /** The prefix of a group's concurrency slots: one key for each job that the group has admitted. */
   slots(group: string): string {
     return `${this.prefix}_slots/${encodeURIComponent(group)}/`;
   }
@@ -138,7 +142,10 @@ export interface ParsedStateKey {
   readonly id: string;
 }
 
-/** Returns the index, among the sorted workers, of the one that is first in line for a job. Releases must agree on it. */
+/**
+ * Returns the index, among the sorted workers, of the worker that has the first claim on a job. All releases must
+ * compute the same index.
+ */
 export function preferredWorker(id: string, workerCount: number): number {
   let hash = 0;
   for (let at = 0; at < id.length; at += 1) {
@@ -150,8 +157,8 @@ export function preferredWorker(id: string, workerCount: number): number {
 }
 
 /**
- * Returns a test for the state keys, as byte strings, in a range of one state that starts at `from`. The test fails only
- * for a job for which another worker is first in line.
+ * Returns a filter for the state keys, as byte strings, in a range of one state that starts at `from`. The filter
+ * excludes only jobs whose preferred worker is another one.
  * @param namespaceLength  the number of bytes before `queue/`
  */
 export function workerFilter(
@@ -168,7 +175,10 @@ export function workerFilter(
   };
 }
 
-/** Workers hash an id's characters, which equal its bytes only in ASCII. */
+/**
+ * Workers hash a job id's characters, while the filter sees its bytes. They agree only for ASCII, so other ids always
+ * pass.
+ */
 const NOT_ASCII = /[\x80-\xff]/;
 
 /** Returns the `RANK_` with which a waiting job's position starts, or '' if the position is only a time. */
@@ -176,7 +186,7 @@ export function rankOf(position: string): string {
   return position.slice(0, position.lastIndexOf('_') + 1);
 }
 
-/** Whether a rank is that of jobs that have run or been delayed, which go ahead of the others of their priority. */
+/** Whether a rank marks jobs that were requeued or delayed, which sort ahead of the other jobs of their priority. */
 export function isFrontRank(rank: string): boolean {
   return rank === '0_' || rank.endsWith('!_');
 }

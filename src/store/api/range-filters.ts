@@ -1,6 +1,6 @@
 import type { RangeRequest } from './kv_pb.ts';
 
-/** Whether the request may leave out some keys of its range. */
+/** Whether the range request has a filter that may exclude keys. */
 export function isFiltered(request: RangeRequest): boolean {
   return (
     request.minModRevision !== 0 ||
@@ -11,7 +11,7 @@ export function isFiltered(request: RangeRequest): boolean {
   );
 }
 
-/** Returns the number of workers among which the request divides a queue's jobs. Below 2, it leaves out no job. */
+/** Returns the number of workers among which the request partitions a queue's jobs. A value below 2 filters nothing. */
 export function workerCountOf({ workerCount, namespaceWorkerCount }: RangeRequest): number {
   return namespaceWorkerCount ?? workerCount ?? 0;
 }

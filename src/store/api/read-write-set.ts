@@ -47,7 +47,7 @@ export function requestSpan({ key, end = NO_BYTES }: { readonly key: Uint8Array;
   return spanOf({ key, end });
 }
 
-/** Whether a request executes no compare and no operation, and so only asks for the revision, as a new watch does. */
+/** Whether a request has no compare and no operation, and so only fetches the current revision, as a new watch does. */
 export function touchesNoKeys(request: StoreRequest): boolean {
   return request.type === 'txn' && request.compares.length === 0 && request.success.every(touchesNoKeys);
 }

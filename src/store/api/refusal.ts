@@ -57,7 +57,7 @@ export function describeSpaceLimit(quotaBytes?: number): string {
   );
 }
 
-/** The limit and the remedy, which clients add to those of etcd's texts that state neither. */
+/** Explanations, with the limit and the remedy, that clients append to etcd's error texts that state neither. */
 const EXPLANATIONS: ReadonlyMap<string, string> = new Map([
   [MESSAGES.noSpace, describeSpaceLimit()],
   [MESSAGES.leaseTtlTooLarge, "a lease's TTL must be at most 9,000,000,000 seconds: use a shorter one"],
@@ -81,7 +81,10 @@ export const NO_CERTIFICATE: StoreRefusal = {
     "the member's --ca (--cert and --key), or start the member with --allow-anonymous (allowAnonymous for open())",
 };
 
-/** The refusal to grant or revoke a deadline. It has no code of its own, which clients of 0.10 could not decode. */
+/**
+ * The error for granting or revoking a lease id that is reserved for deadlines. It reuses an existing code, because
+ * clients of 0.10 could not decode a new one.
+ */
 export const RESERVED_LEASE: StoreRefusal = {
   type: 'refused',
   code: 'malformedRequest',

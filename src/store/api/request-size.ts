@@ -6,12 +6,18 @@ const MIB = 2 ** 20;
 
 /** etcd's default for `--max-request-bytes`. */
 export const REQUEST_BYTES_DEFAULT: number = 1.5 * MIB;
-/** Keeps a log entry, and an event with its previous value, well within the 64 MiB of a message between members. */
+/**
+ * The highest allowed request size limit. It keeps a log entry, and an event with its previous value, well within the
+ * 64 MiB of a message between members.
+ */
 export const REQUEST_BYTES_HIGHEST: number = 16 * MIB;
-/** A lower setting is probably a number without its unit. `coterie etcd` takes any, as etcd does. */
+/**
+ * The lowest allowed request size limit: a lower value is probably a number without its unit. `coterie etcd` accepts
+ * any value, as etcd does.
+ */
 const REQUEST_BYTES_LOWEST = 64 * KIB;
 
-/** How the limit of a command with `--data` can be raised. The command has no flag for that. */
+/** Advice on raising the request size limit for a CLI command with `--data`, which has no flag for it. */
 export const DIRECTORY_LIMIT_ADVICE =
   'With --data, only a running program that shares the directory can raise the limit, with maxRequestBytes of open()';
 

@@ -1,4 +1,4 @@
-/** A shard and the keys that it owns. Clients need both to hold back the requests for a shard that is down. */
+/** Defines a shard and the keys that it owns. Clients use these to hold back requests for a shard that is down. */
 import { MAX_KEY } from '../../kernel/storage/storage.ts';
 import type { Span } from './span.ts';
 

@@ -272,7 +272,7 @@ export function readInteger(): number {
 
 export function readBigInt(isSigned: boolean): bigint {
   readVarint();
-  if (low === 0 && high === 0) return 0n; // the usual lease, which then needs no allocation
+  if (low === 0 && high === 0) return 0n; // 0 (no lease) is the usual value, and needs no allocation
   halves.setUint32(0, high);
   halves.setUint32(4, low);
   return isSigned ? halves.getBigInt64(0) : halves.getBigUint64(0);

@@ -20,7 +20,10 @@ import { type JobProgress, readProgressLeniently } from './job-record.ts';
 import { timeMs } from './job-time.ts';
 import { keysBelow, type RangeResult, type ReadRanges } from './read-ranges.ts';
 
-/** Values can take tens of kilobytes, so few are read: those of this many jobs in each of this many ranges. */
+/**
+ * Maximum number of jobs whose values are read from each range. It is small, because a value can take tens of
+ * kilobytes.
+ */
 const JOBS_PER_RANGE = 16;
 const FRONT_RANGES_MAX = 4;
 const GROUPS_PER_PAGE = 32;
@@ -36,14 +39,17 @@ interface Backlog {
   readonly hasPausedGroups: boolean;
 }
 
-/** Returns a wall-clock time, or null if no job is due. A producer's clock can put it after `nowMs`. */
+/**
+ * Returns the wall-clock time since which a job has been due, or null if no job is due. A producer's clock skew can put
+ * that time after `nowMs`.
+ */
 export async function findDueSinceMs(
   read: ReadRanges,
   keys: QueueKeys,
   { heads, isAbandoned, hasPausedGroups }: Backlog,
   nowMs: number,
 ): Promise<number | null> {
-  // Only its value names a job's group, so the keys that may belong to a paused group are read again with theirs.
+  // A job's group is only in its value, so keys that may belong to a paused group are read again with their values.
   const withGroups = (['waiting', 'delayed'] as const).map((state) => keys.newerStateKeys(state).prefix);
   const unsure = hasPausedGroups ? withGroups : [];
   const texts = heads.flatMap(({ kvs }) => kvs.map(({ key }) => decoder.decode(key)));
@@ -69,7 +75,7 @@ interface Head {
   readonly state: string;
   readonly isBlocked: boolean;
   readonly atMs: number;
-  /** For a job with a front rank, the prefix of all state keys with that rank. */
+  /** For a job that was requeued at the front, the prefix of all state keys with its rank. Otherwise null. */
   readonly front: string | null;
 }
 
@@ -100,8 +106,9 @@ async function withoutPausedGroups(read: ReadRanges, keys: QueueKeys, jobs: read
 }
 
 /**
- * Returns the due times of blocked jobs whose turn has come, from the first page of groups that has any. Their groups
- * have a request for a check. Only workers know how many slots a group has, so a group with an admitted job counts as full.
+ * Returns the due times of blocked jobs that are next in their group, from the first page of groups that has any. Such
+ * groups have a pending admission check. Only workers know a group's concurrency, so a group with an admitted job
+ * counts as full.
  */
 async function readGroupTimesMs(read: ReadRanges, keys: QueueKeys, nowMs: number): Promise<number[]> {
   let request = { ...firstBelow(keys.groupRequests(), GROUPS_PER_PAGE), keysOnly: true };
@@ -124,7 +131,9 @@ async function readGroupTimesMs(read: ReadRanges, keys: QueueKeys, nowMs: number
   return [];
 }
 
-/** Returns '', which is no group's name, for a key that no client has written. */
+/**
+ * Returns the group of an admission check's key. For a malformed key it returns '', which is not a valid group name.
+ */
 function groupOfRequest(keys: QueueKeys, key: Uint8Array): string {
   try {
     return decodeURIComponent(decoder.decode(key).slice(keys.groupRequests().length).split('/', 1)[0] ?? '');

@@ -73,7 +73,7 @@ export class AnswerGoneError extends Error {
 
 /**
  * A write was sent, but no response arrived. It may have been applied, or may still be. Retry it only if it is
- * conditional or idempotent. A read does not settle it, because the write can arrive after that read.
+ * conditional or idempotent. Reading the key does not reveal the outcome, because the write can arrive after that read.
  */
 export class UnknownOutcomeError extends Error {
   override readonly name = 'UnknownOutcomeError';
@@ -101,7 +101,7 @@ export class ShardUnknownOutcomeError extends UnknownOutcomeError {
 
 /** A shard has refused a write that is older than its deduplication records; see `sharding/txn/horizon.ts`. */
 export class BelowHorizonError extends UnknownOutcomeError {
-  /** A stamp that is valid if no other router has received the write. */
+  /** A fresh request stamp with which the write may be resent, provided that no other router has received the write. */
   readonly routerStamp: number;
 
   constructor(routerStamp: number) {

@@ -1,7 +1,10 @@
 import { CLOCK_ID, isReservedId } from '../deadline.ts';
 import { LeaseTimeToLiveRequest, type LeaseTimeToLiveResponse } from '../lease_pb.ts';
 
-/** Returns whether an id is a deadline. It asks the store only about a reserved id, which may be a lease in an older store. */
+/**
+ * Returns whether a lease id encodes a TTL deadline. It queries the store only for an id in the reserved range, which
+ * an older store may have used for a real lease.
+ */
 export async function isDeadlineIn(
   id: bigint,
   query: (request: LeaseTimeToLiveRequest) => Promise<LeaseTimeToLiveResponse>,

@@ -36,11 +36,13 @@ export interface FailedJob {
   readonly error: string;
 }
 
-/** What both a state key and an outcome record. A job that release 0.2 or 0.3 has moved lacks them. */
+/**
+ * Fields that both a job's state key and its outcome record. They are missing if release 0.2 or 0.3 last moved the job.
+ */
 export interface JobHistory {
   readonly group?: string | undefined;
   readonly addedMicros?: number | undefined;
-  /** These three describe the latest attempt. */
+  /** `startedAtMs`, `finishedAtMs` and `worker` describe the latest attempt. */
   readonly startedAtMs?: number | undefined;
   readonly finishedAtMs?: number | undefined;
   readonly worker?: string | undefined;
@@ -58,25 +60,31 @@ export interface RunOptions {
 }
 
 interface NewerProgress extends JobHistory {
-  /** The `attempts` that was given to `add`. It wins over the worker's. */
+  /** The `attempts` option that was given to `add`. It overrides the worker's option. */
   readonly attemptsMax?: number | undefined;
-  /** The options of the producer's queue, if it has any. Each applies unless the worker has its own. */
+  /** The options of the producer's queue, if it has any. Each is a default that the worker's own option overrides. */
   readonly producer?: RunOptions | undefined;
   /** The producer's `deadLetter`, if it has one. */
   readonly deadLetter?: string | undefined;
   readonly deadLetterOf?: FailedJob | undefined;
-  /** The size of a large value. */
+  /** Size of the job's value in bytes. Set only for a large value. */
   readonly bodyBytes?: number | undefined;
   /** When a delayed job of a group is due. */
   readonly dueMicros?: number | undefined;
   /** Number of consecutive attempts whose worker died. */
   readonly stalls?: number | undefined;
-  /** Number of attempts that do not count against the limit, because an outage or another job may have ended them. */
+  /**
+   * Number of attempts that do not count against the limit, because an outage or another job's crash may have ended
+   * them.
+   */
   readonly uncharged?: number | undefined;
   readonly lastStall?: Stall | undefined;
-  /** Set if the latest attempts have failed because the store did not answer their handler. */
+  /** Set if the latest attempts failed because the store did not respond to their handler's calls. */
   readonly outage?: OutageStreak | undefined;
-  /** Set during what may be the last attempt: how long its worker has to report an outage once its lease has ended. */
+  /**
+   * Grace period in which the worker can still report an outage after its lease expires. Set only during what may be
+   * the last attempt.
+   */
   readonly graceMs?: number | undefined;
   /** Set by `retryAfter`: when the job is due, it goes to the end of the queue. */
   readonly isPostponed?: true | undefined;
@@ -105,7 +113,7 @@ interface OlderProgress {
   readonly stack?: string | undefined;
   /** Set if the caller chose the job's id. Such an id is kept for deduplication after the job completes. */
   readonly named?: true;
-  /** Absent for the default priority, 0. */
+  /** The job's priority. Absent for the default, 0. */
   readonly priority?: number | undefined;
   readonly timeoutMs?: number | undefined;
   /** The producer's `keepResultsMs`. Older producers may leave it out. */
@@ -118,7 +126,7 @@ interface OlderProgress {
 export interface JobProgress extends OlderProgress, NewerProgress {}
 
 interface OlderOutcome {
-  /** A `discarded` job had failed. */
+  /** The job's final state. `discarded` means that it had failed, and was then removed. */
   readonly state: 'completed' | 'cancelled' | 'discarded';
   readonly attempts: number;
   readonly result?: unknown;
@@ -196,7 +204,10 @@ export const progressFormat: Format<JobProgress> = format(
   }),
 );
 
-/** Replaces a damaged value with the error, because such a job can still be run and removed. */
+/**
+ * Parses a job's state. A damaged value yields a state that holds the parse error, so that the job can still be run and
+ * removed.
+ */
 export function readProgressLeniently(kv: TextKeyValue): JobProgress {
   try {
     return progressFormat.read(kv);
@@ -224,7 +235,7 @@ function format<Older extends object, Newer>(
 ): Format<Older & Newer> {
   const start = '{"attempts":';
   const lenient = open(newer);
-  // Hot path: the key is named only for an error.
+  // Hot path: the description of the key is built only for an error.
   const load = <T>(schema: Schema<T>, kv: TextKeyValue, stored: unknown): T =>
     schema.check(stored, 'refuse') === null
       ? schema.load(stored)
@@ -259,12 +270,12 @@ export function chargedAttempts({ attempts, uncharged = 0 }: JobProgress): numbe
   return attempts - uncharged;
 }
 
-/** Does not count the latest attempt against the limit. */
+/** Returns the state with the latest attempt excluded from the attempt limit. */
 export function withoutCharge(progress: JobProgress): JobProgress {
   return { ...progress, uncharged: (progress.uncharged ?? 0) + 1 };
 }
 
-/** Lets a job start over. */
+/** Resets a job's attempt counters. */
 export function withAllAttempts(progress: JobProgress): JobProgress {
   return { ...progress, attempts: 0, uncharged: undefined, outage: undefined };
 }

@@ -25,15 +25,15 @@ export function describeUnwritable({ unwritableGroups = [] }: MemberStatus, lack
   return `${listed.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
 }
 
-/** Returns what the member that gave `status` knows of the disk of `member`. */
+/** Returns the disk state of `member`, according to `status`. */
 export function diskOf({ name, disk, otherDisks }: MemberStatus, member: string): MemberDisk | undefined {
   if (member === name && disk !== undefined) return { member, freeBytes: disk.freeBytes, isLow: disk.isLow };
   return otherDisks?.find((other) => other.member === member);
 }
 
 /**
- * Whether a majority of a group's voters is up only if those that are low on space count. The leader does not refuse
- * writes for that, because it assumes that a voter that is down has space. They stall once the disk is completely full.
+ * Whether a group's quorum depends on voters that are low on disk space. The leader does not reject writes in that
+ * case, because it assumes that a voter that is down has space. Writes stall once the disk is completely full.
  */
 export function needsLowDisk(voters: readonly { readonly isUp: boolean; readonly isLow: boolean }[]): boolean {
   const isMajority = ({ length }: readonly unknown[]): boolean => 2 * length > voters.length;
@@ -56,7 +56,10 @@ export function describeEmptyMember(member: string, awaited: readonly string[]):
   return `member ${member} has no data, and waits for ${awaited.join(', ')}: start all members in --cluster`;
 }
 
-/** Neither side can tell which of two clusters is the original, and the minority may have the only copy. */
+/**
+ * Advice for members that belong to different clusters. Neither side can tell which cluster is the original, and the
+ * minority may have the only copy of the data.
+ */
 export const TWO_CLUSTERS_ADVICE: string =
   'Keep all data directories: either cluster may hold the only copy of acknowledged writes. ' +
   'To find out which to keep, see docs/operations/troubleshooting.md#members-belong-to-different-clusters';
@@ -76,7 +79,7 @@ function wholeSeconds(ms: number): number {
   return Math.round(ms / SECOND_MS);
 }
 
-/** Returns the stall of a member's disk, as the member that gave `status` knows it. */
+/** Returns the disk stall of `member`, if `status` reports one. */
 export function stallOf({ name, stalledDisks }: MemberStatus, member: string = name): StalledDisk | undefined {
   return stalledDisks?.find((stalled) => stalled.member === member);
 }

@@ -22,7 +22,7 @@ function received(outcome, details) {
   return fromTrailers(trailer, details);
 }
 
-test('the trailers give the same outcome as the texts that older clients match', () => {
+test('gRPC trailers give the same outcome as the status texts that older clients match', () => {
   const errors = [
     notExecuted('größer'),
     new OverloadedError('full'),
@@ -50,11 +50,11 @@ test("etcd's clients get etcd's exact texts, and the trailers keep the explanati
   }
 });
 
-test('a status says once that the call was not executed', () => {
+test('a gRPC status text contains "not executed" only once', () => {
   assert.equal(errorFailure(notExecuted('busy'), true).details, 'coterie: not executed, try again: busy');
 });
 
-test('an unknown outcome stays unknown whatever its text says', () => {
+test('an unknown outcome stays unknown regardless of its status text', () => {
   const { details, outcome } = errorFailure(new UnknownOutcomeError('an earlier copy was not executed'), true);
   assert.equal(received(outcome, details)?.type, 'unknown');
 });

@@ -16,7 +16,10 @@ export type CallFailure =
       readonly isUnknownMethod?: true;
       /** The member has no leader, and its own copy of the users, which may be outdated, gave this auth error. */
       readonly unconfirmed?: StoreErrorCode;
-      /** The member has cut itself off and refuses at once. It does so only while the others have a quorum. */
+      /**
+       * Set if the member has isolated itself and rejects calls immediately, which it does only while the others have a
+       * quorum.
+       */
       readonly isCutOff?: true;
     }
   | {

@@ -6,8 +6,8 @@ import { PageSize, readPages } from './pages.ts';
 
 const MIB = 1 << 20;
 
-describe('the size of a page', () => {
-  it('grows to its bound while values are small', () => {
+describe('the adaptive page size', () => {
+  it('grows to its maximum while values are small', () => {
     const size = new PageSize();
     const sizes = [size.keys];
     for (let page = 0; page < 3; page += 1) {
@@ -17,7 +17,7 @@ describe('the size of a page', () => {
     assert.deepEqual(sizes, [16, 128, 512, 512]);
   });
 
-  it('is what weighs four mebibytes, and one key at least', () => {
+  it('targets 4 MiB per page, with at least one key', () => {
     const size = new PageSize();
     size.adapt(kvs(16, MIB - 1));
     assert.equal(size.keys, 4);
@@ -27,7 +27,7 @@ describe('the size of a page', () => {
     assert.equal(size.keys, 1);
   });
 
-  it('is never more than was asked for', () => {
+  it('never exceeds the requested maximum', () => {
     const size = new PageSize(3);
     assert.equal(size.keys, 3);
     size.adapt(kvs(3, 1));
@@ -35,7 +35,7 @@ describe('the size of a page', () => {
     assert.equal(size.shrink(), false);
   });
 
-  it('starts anew after a page that could not be read, once', () => {
+  it('resets to the initial size after a failed read, but only once', () => {
     const size = new PageSize();
     assert.equal(size.shrink(), false);
     size.adapt(kvs(16, 1));
@@ -50,7 +50,7 @@ function kvs(count: number, bytes: number): Parameters<PageSize['adapt']>[0] {
 }
 
 for (const isCompactedMeanwhile of [false, true]) {
-  test(`a read goes on key by key if two values are too large${isCompactedMeanwhile ? ', after a compaction' : ''}`, async () => {
+  test(`a read continues one key at a time if two values exceed the size limit${isCompactedMeanwhile ? ', after a compaction' : ''}`, async () => {
     const value = new Uint8Array(5 << 20);
     const all = Array.from({ length: 30 }, (_, at) => ({ key: Uint8Array.of(at + 1), value, modRevision: 1 }));
     const read = async ({ key, limit, revision, minModRevision }) => {

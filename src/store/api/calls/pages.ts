@@ -11,7 +11,7 @@ const KEYS_MAX = 512;
 const FIRST_PAGE_KEYS = 16;
 const GROWTH_MAX = 8;
 const TARGET_PAGE_BYTES = 4 << 20;
-/** After a compaction, each page costs a scan of the remaining keys. So pages then grow, up to this factor. */
+/** Maximum factor by which pages grow after a compaction, when each page costs a scan of the remaining keys. */
 const COMPACTED_GROWTH_MAX = 16;
 
 /** An adaptive page size: many keys per page when values are small, and few when they are large. */
@@ -63,7 +63,7 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
 ): AsyncGenerator<Page> {
   let rest = whole;
   let left = whole.limit === 0 ? Number.POSITIVE_INFINITY : whole.limit;
-  /** Whether the read can outlast a compaction. It then needs the count, to notice deletions. */
+  /** Whether the read can continue after a compaction. If so, it needs the key count to detect deletions. */
   const mayOutlast = outlastsCompaction && whole.revision <= 0 && !isFiltered(whole) && left > size.keys;
   if (mayOutlast) rest = { ...rest, uncounted: false };
   /** Number of keys that remain at the revision being read, or null if that is unknown. */
@@ -104,13 +104,16 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
   }
 }
 
-/** Returns whether a smaller page may succeed. With a raised limit on requests, even a first page can be too large. */
+/**
+ * Shrinks the page size after a failure, and returns whether a retry may succeed. With a raised request size limit,
+ * even a first page can be too large.
+ */
 function shrinkAfter(result: unknown, size: PageSize): boolean {
   if (hasCode(result, 'requestTooLarge')) return size.shrink() || size.shrink(1);
   return result instanceof UnavailableError && size.shrink();
 }
 
-/** Takes a page, or an error that `read` has thrown. */
+/** Whether a page, or an error that `read` has thrown, reports a compacted revision. */
 function isCompacted(result: unknown): boolean {
   return hasCode(result, 'compacted');
 }
@@ -128,7 +131,7 @@ async function readUnchanged<Page extends RangeResponse | StoreRefusal>(
   count: number,
   read: (page: RangeRequest) => Promise<Page>,
 ): Promise<Page | null> {
-  // A stale read could reach a member that is behind the revision.
+  // Use a linearizable read, because a stale one could reach a member that is behind the compacted revision.
   const latest = { ...request, revision: 0, stale: false };
   const page = await read(latest);
   if (isRefused(page)) return page;

@@ -13,7 +13,7 @@ import {
   UnknownOutcomeError,
 } from './errors.ts';
 
-/** The name by which a member knows the program that has opened it, among its other clients. */
+/** The client name that a member uses for the process in which it is embedded. */
 export const OWN_PROCESS = 'own process';
 
 interface PendingCall<Reply> {

@@ -1,5 +1,5 @@
 /**
- * What a worker and a queue's dispatcher say to each other; see docs/internals/queue.md. Messages arrive in order until
+ * The messages between a worker and a queue's dispatcher; see docs/internals/queue.md. Messages arrive in order until
  * either side ends the stream. A side that cannot deliver a message must end the stream.
  */
 import type { JobProgress, RunOptions } from './job-record.ts';
@@ -7,32 +7,38 @@ import type { JobProgress, RunOptions } from './job-record.ts';
 /** Opens a stream. */
 export interface WorkerHello {
   readonly name: string;
-  /** The mod revision of the worker's key. Rewriting that key fences every step of this stream. */
+  /**
+   * The mod revision of the worker's key. Rewriting that key fences off all of the dispatcher's transactions for this
+   * stream.
+   */
   readonly revision: number;
   readonly concurrency: number;
-  /** How long the worker has to report an outage once its lease has ended. */
+  /** Grace period in which the worker can still report an outage after its lease expires. */
   readonly graceMs: number;
-  /** These three are undefined unless the worker was given them. Each job's own option then applies. */
+  /**
+   * `attempts`, `groupConcurrency` and `rateLimit` are undefined unless set on the worker. If one is undefined, each
+   * job's own option applies.
+   */
   readonly attempts: RunOptions['attempts'];
   readonly groupConcurrency: RunOptions['groupConcurrency'];
   readonly rateLimit: RunOptions['rateLimit'];
-  /** The jobs that take up its slots. */
+  /** The jobs that currently occupy the worker's concurrency slots. */
   readonly running: readonly RunningJob[];
   /** Whether the worker has lost an earlier lease. */
   readonly hasLostLease: boolean;
-  /** For how long the worker assumes that dead workers have had the same outage as itself, or 0. */
+  /** How much longer the worker assumes that dead workers were hit by the same outage as itself, or 0. */
   readonly outageMs: number;
-  /** On the worker's monotonic clock. */
+  /** Send time on the worker's monotonic clock. */
   readonly sentAtMs: number;
 }
 
 export interface RunningJob {
   readonly id: string;
-  /** For how long the job should still run alone, because it is a suspect, or 0. */
+  /** How much longer the job should run in isolation because it is suspected of crashing workers, or 0. */
   readonly aloneMs: number;
 }
 
-/** A job whose handler has returned without ending the attempt itself. */
+/** A job whose handler has returned without completing or failing the job itself. */
 export interface Completion {
   readonly id: string;
   readonly token: number;
@@ -48,13 +54,13 @@ export interface Completion {
 
 export interface ToDispatcher {
   readonly completions: readonly Completion[];
-  /** The ids of jobs that have left their slots in any other way. */
+  /** The ids of jobs that have freed their concurrency slots other than by a completion. */
   readonly freed: readonly string[];
   /** Whether this message answers a `ping`. */
   readonly isPong: boolean;
   /** Whether the worker wants no more jobs. The dispatcher answers with `closed`. */
   readonly isClosing: boolean;
-  /** On the worker's monotonic clock. */
+  /** Send time on the worker's monotonic clock. */
   readonly sentAtMs: number;
 }
 
@@ -62,34 +68,37 @@ export interface DispatchedJob {
   readonly id: string;
   /** The value of the job's key under `active/`. */
   readonly progress: string;
-  /** The same, for a worker in the dispatcher's thread, which then need not parse it. */
+  /** `progress` in parsed form, which saves the parsing for a worker in the dispatcher's thread. */
   readonly parsed?: JobProgress | undefined;
-  /** Null if the job has no value, because someone has deleted it. */
+  /** The job's value, or null if its key was deleted. */
   readonly body: string | null;
 }
 
-/** A step has committed. */
+/** The result of a committed step: one dispatcher transaction, which stores completions and claims jobs. */
 export interface StepResult {
   readonly type: 'step';
-  /** How many of the worker's unanswered completions the step has stored, oldest first. */
+  /** How many of the worker's unacknowledged completions the step has stored, oldest first. */
   readonly completed: number;
   readonly jobs: readonly DispatchedJob[];
-  /** The step's revision, which is the fencing token of its claims. */
+  /** The revision of the step's transaction, which is the fencing token of the jobs that it claimed. */
   readonly token: number;
-  /** A time on the worker's monotonic clock at which the step had not been sent yet. */
+  /** A lower bound of the time at which the step was sent, on the worker's monotonic clock. */
   readonly sentAtMs: number;
 }
 
 export type ToWorker =
   | StepResult
   | { readonly type: 'ping' }
-  /** One of the worker's jobs was cancelled, so it should read its claims. */
+  /** One of the worker's jobs was cancelled, so the worker should reread its claims to find out which. */
   | { readonly type: 'cancelled' }
   /** No step will claim another job for the closing worker. */
   | { readonly type: 'closed' }
-  /** An error that the dispatcher survives. */
+  /** A non-fatal error of the dispatcher. */
   | { readonly type: 'error'; readonly error: unknown }
-  /** The last message. A step of this stream may still commit. `error` is null if the worker may reconnect at once. */
+  /**
+   * The stream's last message. A dispatcher transaction for this stream may still commit. `error` is null if the worker
+   * may reconnect at once.
+   */
   | { readonly type: 'end'; readonly error: unknown };
 
 /** The worker's end of a stream. Neither method throws, or delivers a message before it returns. */

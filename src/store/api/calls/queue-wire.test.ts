@@ -16,7 +16,7 @@ import {
 const EMPTY_OBJECT = new TextEncoder().encode('{}');
 const LONE_SURROGATE = '\ud800';
 
-test('a hello has a fixed wire form, and is read back', () => {
+test("a worker's hello message has a fixed encoding, and round-trips", () => {
   const queue = { namespace: Uint8Array.of(0xff, 0x2f), prefix: 'queue/a%2Fb/' };
   const hello = { ...HELLO, rateLimit: { limit: 4, windowMs: 0.5 }, running: [{ id: 'a', aloneMs: 6 }], outageMs: 8 };
   const bytes = encodeHello(queue, hello);
@@ -24,14 +24,14 @@ test('a hello has a fixed wire form, and is read back', () => {
   assert.deepEqual(decodeHello(bytes), { queue, hello });
 });
 
-test("a worker's message has a fixed wire form, and is read back", () => {
+test("a worker's message has a fixed encoding, and round-trips", () => {
   const message = { ...PONG, completions: [{ ...COMPLETION, group: 'g' }], freed: ['b'], sentAtMs: 1.5 };
   const bytes = encodeToDispatcher(message);
   assert.deepEqual(decode(bytes), [[['a', 7, 'g', false, true, EMPTY_OBJECT, 1_000]], ['b'], true, false, 1.5]);
   assert.deepEqual(decodeToDispatcher(bytes), message);
 });
 
-test("a dispatcher's messages have a fixed wire form, and are read back", () => {
+test("a dispatcher's messages have a fixed encoding, and round-trip", () => {
   const step = { type: 'step', completed: 1, jobs: [{ id: 'a', progress: '{}', body: null }], token: 7, sentAtMs: 2 };
   for (const [message, wire] of [
     [step, ['step', 1, [['a', EMPTY_OBJECT, null]], 7, 2]],
@@ -46,7 +46,7 @@ test("a dispatcher's messages have a fixed wire form, and are read back", () => 
   }
 });
 
-test("a hello must name exactly a queue's prefix, in a valid namespace", () => {
+test("a hello message must contain exactly a queue's prefix and a valid namespace", () => {
   for (const prefix of ['', 'queue/', 'queue//', 'queue/a', 'queue/a/b/', 'queue/%61/', 'queue/%/', 'cron/a/', 7])
     assert.throws(() => decodeHello(encodeHello({ ...MAIL, prefix }, HELLO)), /invalid prefix/, String(prefix));
   for (const namespace of [Buffer.from('t1'), 't1/', null])

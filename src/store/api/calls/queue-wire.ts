@@ -14,7 +14,10 @@ import { REQUEST_BYTES_DEFAULT } from '../request-size.ts';
 import { isUnavailableOrUnknown } from './errors.ts';
 import type { Completion, QueueAddress, RunningJob, ToDispatcher, ToWorker, WorkerHello } from './queue-messages.ts';
 
-/** Fits into a frame in both directions. A larger message ends its stream, and the worker then uses ordinary calls. */
+/**
+ * Maximum size of a message, which fits in a frame in both directions. A larger message ends its stream, and the worker
+ * falls back to ordinary calls.
+ */
 export const QUEUE_MESSAGE_BYTES_MAX: number = REQUEST_BYTES_DEFAULT;
 const WORKER_NAME_LENGTH_MAX = 512;
 
@@ -54,7 +57,10 @@ export function encodeHello({ namespace, prefix }: QueueAddress, hello: WorkerHe
   ]);
 }
 
-/** @throws Error  if no correct client would send these bytes */
+/**
+ * Decodes a worker's hello message.
+ * @throws Error  if the message is malformed
+ */
 export function decodeHello(bytes: Uint8Array): { readonly queue: QueueAddress; readonly hello: WorkerHello } {
   const [
     namespace,
@@ -107,7 +113,10 @@ export function encodeToDispatcher({ completions, freed, isPong, isClosing, sent
   return encode([completions.map(fromCompletion), freed, isPong, isClosing, sentAtMs]);
 }
 
-/** @throws Error  if no correct client would send these bytes */
+/**
+ * Decodes a worker's message.
+ * @throws Error  if the message is malformed
+ */
 export function decodeToDispatcher(bytes: Uint8Array): ToDispatcher {
   const [completions, freed, isPong, isClosing, sentAtMs] = checked(decode(bytes), isList, 'message');
   return {
@@ -127,7 +136,7 @@ function toCompletion(wire: unknown): Completion {
   const [id, token, group, isNewer, isNamed, outcome, keepMs] = checked(wire, isList, 'completion');
   return {
     id: checked(id, isText, 'id'),
-    // With a token of 0, a claim that does not exist would pass for the worker's own.
+    // A token of 0 would match a missing key, so a claim that does not exist would look like the worker's own.
     token: checked(token, isPositive, 'token'),
     group: group === null ? null : checked(group, isText, 'group'),
     isNewer: checked(isNewer, isBoolean, 'isNewer'),
@@ -169,7 +178,7 @@ function fromError(error: unknown): WireError {
   return [code, errorMessage(error)];
 }
 
-/** Like all messages from a member, these are not validated. */
+/** Decodes a dispatcher's message. Like all messages from a member, it is not validated. */
 export function decodeToWorker(bytes: Uint8Array, toError: (error: WireError) => Error): ToWorker | ShardLeader {
   const wire = decode(bytes) as WireToWorker;
   switch (wire[0]) {

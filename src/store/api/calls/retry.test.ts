@@ -36,7 +36,7 @@ for (const [what, options, attempts] of [
   });
 }
 
-test('until resolves with the first result that is not false', async () => {
+test('until() resolves with the first result that is not false', async () => {
   const clock = new InstantClock();
   assert.deepEqual([await until(clock, async () => clock.elapsedMs > 25 && 0), clock.elapsedMs], [0, 30]);
 });
@@ -46,14 +46,14 @@ for (const [what, optionsFor] of Object.entries({
   'its timeout': () => ({ timeoutMs: 300 }),
   'a cancellation': (clock) => ({ isCancelled: () => clock.elapsedMs > 250 }),
 })) {
-  test(`until does not poll again after ${what}`, async () => {
+  test(`until() does not poll again after ${what}`, async () => {
     const clock = new InstantClock();
     const result = await until(clock, () => clock.elapsedMs >= 300, { intervalMs: 100, ...optionsFor(clock) });
     assert.deepEqual([result, clock.elapsedMs], [false, 300]);
   });
 }
 
-test('an aborted pause ends both loops with its reason', async () => {
+test('an abort during a pause rejects retry() and until() with the abort reason', async () => {
   const clock = { sleep: () => Promise.reject(new Error('aborted')) };
   const never = () => false;
   await assert.rejects(retry(clock, fail, RETRY_ALL), /aborted/);

@@ -6,7 +6,7 @@ import { assert } from '../../../kernel/assert.ts';
  * it. A member's `Environment` is such a clock.
  */
 export interface RetryClock {
-  /** A rejection ends the loop with that error. */
+  /** Pauses between attempts. If it rejects, the loop fails with that error. */
   sleep(delayMs: number): Promise<void>;
   /** Monotonic time in milliseconds. Only `timeoutMs` needs it. */
   realNow?(): number;
@@ -17,7 +17,7 @@ interface Schedule {
   readonly intervalMs: number;
   /** Default: unlimited. */
   readonly attemptsMax?: number;
-  /** Counts from the call, and interrupts neither an attempt nor a pause. Default: unlimited. */
+  /** Total timeout, measured from the call. It interrupts neither an attempt nor a pause. Default: unlimited. */
   readonly timeoutMs?: number;
 }
 
@@ -29,7 +29,7 @@ interface UntilOptions extends Partial<Schedule> {
   isCancelled?(): boolean;
 }
 
-/** Suits a condition on the state of this process, which costs little to check. */
+/** The default is short, because a condition on this process's own state is cheap to check. */
 const DEFAULT_POLL_INTERVAL_MS = 10;
 
 /**

@@ -63,8 +63,8 @@ export interface BrowserRequest {
 }
 
 /**
- * Keeps other sites from using a visitor's access to a page. They may link to it, and nothing else. A write must prove
- * that it comes from the page itself. Returns null to serve the request, or else the text of a 403 response.
+ * Protects against cross-site requests (CSRF). Other sites may only link to a page, and a write must prove that it
+ * comes from the page itself. Returns null to serve the request, or else the text of a 403 response.
  */
 export function checkCrossSite({ method, host, header, isSecure }: BrowserRequest): string | null {
   const [origin, site] = [header('origin'), header('sec-fetch-site')];
