@@ -1,6 +1,7 @@
 /**
- * The writes that the console offers. Each is a POST with its arguments in the URL. Its question, its notice and its
- * failure all take the name of its object from those arguments, so they cannot name another object.
+ * The writes that the console offers. Each is a POST with its arguments in the URL. An action's confirmation prompt,
+ * success notice and error message all take the target's name from those arguments, so they cannot name a different
+ * target.
  */
 
 import { type Content, html } from '../../kernel/html/template.ts';
@@ -14,7 +15,10 @@ import { shortText, unescapeBytes } from './text.ts';
 
 export type ActionObject = 'key' | 'lease' | 'cron' | 'job' | 'queue' | 'group';
 export type JobAction = 'retry' | 'discard' | 'cancel' | 'run-now' | 'change-delay';
-/** A group's actions have their own names, so that neither a lost parameter nor an older member widens them to the queue. */
+/**
+ * Actions on a job group have their own names, so that neither a lost parameter nor an older member applies them to the
+ * whole queue.
+ */
 export type PauseAction = 'pause' | 'resume' | 'pause-group' | 'resume-group';
 export type BulkAction = 'drain' | 'drain-group' | 'retry-failed' | 'discard-failed';
 export type ActionName = 'save' | 'delete' | 'revoke' | 'trigger' | 'remove' | PauseAction | JobAction | BulkAction;
@@ -22,11 +26,11 @@ export type ActionName = 'save' | 'delete' | 'revoke' | 'trigger' | 'remove' | P
 interface Action {
   readonly object: ActionObject;
   readonly label: string;
-  /** Completes "Not …" and "may have been …". */
+  /** The past participle for error messages, as in "Not …" and "may have been …". */
   readonly done: string;
-  /** Asked before the action. `@` stands for its object. A key and a lease have a page that asks instead. */
+  /** The confirmation prompt, in which `@` stands for the target. Keys and leases have a confirmation page instead. */
   readonly question?: string;
-  /** Whether it takes many writes, so that a failure can leave it partly done. Default: false. */
+  /** Whether the action consists of many writes, so that a failure can leave it partly done. Default: false. */
   readonly isBulk?: boolean;
 }
 
@@ -94,9 +98,9 @@ interface ButtonOptions {
   readonly label?: string;
   /** The jobs to which a bulk action applies, such as "17 failed jobs". */
   readonly jobs?: string;
-  /** Follows the question. */
+  /** Text to append to the confirmation prompt. */
   readonly details?: string;
-  /** The form's field `value`. */
+  /** An input element for the form's `value` field. */
   readonly input?: Content;
 }
 

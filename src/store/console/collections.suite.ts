@@ -16,7 +16,7 @@ export function usersOf(store: Namespace, prefix: string) {
   );
 }
 
-/** Returns the key of the entry that each row of a collection's indexes names. */
+/** Returns the entry key that each index row of a collection points to. */
 export async function rowsOf(store: Namespace, prefix: string): Promise<string[]> {
   const rows = await Array.fromAsync(store.range({ prefix: `_coterie/index/${encodeURIComponent(prefix)}/v1/` }));
   return rows.map(({ valueText }) => valueText);
@@ -56,7 +56,7 @@ export function consoleCollectionTests(getStore: () => Store): void {
     assert.equal((await visit(actionOf(again), 'POST')).status, 404);
   });
 
-  it('the console refuses a duplicate and a value that does not fit, and keeps the text', async () => {
+  it('the console rejects a duplicate or invalid value, and keeps the typed text', async () => {
     const store = getStore();
     const users = usersOf(store, 'console-refused/');
     await users.put('ada', { email: 'a' });
@@ -74,7 +74,7 @@ export function consoleCollectionTests(getStore: () => Store): void {
     assert.deepEqual((await users.index('email').get('e'))?.value, { email: 'e' });
   });
 
-  it('the console maintains all collections that contain a key, in all namespaces, or none', async () => {
+  it('the console atomically updates the indexes of all collections that contain a key, in all namespaces', async () => {
     const store = getStore();
     const tenant = store.namespace('console-all/t1/');
     const all = [
@@ -82,7 +82,7 @@ export function consoleCollectionTests(getStore: () => Store): void {
       [store, 'console-all/t1/users/', 'ada'],
       [tenant, 'users/', 'ada'],
     ] as const;
-    // The collections of `collection()` would refuse these builds, but different clients can make them.
+    // `collection()` would reject these overlapping index builds, but separate clients can create them.
     for (const [view, prefix] of all)
       await new StoredCollection(view, prefix, ANY_JSON, { indexes: INDEXES }).index('email').build();
     await usersOf(store, 'console-all/').put('other', { email: 'taken' });
@@ -104,7 +104,7 @@ export function consoleCollectionTests(getStore: () => Store): void {
     assert.deepEqual(await Promise.all(all.map(([view, prefix]) => rowsOf(view, prefix))), [['other'], [], []]);
   });
 
-  it('the console maintains and looks up arrays and missing values', async () => {
+  it('the console maintains and looks up indexes on arrays and missing values', async () => {
     const store = getStore();
     const indexes = {
       tag: { fields: ['tags'], arrayField: 'tags' },

@@ -35,7 +35,7 @@ function beforeNextWrite(store: Namespace, other: () => Promise<unknown>): void 
   };
 }
 
-test('a user without permission on index keys edits plain keys, and never bypasses an index in silence', async (t) => {
+test('a user without permission on index keys can edit plain keys, but never silently bypasses an index', async (t) => {
   await using served = await serveMember();
   const store = new BackedStore(new EmbeddedBackend(served.member));
   const users = usersOf(store, 'app/users/');
@@ -99,7 +99,7 @@ test('a user without permission on index keys edits plain keys, and never bypass
   assert.equal(noticeOf(await submit(narrow, 'delete?key=app/users/ada')), 'deleted-unchecked');
 });
 
-test('an edit loses a unique value to a concurrent write, and reports an index that is added meanwhile', async () => {
+test('an edit fails if a concurrent write takes its unique value, and warns of an index added meanwhile', async () => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);
   const users = usersOf(store, 'users/');
@@ -114,7 +114,7 @@ test('an edit loses a unique value to a concurrent write, and reports an index t
   assert.equal(noticeOf(saved), 'saved-unchecked');
 });
 
-test('while the index keys are unavailable, only a value that is no JSON object can be changed', async (t) => {
+test('while the index keys are unavailable, only values that are not JSON objects can be changed', async (t) => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);
   await usersOf(store, 'users/').put('ada', { email: 'a' });
@@ -163,7 +163,7 @@ test('the console changes no index key, no index outside its namespace, and noth
   assert.equal((await store.commit({})).revision, revision);
 });
 
-test('an entry that is no JSON can be repaired or deleted, and any text fits once the indexes are dropped', async () => {
+test('a non-JSON entry can be repaired or deleted, and any text is accepted once the indexes are dropped', async () => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);
   const users = usersOf(store, 'users/');
@@ -191,7 +191,7 @@ test('a lookup tells the types of values apart, and explains a lookup that is no
   assert.equal((await lookUp('index=other')).status, 404);
 });
 
-test('a lookup finds a time in any spelling, and an older entry by its own', async () => {
+test('a lookup finds a time in any format, and a non-normalized stored time by its exact text', async () => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);
   const users = usersOf(store, 'users/');
@@ -221,7 +221,7 @@ test('a page reads a bounded number of stale rows and of bytes, and the next pag
   }
 });
 
-test('any prefix is shown as a table, with exact numbers and with the values that are no objects', async () => {
+test('any prefix is shown as a table, with exact numbers and including non-object values', async () => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);
   await store.put('raw/a', '{"id":12345678901234567890,"zip":"123","<i":[1,null]}');
@@ -231,7 +231,7 @@ test('any prefix is shown as a table, with exact numbers and with the values tha
   assert.match((await visit('collections')).text, /No indexed collections/);
 });
 
-test('the progress of a build is shown, and a lookup waits for its end', async () => {
+test('the progress of an index build is shown, and lookups wait until it finishes', async () => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);
   for (const start of [100, 200])

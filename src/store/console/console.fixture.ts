@@ -39,7 +39,7 @@ export function visitor(
   };
 }
 
-/** Unlike `fetch`, this can set `Host` and the `Sec-Fetch` headers. */
+/** Sends an HTTP request. Unlike `fetch`, this can set `Host` and the `Sec-Fetch` headers. */
 export function send(url: string, headers: Record<string, string> = {}, method = 'GET', body?: string): Promise<Reply> {
   return new Promise((resolve, reject) => {
     request(url, { method, headers, agent: false }, async (response) =>

@@ -37,7 +37,7 @@ export function consoleTests(getStore: () => Store): void {
     await store.delete({ prefix: 'brief/' });
   });
 
-  it("the console starts with the cluster, and in a namespace with that namespace's overview alone", async () => {
+  it("the console's home page shows the cluster, or in a namespace only that namespace's overview", async () => {
     const [cluster, overview] = [/ Members .* leader /, /only the keys of this namespace/];
     const isNamespace = prefixOf(getStore()).length > 0;
     const { text } = await visit('./');

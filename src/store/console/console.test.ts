@@ -86,13 +86,13 @@ test('a handler is mounted below a path, by its option or by a framework', async
   assert.equal((await send(`${byOption}admin/keys/keys`)).status, 503);
 });
 
-test('a handler needs the option authorize', async () => {
+test('a console handler requires the authorize option', async () => {
   await using store = await open(':memory:');
   for (const options of [undefined, {}, { authorize: undefined }, { authorize: true }, { allowedHosts: ['*'] }])
     assert.throws(() => createConsole(store, options as never), { code: 'invalidArgument', message: /"authorize"/ });
 });
 
-test('a handler shows and changes nothing unless authorize gives true', async (t) => {
+test('a handler shows and changes nothing unless authorize returns true', async (t) => {
   await using store = await open(':memory:');
   const { revision } = await store.put('card', '4242');
   const secret = new Error('secret');
@@ -178,7 +178,7 @@ test('history is paged, and ends at the compaction', async (t) => {
   assert.equal((await send(`${base}key?key=key&revision=3`)).status, 410);
 });
 
-test('history says where it has only sampled revisions, and searches there on request', async (t) => {
+test('key history marks the revision ranges that it only sampled, and searches them on request', async (t) => {
   const [store, base] = await openWithConsole(t);
   for (let at = 0; at < 40; at += 1) await store.put('other', '');
   await store.put('key', 'first');
@@ -200,7 +200,7 @@ test('a request for the keys of a lease can be limited', async () => {
   assert.equal(keys.length, 2);
 });
 
-test("at a member, every request has its user's permissions", async () => {
+test("on a member's console, every request runs with its user's permissions", async () => {
   await using served = await serveMember();
   const store = new BackedStore(new EmbeddedBackend(served.member));
   await store.put('mine/a', 'visible');
@@ -243,7 +243,7 @@ test("at a member, every request has its user's permissions", async () => {
   assert.equal((await store.queue('mail').counts()).failed, 0);
 });
 
-test('a member shows no data to anonymous visitors from other machines unless told to, and none on its metrics port', async (t) => {
+test('by default a member shows no data to anonymous remote visitors, and none on its metrics port', async (t) => {
   await using served = await serveMember();
   const { member, monitor } = served;
   const checkHost = await hostCheckFor({}, '0.0.0.0', 'db.test:2379');

@@ -4,13 +4,16 @@ import type { BackedStore } from '../facade/backed-store.ts';
 import type { Namespace } from '../facade/store.ts';
 import { covers } from '../machine/auth/permissions.ts';
 
-/** A store or namespace with the calls that only the console needs. Every one of this package has them. */
+/**
+ * A store or namespace with the internal calls that only the console needs. All stores and namespaces of this package
+ * have them.
+ */
 export type ConsoleStore = Namespace &
   Pick<BackedStore, 'prefix' | 'root' | 'isStandalone' | 'temporaryNamespace' | 'queryLeases' | 'queryPermissions'>;
 
-/** Who is looking at the console, and what they may do. */
+/** The console's current user, and that user's permissions. */
 export interface Viewer {
-  /** Has the viewer's permissions, and enforces them. */
+  /** The store, accessed with the viewer's permissions, which it enforces. */
   readonly store: ConsoleStore;
   /** The authenticated user, if the console knows one. */
   readonly user: string | null;
@@ -57,7 +60,10 @@ export function requiredParameter(query: URLSearchParams, name: string): string 
   return value;
 }
 
-/** Returns 0 if the parameter is missing. It may have thousands separators, as numbers on the pages do. */
+/**
+ * Parses a numeric query parameter, or returns 0 if it is missing. It may have thousands separators, as numbers on the
+ * pages do.
+ */
 export function numberParameter(query: URLSearchParams, name: string): number {
   const value = query.get(name)?.trim() ?? '';
   if (/^(?:\d{0,15}|\d{1,3}(?:,\d{3}){1,4})$/.test(value)) return Number(value.replaceAll(',', ''));

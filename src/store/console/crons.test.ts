@@ -6,7 +6,7 @@ import { actionOf, visitor } from './console.fixture.ts';
 
 const FAR = '0 0 0 1 1 * 2199';
 
-test('a trigger takes the time that it stands for, and a refused time stays in the form', async () => {
+test('a manual trigger accepts a scheduled time, and a rejected time stays in the form', async () => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);
   const times: Date[] = [];

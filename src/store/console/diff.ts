@@ -4,9 +4,12 @@ import { type Content, type Html, html } from '../../kernel/html/template.ts';
 import { toByteString } from '../api/byte-string.ts';
 import { formatJson, inline } from './text.ts';
 
-/** A larger value is compared as a single line. */
+/** Maximum size of a value that is split into lines. A larger value is compared as a single line. */
 const SPLIT_BYTES_MAX = 64 << 10;
-/** Limits lines times edits, the cost of Myers's search. Beyond it, all lines between the first and last change differ. */
+/**
+ * Maximum cost (lines times edits) of Myers's diff algorithm. Beyond it, all lines between the first and last change
+ * are shown as changed.
+ */
 const STEPS_MAX = 500_000;
 const LINES_SHOWN = 40;
 const LINE_BYTES_SHOWN = 240;
@@ -15,7 +18,7 @@ const LEAD_BYTES = 40;
 
 /** Adjacent lines that were replaced, as byte strings. */
 interface Hunk {
-  /** The unchanged line before them. */
+  /** The unchanged line before the hunk. */
   readonly context: string | undefined;
   readonly removed: string[];
   readonly added: string[];
@@ -41,7 +44,7 @@ export function renderDiff(before: Uint8Array, after: Uint8Array): Html {
 ${isLarge && html`<div class="quiet">The value is large, so only its first difference is shown.</div>`}`;
 }
 
-/** Starts a long line shortly before it differs from `other`. */
+/** Returns an excerpt of a long line that starts shortly before its first difference from `other`. */
 function excerpt(line: string, other = ''): Content {
   const isLong = Math.max(line.length, other.length) > LINE_BYTES_SHOWN;
   let start = isLong ? Math.max(0, commonStart(line, other) - LEAD_BYTES) : 0;
@@ -65,7 +68,7 @@ function findHunks(before: readonly string[], after: readonly string[]): Hunk[] 
   if (changes === undefined) return [{ context, removed: old, added: current }];
   const hunks: Hunk[] = [];
   for (const [index, { removed, added, value }] of changes.entries()) {
-    // An addition comes after the removal that it replaces.
+    // In the diff, added lines follow the removed lines that they replace, so pair them into one hunk.
     const next = changes[index + 1];
     if (removed) hunks.push({ context, removed: value, added: next?.added ? next.value : [] });
     else if (!added) context = value.at(-1);

@@ -1,6 +1,6 @@
 /**
  * Converts between a value and the text of a form. A browser changes every line break to CRLF and cannot carry invalid
- * UTF-8, so the style in which the value was shown says how to read the text back.
+ * UTF-8, so a `TextStyle` records how to convert the text back.
  */
 import { isUtf8 } from 'node:buffer';
 import { toByteString } from '../api/byte-string.ts';

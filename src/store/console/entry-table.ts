@@ -19,7 +19,10 @@ const JSON_BYTES_MAX = 256 << 10;
 
 type Fields = ReadonlyMap<string, unknown>;
 
-/** @param indexedFields  get the first columns */
+/**
+ * Renders entries as a table.
+ * @param indexedFields  the fields to show in the first columns
+ */
 export function entryTable(
   prefix: Uint8Array,
   entries: readonly KeyValue[],
@@ -46,7 +49,10 @@ export function entryTable(
 ${hidden > 0 && note(html`${hidden} more ${hidden === 1 ? 'field is' : 'fields are'} not shown. Open an entry to see all of it.`)}`;
 }
 
-/** Returns null unless the value is a JSON object with at least one field, and small enough to parse for each update. */
+/**
+ * Parses a value's fields. Returns null unless it is a non-empty JSON object that is small enough to parse on each page
+ * refresh.
+ */
 function fieldsOf({ value, valueText }: KeyValue): Fields | null {
   if (value.length > JSON_BYTES_MAX || !isUtf8(value) || !/^\s*\{/.test(valueText)) return null;
   try {
@@ -63,12 +69,15 @@ function keepDigits(_key: string, value: unknown, { source }: { source: string }
   return typeof value === 'number' ? LOSSLESS_JSON.rawJSON(source) : value;
 }
 
-/** Ends in an ellipsis where its column is too narrow. */
+/** Wraps content so that it is truncated with an ellipsis if its column is too narrow. */
 function clipped(content: Content): Html {
   return html`<span class="clipped"><span>${content}</span></span>`;
 }
 
-/** A string is quoted only if it could be taken for another value, which is also how a lookup needs it. */
+/**
+ * Renders a value as a cell. A string is quoted only if it could be mistaken for another type, which matches the syntax
+ * of index lookups.
+ */
 function cell(value: unknown): Content {
   const isPlainString = typeof value === 'string' && !/^(\s|$|["[{]|(true|false|null|-?\d[\d.e+-]*)$)/i.test(value);
   try {

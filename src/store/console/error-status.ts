@@ -10,7 +10,10 @@ import {
 
 export const MESSAGE_LENGTH_MAX = 2_000;
 
-/** A status below 500 means that the request was refused, and has changed nothing. */
+/**
+ * Returns the HTTP status for an error. A status below 500 means that the request was rejected, and has changed
+ * nothing.
+ */
 export function statusOf(error: unknown): number {
   if (error instanceof RefusedError)
     return error.code === 'permissionDenied' ? 403 : error.code === 'compacted' ? 410 : 400;

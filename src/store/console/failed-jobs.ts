@@ -12,7 +12,7 @@ import { URL_KEY_BYTES_MAX } from './key-links.ts';
 import { prefixSpan } from './key-scan.ts';
 import { yieldIfDue } from './time-slice.ts';
 
-/** The work of one page, and of one request of an action. Tests lower these. */
+/** Limits on the work of one page, and of one request of a bulk action. Tests lower these. */
 export const FAILED_LIMITS: Record<'readJobs' | 'readBytes' | 'actionJobs' | 'actionMs', number> = {
   readJobs: 2_000,
   readBytes: 8 << 20,
@@ -73,7 +73,7 @@ function isJob(keys: JobKeys, { keyText }: KeyValue): boolean {
 }
 
 export interface FailedSelection {
-  /** The group of errors, or '' for all. */
+  /** The id of the selected error group, or '' for all failed jobs. */
   readonly group: string;
   /** The revision that the viewer saw. Jobs that failed later, or failed again, are left alone. */
   readonly revision: number;

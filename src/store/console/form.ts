@@ -14,7 +14,7 @@ export const TOO_LARGE: string = `the text must be at most ${formatBytes(CONSOLE
 export interface Form {
   /** The `Content-Type` header. */
   readonly type: string | undefined;
-  /** Bytes, null if there are too many, or whatever a framework's parser has made of them. */
+  /** The request body: bytes, null if it is too large, or the result of a framework's body parser. */
   readonly body: unknown;
 }
 

@@ -15,25 +15,27 @@ import { escapeBytes, inline } from './text.ts';
 
 export interface View {
   readonly title: string;
-  /** The heading and search fields, which live updates leave alone. */
+  /** The heading and search fields, which live updates do not replace. */
   readonly header: Content;
   readonly main: Content;
   /** Default: 200. */
   readonly status?: number;
-  /** False for the response to a POST, which cannot be fetched again. Default: true. */
+  /**
+   * Whether the page refreshes itself. False for the response to a POST, which cannot be fetched again. Default: true.
+   */
   readonly isLive?: boolean;
 }
 
-/** What surrounds a view. */
+/** The parts of a page around its view: navigation, user, notice and namespace banner. */
 export interface Frame {
   readonly section: ConsoleSection;
-  /** Says who is looking, and whether they may write. */
+  /** Shows the current user, and whether writes are allowed. */
   readonly mode: Content;
-  /** What the previous action did, or false. */
+  /** The notice about the previous action, or false if there is none. */
   readonly notice: Content;
   /** Whether the first page is an overview, and not the cluster page. */
   readonly hasOverview: boolean;
-  /** Null outside a namespace. `leaveUrl` is null if the console is mounted on this one. */
+  /** The current namespace, or null outside one. `leaveUrl` is null if the console is mounted on this namespace. */
   readonly namespace: { readonly prefix: Uint8Array; readonly leaveUrl: string | null } | null;
 }
 
@@ -110,8 +112,9 @@ body:has(.entries .clipped) { max-width: 1400px; }
 ${QUEUE_STYLE}${LIVE_STYLE}`;
 
 /**
- * Sends each action once, but does not hold up a different one. The second click of a double click may land on the
- * next page, whose button undoes the first. A text that is too large is not sent, because the server could not return it.
+ * Browser script that prevents duplicate submissions of an action, without blocking a different action. It ignores the
+ * second click of a double click, which may land on the next page's undo button. It does not submit a text that is too
+ * large, because the server could not return that text to the form.
  */
 const FORM_SCRIPT = `
 let pending = null;
@@ -144,7 +147,10 @@ if (query.has('notice')) {
   history.replaceState(null, '', query.size === 0 ? location.pathname : '?' + query);
 }${liveScript({ intervalMsMin: 1_000, intervalMsMax: 10_000, timeoutMs: 15_000 })}`;
 
-/** Only the response to a POST has a form that continues, so a link cannot start an action. */
+/**
+ * Browser script that auto-submits the continuation form of a bulk action. Only the response to a POST has such a form,
+ * so a link cannot start an action.
+ */
 const STATIC_SCRIPT = `${FORM_SCRIPT}
 document.querySelector('form[data-continue]')?.requestSubmit();`;
 

@@ -115,13 +115,16 @@ export function createConsole(store: Namespace, options: ConsoleOptions): Consol
     const answered = await answer(request);
     if (answered === null && typeof next === 'function') return next();
     const { status, headers, body } = answered ?? plain(404, '404 page not found\n');
-    if (response.headersSent) return; // the application's own timeout has answered
+    if (response.headersSent) return; // the application's own timeout has already sent a response
     response.writeHead(status, { ...COMMON_HEADERS, ...headers, 'content-length': Buffer.byteLength(body) });
     response.end(body);
   };
 }
 
-/** Returns null if the request is admitted. The response leaves out what `authorize` has thrown, which may be a secret. */
+/**
+ * Returns null if the request is authorized, and otherwise an error response. The response omits any error that
+ * `authorize` throws, which may contain a secret.
+ */
 async function checkAuthorization(
   authorize: ConsoleOptions['authorize'],
   request: IncomingMessage,
@@ -134,7 +137,10 @@ async function checkAuthorization(
   }
 }
 
-/** If the roles cannot be read in time, every action is offered, and the store refuses those that are not permitted. */
+/**
+ * Reads the user's permissions, or returns null after a timeout. Every action is then offered, and the store rejects
+ * those that are not permitted.
+ */
 async function readPermissions(store: ConsoleStore): Promise<readonly Permission[] | null> {
   const timeout = new AbortController();
   const cancel = store.clock.after(PERMISSIONS_MS_MAX, () => timeout.abort());

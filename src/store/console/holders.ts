@@ -14,13 +14,13 @@ export interface Waiter {
   readonly holder: Holder | null;
   /** The host and pid, or why they are not known. */
   readonly process: Content;
-  /** A candidate's value. */
+  /** The value of an election candidate, or null. */
   readonly value: Uint8Array | null;
 }
 
 export type WaiterReader = (waiter: Pick<KeyValue, 'key' | 'lease'>) => Promise<Waiter>;
 
-/** Returns a reader for one page. */
+/** Returns a function that reads a waiter's details. Create one per page, because it counts the bytes read. */
 export function waiterReader(store: Namespace): WaiterReader {
   let bytes = 0;
   return async ({ key, lease }) => {

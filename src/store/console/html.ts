@@ -19,7 +19,7 @@ export function pick(query: URLSearchParams, ...names: readonly string[]): Param
   return Object.fromEntries(names.map((name) => [name, query.get(name) ?? undefined]));
 }
 
-/** Says why an action has not happened. */
+/** Renders a warning that explains why an action was not performed. */
 export function alert(message: Content): Html {
   return html`<p class="warning" role="alert">${message}</p>`;
 }
@@ -29,8 +29,8 @@ export function link(href: string, content: Content): Html {
 }
 
 /**
- * On a narrow screen each row becomes a block, in which the cells are labelled with their headings. A row of one cell
- * spans all columns.
+ * Renders a table. On a narrow screen each row becomes a block, in which the cells are labelled with their headings. A
+ * row of one cell spans all columns.
  */
 export function table(headings: readonly string[], rows: readonly (readonly Content[])[], ifEmpty: Content): Html {
   if (rows.length === 0) return html`<p class="empty">${ifEmpty}</p>`;

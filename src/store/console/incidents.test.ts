@@ -20,7 +20,7 @@ import { memberConsole } from './member.ts';
 
 const mount = (t: TestContext, store: Store): Promise<string> => listen(t, consoleForAll(store, { allowWrites: true }));
 
-test('the home page links to the problems of queues and crons, and only for those who may see data', async (t) => {
+test('the home page links to queue and cron problems only for users who may see data', async (t) => {
   await using served = await serveMember();
   const { member, monitor } = served;
   const store = new BackedStore(new EmbeddedBackend(member));
@@ -53,7 +53,7 @@ test('the home page links to the problems of queues and crons, and only for thos
   }
 });
 
-test('a mounted console shows a leader that was lost while it checked the queues', async (t) => {
+test('a mounted console reports a loss of the leader that happened while it checked the queues', async (t) => {
   await using store = await open(':memory:');
   t.mock.getter(store, 'isStandalone', () => false);
   let status = await store.status();
@@ -68,7 +68,7 @@ test('a mounted console shows a leader that was lost while it checked the queues
   assert.match((await send(base)).text, /✕ No leader is known to a It has not joined its cluster yet/);
 });
 
-test('a user is told what their roles hide, and is offered only their own actions', async (t) => {
+test('a user is told what their roles hide, and is offered only permitted actions', async (t) => {
   await using served = await serveMember();
   const store = new BackedStore(new EmbeddedBackend(served.member));
   await using lease = await store.lease(600);
@@ -153,7 +153,7 @@ test('a large value is edited whole or not at all', async (t) => {
   }
 });
 
-test('a difference shows the changed lines, and is short for any values', () => {
+test('a diff shows the changed lines, and stays short for any values', () => {
   const changes = (before: string, after: string): string[] =>
     [...renderDiff(Buffer.from(before), Buffer.from(after)).markup.matchAll(/<(del|ins)>(.*?)<\/\1>/g)].map(
       ([, tag, line = '']) => `${tag} ${line.replace(/<[^>]*>/g, '')}`,

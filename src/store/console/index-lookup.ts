@@ -61,7 +61,8 @@ export async function lookUp(
 ): Promise<EntryPage & { readonly staleRows: number }> {
   const values = (await withStoredSpelling(context, index, lookupValues(context, index))).map(encodeValue);
   const rowPrefix = toByteString(Buffer.from(index.rowPrefix + values.join('')));
-  // The scan would leave out such rows, and the page would say that no entry matches.
+  // Report missing permission explicitly: the scan would skip unreadable rows, and the page would claim that no entry
+  // matches.
   if (!mayRead(context, prefixSpan(rowPrefix)))
     throw new RefusedError('permissionDenied', `your roles do not allow reading ${index.title}`);
   const scan = await scanKeys(context, { prefix: rowPrefix, start, foundMax: ENTRIES_PER_PAGE });
@@ -73,7 +74,9 @@ export async function lookUp(
   return { entries, last: last?.key ?? null, staleRows: resolved.length - entries.length };
 }
 
-/** Converts times to the spelling of `toISOString()`, unless older entries have them as they were typed. */
+/**
+ * Normalizes typed times to the format of `toISOString()`, unless older entries are indexed under the text as typed.
+ */
 async function withStoredSpelling(
   { store }: PageContext,
   index: IndexLayout,

@@ -1,4 +1,7 @@
-/** Names jobs in URLs, and finds them again. An id that is too long for a URL is named like a long key. */
+/**
+ * Encodes job ids in URLs, and resolves them again. An id that is too long for a URL is encoded as its beginning and a
+ * digest.
+ */
 
 import { type Html, html } from '../../kernel/html/template.ts';
 import { toByteString } from '../api/byte-string.ts';
@@ -44,7 +47,10 @@ export async function resolveJobId(context: PageContext, keys: JobKeys): Promise
   return null;
 }
 
-/** @param name  the queue to search, or '' for all */
+/**
+ * Renders the search form for a job id.
+ * @param name  the queue to search, or '' for all
+ */
 export function jobSearch(name: string, typed = ''): Html {
   return html`<form role="search" action="job">${name !== '' && html`<input type="hidden" name="name" value="${name}">`}<input name="id" aria-label="Job id" placeholder="Job id" value="${typed}" required> <button>Find job</button></form>`;
 }

@@ -12,11 +12,14 @@ import { yieldIfDue } from './time-slice.ts';
 const VERSIONS_PER_PAGE = 20;
 /** A page of history ends once it has read this many bytes. */
 const HISTORY_BYTES_MAX = 4 << 20;
-/** Searches for a deletion on one page. */
+/** Maximum number of searches for a deleted key's previous version on one page. */
 const SEARCHES_MAX = 4;
 const PROBES_PER_REQUEST = 50;
 const PROBE_BYTES_MAX = 64 << 10;
-/** Requests of one search that examine every revision. A page that has nothing to show yet searches longer. */
+/**
+ * Maximum number of requests for a revision-by-revision search. A page that has nothing to show yet uses `first`, and
+ * so searches longer.
+ */
 const SCAN_REQUESTS = { first: 200, later: 20 };
 
 export type HistoryEntry =
@@ -31,17 +34,20 @@ export interface History {
   /** The revision at which the next page begins, or null if this is the last. */
   readonly next: number | null;
   readonly isCompacted: boolean;
-  /** The key at `next`. */
+  /** The key's state at revision `next`. */
   readonly older?: KeyValue | null;
 }
 
-/** The key at a revision. */
+/** Whether the key existed at a revision. */
 interface Probe {
   readonly revision: number;
   readonly state: 'present' | 'absent' | 'compacted';
 }
 
-/** @param newest  the key at `revision` */
+/**
+ * Reads one page of a key's history, backwards from `revision`.
+ * @param newest  the key's state at `revision`
+ */
 export async function readHistory(
   store: Namespace,
   key: Uint8Array,
@@ -108,7 +114,10 @@ async function sampleBack(store: Namespace, key: Uint8Array, absentAt: number): 
   return low;
 }
 
-/** Reads `count` revisions from `newest` down. Returns the first at which the key exists, or else the last. */
+/**
+ * Reads the key at `count` revisions, from `newest` down. Returns the first revision at which it exists, or else the
+ * last one read.
+ */
 async function probe(store: Namespace, key: Uint8Array, newest: number, count = 1): Promise<Probe> {
   await yieldIfDue(store);
   const success = Array.from({ length: count }, (_, at) => op.get(key, { revision: newest - at, keysOnly: true }));

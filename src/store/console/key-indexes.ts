@@ -1,4 +1,6 @@
-/** Finds the indexed collections that contain a key, in the viewer's namespace and in those around and inside it. */
+/**
+ * Finds the indexed collections that contain a key, in the viewer's namespace and in its parent and nested namespaces.
+ */
 import { isUtf8 } from 'node:buffer';
 import { toByteString } from '../api/byte-string.ts';
 import { INDEXES_PREFIX } from '../api/index-keys.ts';
@@ -20,10 +22,16 @@ export interface KeyIndexes {
 }
 
 const SEARCHES_MAX = 8;
-/** A change that involves no JSON object waits this long for the index definitions, and then goes on unchecked. */
+/**
+ * Timeout for reading the index definitions for a change that involves no JSON object. After it, the change proceeds
+ * unchecked.
+ */
 const OPTIONAL_SEARCH_MS_MAX = 3_000;
 
-/** Only a JSON object has fields, so a change between other values cannot hide an entry from a lookup. */
+/**
+ * Whether a value may be a JSON object. Only objects have indexed fields, so a change between other values cannot hide
+ * an entry from a lookup.
+ */
 export function mayHaveFields(value: Uint8Array | null): boolean {
   return value !== null && /^\s*\{/.test(Buffer.from(value).toString());
 }
@@ -63,7 +71,10 @@ export async function findKeyIndexes(context: PageContext, key: Uint8Array, sign
   return { collections: [...found.values()], isComplete };
 }
 
-/** `findCollections` stops at bytes that are not UTF-8, but the prefix of a namespace may have them. */
+/**
+ * Yields the offsets after a key's non-UTF-8 segments. `findCollections` stops at such bytes, but a namespace's prefix
+ * may contain them.
+ */
 function* afterBinarySegments(key: Uint8Array): Generator<number> {
   let start = 0;
   for (let end = key.indexOf(SLASH) + 1; end > 0 && end < key.length; end = key.indexOf(SLASH, start) + 1) {
@@ -77,12 +88,12 @@ export function isIndexKey(viewer: Viewer, key: Uint8Array): boolean {
   return `/${toByteString(wholeKey(viewer, key))}`.includes(`/${INDEXES_PREFIX}`);
 }
 
-/** Whether the console is mounted on a namespace inside this one. */
+/** Whether `namespace` is a parent of the namespace on which the console is mounted, and so out of its reach. */
 export function isOutsideConsole({ store, entered }: PageContext, namespace: Uint8Array): boolean {
   return namespace.length < store.prefix.length - (entered?.length ?? 0);
 }
 
-/** Returns the key in the whole store. */
+/** Returns the key with its namespace's prefix. */
 export function wholeKey({ store }: Viewer, key: Uint8Array): Uint8Array {
   return Buffer.concat([store.prefix, key]);
 }

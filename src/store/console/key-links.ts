@@ -1,4 +1,4 @@
-/** Names keys in URLs. A key that is too long for a URL is named by its beginning and a digest. */
+/** Encodes keys in URLs. A key that is too long for a URL is encoded as its beginning and a digest. */
 import { hash } from 'node:crypto';
 import { type Html, html } from '../../kernel/html/template.ts';
 import { toByteString } from '../api/byte-string.ts';
@@ -9,7 +9,10 @@ import { link, type Parameters, url } from './html.ts';
 import { scanKeys } from './key-scan.ts';
 import { escapeBytes, inline, unescapeBytes } from './text.ts';
 
-/** A byte takes up to eight characters in a URL, which is also sent as `Referer`. Node accepts 16 KiB of headers. */
+/**
+ * Maximum length of a key in a URL. A byte takes up to eight characters, the URL is also sent as `Referer`, and Node
+ * accepts 16 KiB of headers.
+ */
 export const URL_KEY_BYTES_MAX = 512;
 const CANDIDATES_MAX = 5_000;
 

@@ -42,8 +42,9 @@ export async function countKeys(viewer: Viewer, prefix: string): Promise<number>
 }
 
 /**
- * Returns the first reading of a typed text under which the viewer finds keys, or else the first of all.
- * @param toPrefix  returns the prefix of the keys of a reading
+ * Resolves typed text that may or may not contain escapes. Returns the first interpretation under which the viewer
+ * finds keys, or else the first of all.
+ * @param toPrefix  returns the key prefix for an interpretation
  */
 export async function resolveTyped(
   viewer: Viewer,
@@ -60,7 +61,7 @@ export async function hasKeys(viewer: Viewer, prefix: string): Promise<boolean> 
 }
 
 export interface Scan {
-  /** Without values. */
+  /** The matching keys, without values. */
   readonly found: readonly KeyValue[];
   /** The last key examined, if more keys follow it. */
   readonly last: KeyValue | null;
@@ -72,9 +73,9 @@ export interface ScanOptions {
   /** The smallest key to examine. Default: the first one. */
   readonly start?: string;
   readonly foundMax: number;
-  /** Default: `foundMax`. */
+  /** Maximum number of keys to examine. Default: `foundMax`. */
   readonly examinedMax?: number;
-  /** Default: every key matches. */
+  /** Filters the keys. Default: every key matches. */
   readonly matches?: (kv: KeyValue) => boolean;
 }
 
@@ -97,7 +98,7 @@ export async function scanKeys(viewer: Viewer, options: ScanOptions): Promise<Sc
   return { found, last: null, examined };
 }
 
-/** Reads the first of `keys`, like `readSome`. */
+/** Reads the values of `keys` in order, and stops early after `VALUE_BYTES_MAX`, like `readSome`. */
 export function readValues(viewer: Viewer, keys: readonly Uint8Array[]): Promise<(KeyValue | null)[]> {
   const read = (batch: readonly Uint8Array[]) => Promise.all(batch.map((key) => viewer.store.get(key)));
   return readSome(viewer, keys, read, (kv) => kv);
@@ -123,7 +124,7 @@ export async function readSome<Item, Result>(
 }
 
 export interface Subprefixes {
-  /** Each ends with a slash. */
+  /** The prefixes found, each ending with a slash. */
   readonly prefixes: readonly string[];
   /** The key at which to continue, or null if there are no more. */
   readonly next: string | null;

@@ -38,17 +38,23 @@ export type WriteOutcome =
   | { readonly type: 'conflict'; readonly current: KeyValue | null };
 
 interface Change {
-  /** With its key in the whole store. */
+  /** The key that was read, with its namespace's prefix. */
   readonly kv: Pick<KeyValue, 'key' | 'lease' | 'modRevision'>;
-  /** Null for a delete. */
+  /** The new value, or null for a delete. */
   readonly value: Uint8Array | null;
 }
 
-/** An attempt is repeated if an index has changed meanwhile, or the key has, which ends the next attempt. */
+/**
+ * Maximum attempts of a write. It is retried if an index or the key has changed concurrently. A changed key makes the
+ * retry report a conflict.
+ */
 const ATTEMPTS_MAX = 10;
 const NOT_PERMITTED = 'your roles do not allow changing this key';
 
-/** @param value  null to delete the key */
+/**
+ * Writes a key and its index rows, if the key is still at `revision`.
+ * @param value  null to delete the key
+ */
 export async function writeKey(
   context: PageContext,
   key: Uint8Array,
@@ -133,7 +139,10 @@ function parseEntry(value: Uint8Array, collection: string): unknown {
   }
 }
 
-/** A collection that got its first index during the write may have been built without this change. */
+/**
+ * Rechecks the key's indexed collections after a write. A collection that got its first index during the write may have
+ * built it without this change.
+ */
 async function isStillComplete(context: PageContext, key: Uint8Array, before: KeyIndexes): Promise<boolean> {
   if (!before.isComplete) return false;
   // The write has succeeded, so a failure of this check must not be reported as a failure of the write.

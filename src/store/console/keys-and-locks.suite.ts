@@ -30,7 +30,7 @@ export function consoleKeyTests(getStore: () => Store): void {
     assert.equal(await store.get('edited'), null);
   });
 
-  it('the console revokes a lease only with the keys that were confirmed', async () => {
+  it('the console revokes a lease only if its keys match those that the user confirmed', async () => {
     const store = getStore();
     await using lease = await store.lease(600);
     await store.put('revoked/a', '', { lease });
@@ -44,7 +44,7 @@ export function consoleKeyTests(getStore: () => Store): void {
     assert.equal((await visit(actionOf(again), 'POST')).status, 404);
   });
 
-  it('the console offers no revocation of a deadline', async () => {
+  it('the console does not offer to revoke a TTL deadline as if it were a lease', async () => {
     const store = getStore();
     await store.put('expiring', '', { ttlMs: 600_000 });
     const { lease } = await store.get('expiring');
@@ -55,7 +55,7 @@ export function consoleKeyTests(getStore: () => Store): void {
     await store.delete('expiring');
   });
 
-  it("the console names the processes of a semaphore and an election, whose value stays the candidate's", async () => {
+  it("the console shows the processes in a semaphore and an election, without changing the candidate's value", async () => {
     const store = getStore();
     const here = `pid ${process.pid} on ${hostname()}`;
     const semaphore = store.semaphore('named/permits', 2);

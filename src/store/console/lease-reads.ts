@@ -12,14 +12,14 @@ import { scanKeys } from './key-scan.ts';
 import { yieldIfDue } from './time-slice.ts';
 
 const LEASES_PER_BATCH = 10;
-/** In a namespace, the number of its keys that a page examines, and the number of a lease's keys. */
+/** In a namespace, the maximum number of keys that a page examines, both of the namespace and of one lease. */
 const KEYS_EXAMINED_MAX = 10_000;
 
 /** A lease with those of its keys that are in the viewer's namespace. */
 export interface ShownLease extends LeaseTimeToLiveResponse {
-  /** Whether revoking it could delete keys outside the namespace. */
+  /** Whether revoking the lease could delete keys outside the namespace. */
   readonly mayBeShared: boolean;
-  /** Whether it is the deadline of keys with a TTL, which cannot be revoked. */
+  /** Whether the id is a TTL deadline, which cannot be revoked, and not a real lease. */
   readonly isDeadline: boolean;
 }
 
@@ -28,7 +28,7 @@ export function parseLeaseId(digits: string): bigint {
   throw new InvalidArgumentError(`a lease id must be up to 16 hexadecimal digits: got "${digits.slice(0, 40)}"`);
 }
 
-/** In a namespace, a lease that has none of its keys looks like one that has expired. */
+/** Reads a lease for display. In a namespace, a lease that has no key in that namespace is shown as expired. */
 export async function readShownLease(context: PageContext, id: bigint, keysMax: number): Promise<ShownLease> {
   const { store } = context;
   const isDeadline = await isDeadlineIn(id, (query) => store.queryLeases(query));
@@ -39,14 +39,17 @@ export async function readShownLease(context: PageContext, id: bigint, keysMax: 
   return { ...whole, id, isDeadline, keys, mayBeShared, ttlSeconds: keys.length === 0 ? -1 : whole.ttlSeconds };
 }
 
-/** Asks for one key more than `keysMax`, which shows whether there are more. etcd returns all keys anyway. */
+/**
+ * Reads a lease with one key more than `keysMax`, which shows whether there are more. etcd ignores the limit and
+ * returns all keys.
+ */
 function readLease(store: ConsoleStore, id: bigint, keysMax: number): Promise<LeaseTimeToLiveResponse> {
   return store.queryLeases(LeaseTimeToLiveRequest.of({ id, keys: true, keysLimit: keysMax + 1 }));
 }
 
 export interface LeasePage {
   readonly leases: readonly LeaseTimeToLiveResponse[];
-  /** Null if it is not known. */
+  /** Total number of leases, or null if it is not known. */
   readonly total: number | null;
   /** The parameters of the next page, if there is one. */
   readonly next: Parameters | null;

@@ -1,4 +1,4 @@
-/** Opens the port that the `console` option of `open()` asks for. Imported only then, because it loads the HTTP server. */
+/** Opens the port for the `console` option of `open()`. It is imported lazily, because it loads the HTTP server. */
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { ConsoleMode } from '../api/console.ts';
 import type { SecurityOptions } from '../api/security/options.ts';

@@ -23,7 +23,7 @@ const LAYOUTS = {
 
 export interface NamedPage<Status> {
   readonly statuses: readonly Status[];
-  /** What to say if there are no statuses. It claims that there are none only if all were seen. */
+  /** The message for an empty list. It claims that nothing exists only if all names were examined. */
   readonly ifEmpty: string;
   /** The links to other pages, and a note if the viewer's roles hide names. */
   readonly pager: Html;
@@ -34,8 +34,8 @@ export function nameSearch(action: string, { query }: PageContext): Html {
 }
 
 /**
- * `store.queues()` and `store.crons()` need permission for all names and have no cursor, so the names are found here.
- * Resolves with null if the viewer may read none.
+ * Reads one page of queues, crons or collections. It finds the names itself, because `store.queues()` and
+ * `store.crons()` need permission for all names and have no cursor. Resolves with null if the viewer may read no name.
  */
 export async function readNamedPage<Status>(
   context: PageContext,

@@ -49,7 +49,7 @@ async function crawl(base: string): Promise<string> {
       if (href.startsWith('data:')) continue;
       assert.match(href.slice(base.length), /^[a-z]*(\?|$)/, href);
       assert.ok(href.startsWith(base), href);
-      // The many keys of queues and crons add no other kind of page.
+      // Skip the many keys of queues and crons, whose pages are no different from those of other keys.
       if (!/[?&](key|prefix)=(queue|cron)/.test(href)) urls.add(href);
     }
   }
@@ -133,7 +133,7 @@ test('a namespace revokes only a lease whose keys are all inside it', async (t) 
   assert.deepEqual([await store.count({ prefix: 't1/' }), await store.count({ prefix: 't10/' })], [1, 2]);
 });
 
-test("the viewer's permissions apply to the whole keys of the namespace that was entered", async () => {
+test("in an entered namespace, the viewer's permissions are checked against the full keys", async () => {
   await using store = await open(':memory:');
   for (const key of ['t1/a', 't2/a', 't2/open/a', 't3/a']) await store.put(key, 'value');
   const grant = (type: Permission['type'], prefix: string): Permission =>
@@ -151,7 +151,7 @@ test("the viewer's permissions apply to the whole keys of the namespace that was
   assert.equal((await visit('namespaces/t3:/keys')).status, 403);
 });
 
-test("a console that is mounted on a namespace applies its user's permissions to the whole keys", async (t) => {
+test("a console mounted on a namespace checks its user's permissions against the full keys", async (t) => {
   await using store = await open(':memory:');
   for (const key of ['t1/a', 't1/open/a']) await store.put(key, 'value');
   const permission = Permission.of({ type: 'read', key: Buffer.from('t1/open/'), end: Buffer.from('t1/open0') });
@@ -163,7 +163,7 @@ test("a console that is mounted on a namespace applies its user's permissions to
   );
 });
 
-test("the whole store's lock page does not take the workers or candidates of a namespace for locks", async (t) => {
+test("the store's lock page does not mistake a namespace's workers or candidates for locks", async (t) => {
   await using store = await open(':memory:');
   await fill(store.namespace('t1/'), 'mine');
   await store.namespace('t1/').elect('boss', { value: 'me' });

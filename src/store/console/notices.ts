@@ -1,6 +1,6 @@
 /**
- * Says what an action did, on the page that follows it. A URL selects one of the fixed notices, and the name in it is
- * shown as data, so a link cannot put its own sentence on a page.
+ * Renders the notice that reports an action's result on the next page. A URL selects one of the fixed notices, and the
+ * name in it is shown as data, so a link cannot inject its own sentence into a page.
  */
 import { type Content, type Html, html } from '../../kernel/html/template.ts';
 import type { Parameters } from './html.ts';
@@ -44,7 +44,10 @@ const NOTICES = {
 
 export type NoticeName = keyof typeof NOTICES;
 
-/** The browser removes these from the address, so that a reload does not repeat the notice. */
+/**
+ * The query parameters of a notice. The browser removes them from the address, so that a reload does not repeat the
+ * notice.
+ */
 export const NOTICE_PARAMETERS: readonly string[] = ['subject', 'jobs', 'notice'];
 
 /** @param subject  from `subjectOf` */

@@ -50,7 +50,7 @@ async function withStatus(t: TestContext, store) {
   };
 }
 
-test('both kinds of first page show a continuous backup, and list its notes and a low disk', async (t) => {
+test('the overview and the cluster page both show a continuous backup, its notes and low disk space', async (t) => {
   await using served = await serveMember();
   await using connected = connect(served.address, LONG_TIMEOUT);
   await using embedded = await open(':memory:');
@@ -75,7 +75,7 @@ test('both kinds of first page show a continuous backup, and list its notes and 
   }
 });
 
-test('the overview names the other problems of a store without speaking of members', async (t) => {
+test("the overview lists a store's other problems without mentioning members", async (t) => {
   await using store = await open(':memory:');
   const show = await withStatus(t, store);
   for (const [fields, expected] of [
@@ -93,7 +93,7 @@ test('the overview names the other problems of a store without speaking of membe
     assert.doesNotMatch((await show(fields, expected)).text, /leader|member|peer/i);
 });
 
-test('the cluster page does not promise availability while the majority needs a full disk', async (t) => {
+test('the cluster page does not promise availability while the quorum depends on a member with a full disk', async (t) => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   await store.put('key', 'value');

@@ -16,24 +16,24 @@ import { QUEUE_HEADINGS, queueCells } from './queue-table.ts';
 import { escapeBytes, inline } from './text.ts';
 import { yieldIfDue } from './time-slice.ts';
 
-/** Without a quorum, reads wait much longer than the page may. */
+/** Timeout of the checks. Without a quorum, reads would otherwise block the page for much longer. */
 const CHECK_MS_MAX = 3_000;
 const NAMES_MAX = 200;
 const NAMES_PER_BATCH = 5;
 const PROBLEMS_SHOWN = 20;
 const QUEUES_SHOWN = 10;
 const ERROR_BYTES_SHOWN = 200;
-/** Missed runs stay a problem for this long, even if later runs succeed. */
+/** How long a missed cron run is reported as a problem, even if later runs succeed. */
 const MISSED_SHOWN_MS = 24 * 60 * 60 * 1_000;
-/** How late a live instance may be in starting a run. */
+/** How late a live instance may start a cron run before the run counts as missed. */
 const LATE_MS_MAX = 60_000;
 
-/** The viewer's own keys, or those of a namespace. */
+/** The keys to check for problems: the viewer's own, or those of a monitored namespace. */
 interface Scope {
   readonly viewer: Viewer;
-  /** Precedes the URLs of its pages. */
+  /** The prefix of the URLs of this scope's pages. */
   readonly baseUrl: string;
-  /** Follows the name of a queue or cron. */
+  /** Text that follows the name of a queue or cron, to show its namespace. */
   readonly suffix: Content;
 }
 
@@ -42,7 +42,10 @@ interface CheckedQueue {
   readonly health: QueueHealth;
 }
 
-/** @param namespaces  prefixes that are checked too, within the same limits */
+/**
+ * Finds the problems of queues and crons.
+ * @param namespaces  prefixes that are checked too, within the same limits
+ */
 export async function findProblems(
   viewer: Viewer,
   { leader }: MemberStatus,
@@ -61,7 +64,10 @@ export async function findProblems(
   };
 }
 
-/** Prefers the queues with problems, and then those with jobs. The rows are in order of name, so that they stay put. */
+/**
+ * Renders a table of some queues, preferring those with problems, and then those with jobs. Rows are sorted by name, so
+ * that they do not jump between refreshes.
+ */
 function queueTable(checked: readonly CheckedQueue[], isComplete: boolean): Content {
   const rank = ({ health }: CheckedQueue): number => {
     if (queueProblems(health).length > 0) return 0;
@@ -175,7 +181,7 @@ async function checkCron({ viewer: { store }, baseUrl, suffix }: Scope, name: st
     problems.push(problem('failed', [formatTime(lastRun.at), ' · ', error, retry]));
   }
   const missedAt = lastRun?.outcome === 'skipped' ? lastRun.at : skipped.find(({ reason }) => reason === 'missed')?.to;
-  // A trigger may stand for any time.
+  // A manual trigger can specify any scheduled time, so use the time at which it finished.
   const ranAt = lastRun?.isTriggered ? lastRun.finishedAt : lastRun?.at;
   const hasRunSince = missedAt !== undefined && ranAt !== undefined && ranAt > missedAt;
   if (nextRun !== null && isOverdue(status, nowMs))

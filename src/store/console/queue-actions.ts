@@ -54,7 +54,7 @@ export async function changeJob(context: PageContext, action: JobAction, delay =
     if (action !== 'change-delay') return queue[action](id);
     return queue.changeDelay(id, readDuration(delay, 'the delay', DELAY, InvalidArgumentError));
   };
-  // A retry that queues no job may still have deleted one.
+  // A retry that requeues no job may still have deleted a superseded job, so its notice must not say "unchanged".
   const ifNoEffect = action === 'retry' ? 'not-retried' : 'unchanged';
   const notice = id !== null && (await change(id)) ? action : ifNoEffect;
   if (id === null || query.has('state')) return listUrl(query, notice);

@@ -17,13 +17,13 @@ export interface QueueHealth extends QueueStatus {
   readonly state: QueueState;
   /** The names of the first live workers. */
   readonly workerNames: readonly string[];
-  /** Number of jobs that should run now, and that no live worker can take. It is 1 if all of them are delayed jobs that are due. */
+  /** Number of due jobs that no live worker can claim. It is 1 if all of them are delayed jobs that have become due. */
   readonly unserved: number;
 }
 
 export interface QueueProblem {
   readonly kind: 'failed' | 'noWorker';
-  /** Follows the queue's name: "has 117 failed jobs". */
+  /** The problem's text, which follows the queue's name: "has 117 failed jobs". */
   readonly text: string;
   /** The page that shows the jobs. */
   readonly href: string;

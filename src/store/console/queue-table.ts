@@ -1,4 +1,4 @@
-/** The columns that the list of queues shares with the first page. */
+/** The table columns that the list of queues shares with the home page. */
 import { formatDuration } from '../../kernel/duration.ts';
 import { type Content, html } from '../../kernel/html/template.ts';
 import { JobState } from '../recipes/queue/records/job-keys.ts';
@@ -18,8 +18,9 @@ export const QUEUE_HEADINGS: readonly string[] = [
 ];
 
 /**
- * @param baseUrl  precedes the URLs of the queue's pages
- * @param suffix  follows the queue's name
+ * Returns the cells of a queue's row.
+ * @param baseUrl  the prefix of the URLs of the queue's pages
+ * @param suffix  text to show after the queue's name
  */
 export function queueCells(health: QueueHealth, baseUrl = '', suffix: Content = null): Content[] {
   const { name, counts, oldestWaitingMs, workers } = health;

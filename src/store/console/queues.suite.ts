@@ -263,7 +263,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     await store.delete({ prefix: 'queue/counted/' });
   });
 
-  it('a chart shows quiet minutes as zero, whichever stripe has counted before them', async () => {
+  it('a throughput chart shows idle minutes as zero, whichever counter stripe holds the earlier counts', async () => {
     const store = getStore();
     const keys = queueKeys('striped');
     const nowMs = store.clock.date().getTime();

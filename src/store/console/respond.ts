@@ -1,4 +1,4 @@
-/** The console itself: turns a request that has passed the checks of its server into a response. */
+/** The console's router: turns a request that has passed its server's checks into a response. */
 
 import { blameNestedValue } from '../../kernel/data/nesting.ts';
 import { type Content, html } from '../../kernel/html/template.ts';
@@ -32,11 +32,14 @@ import { inline } from './text.ts';
 
 interface Route {
   readonly section: ConsoleSection;
-  /** A string is a URL to redirect to. */
+  /** Renders the page, or resolves with a URL to redirect to. */
   readonly render: (context: PageContext) => Promise<View | ConsoleResponse | string>;
-  /** Shown above an error, so that the viewer can ask for something else. Default: the section's name. */
+  /**
+   * The heading and search form to show above an error, so that the viewer can try another query. Default: the
+   * section's name.
+   */
   readonly header?: (context: PageContext) => Content;
-  /** What the viewer's roles do not allow, if the store denies permission. */
+  /** The name of the forbidden activity for a `permissionDenied` error, such as "reading the cluster's status". */
   readonly denied: string;
 }
 
@@ -86,7 +89,10 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
   namespaces: { section: 'Namespaces', render: namespacesPage, header: namespacesHeader, denied: 'this page' },
 };
 
-/** @param path  below the console's own path, without a leading slash */
+/**
+ * Responds to a console request.
+ * @param path  relative to the console's mount path, without a leading slash
+ */
 export async function respond(
   viewer: Viewer,
   method: string,

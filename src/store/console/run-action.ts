@@ -1,4 +1,7 @@
-/** Runs an action. Every failure gets the same page: what is known of the outcome, and the form again with its text. */
+/**
+ * Runs an action. Every failure shows the same page: what is known of the outcome, and the form again with the typed
+ * text.
+ */
 import { blameNestedValue } from '../../kernel/data/nesting.ts';
 import { type Content, html } from '../../kernel/html/template.ts';
 import { errorMessage } from '../../kernel/realms.ts';
@@ -19,9 +22,12 @@ import { revokeLease } from './pages/leases.ts';
 import { changeFailed, changeJob, changePause, drain } from './queue-actions.ts';
 
 interface Handler {
-  /** Resolves with the URL of the page to show next, or with a page that asks again or continues. */
+  /**
+   * Runs the action. Resolves with the URL to redirect to, or with a page that requests confirmation again or continues
+   * a bulk action.
+   */
   run(context: PageContext, text: string): Promise<string | View>;
-  /** Present if the action posts a text. */
+  /** Renders the action's form again after a failure. Present only if the action posts a text. */
   form?(context: PageContext, text: string): Content;
 }
 
@@ -63,7 +69,7 @@ export function sectionOf(action: ActionName): ConsoleSection {
   return PAGES[ACTIONS[action].object][0];
 }
 
-/** Never rejects. A string is a URL to redirect to. */
+/** Runs an action, and resolves with a page or with a URL to redirect to. Never rejects. */
 export async function runAction(
   context: PageContext,
   action: ActionName,
@@ -92,7 +98,10 @@ export async function runAction(
   }
 }
 
-/** Says "not" only if the error proves that the write was not executed. */
+/**
+ * Describes a failed action. It says "Not saved", "Not deleted" and so on only if the error proves that the write was
+ * not executed.
+ */
 function describeFailure({ allowWrites }: PageContext, action: ActionName, error: unknown): string {
   const { object, done, isBulk } = ACTIONS[action];
   const cause =

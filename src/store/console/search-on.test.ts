@@ -15,7 +15,7 @@ test("a namespace's only lease is on the first page, although 10,000 keys preced
   assert.match((await get('leases')).text, /session/);
 });
 
-test('a search for a job goes on past 200 queues', async () => {
+test('a search for a job continues past 200 queues', async () => {
   await using store = await open(':memory:');
   const get = visitor(() => store);
   await Promise.all(Array.from({ length: 250 }, (_, at) => store.queue(`a${at}`).add(1)));

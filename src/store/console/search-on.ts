@@ -5,8 +5,8 @@ import { type Parameters, toQuery } from './html.ts';
 const SEARCH_MS_MAX = 3_000;
 
 /**
- * Repeats `step` until its result is enough, it has seen everything, or time is up. Resolves with its last result.
- * @param step  its `next` has the parameters with which the search continues, or is null at the end
+ * Repeats `step` until its result is enough, the search is exhausted, or time is up. Resolves with the last result.
+ * @param step  its result's `next` has the parameters with which the search continues, or is null at the end
  */
 export async function searchOn<Result extends { readonly next: Parameters | null }>(
   context: PageContext,

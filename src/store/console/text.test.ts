@@ -11,7 +11,7 @@ const pieces = fc.oneof(
   fc.constantFrom('\\', '\\x41', '\\n', '\r\n', '\ufeff', '\u{e0041}', '\u202e', '+').map((text) => Buffer.from(text)),
 );
 
-test('any bytes survive a URL', async () => {
+test('arbitrary bytes round-trip through a URL', async () => {
   await fc.assert(
     fc.property(fc.array(pieces), (parts) => {
       const bytes = Buffer.concat(parts);
@@ -28,7 +28,7 @@ test('markup, control, bidirectional and invalid characters are shown as text', 
   assert.equal(block('a\n\tb', 10).markup, '<pre class="data">\na\n\tb</pre>');
 });
 
-test('long text is cut between characters', () => {
+test('long text is truncated at a character boundary', () => {
   assert.match(block('€'.repeat(1_000), 7).markup, />\n€€<\/pre>.*3\.0 kB more/);
 });
 

@@ -18,7 +18,7 @@ const HIDDEN = /((?:(?!(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}]\ufe0f?)
 const ESCAPE = /\\(?:x[\da-f]{2}|u[\da-f]{4}|[\\nrt])/gi;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '\\': '\\' };
 const NAME_BYTES_MAX = 200;
-/** What `shortText` keeps of each end. */
+/** Number of characters that `shortText` keeps at each end of a long text. */
 const END_CHARACTERS = 80;
 /** A string, an empty object or array, a punctuation mark, or a number or literal. Only valid JSON is matched against it. */
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s"[\]{},:]+/g;
@@ -76,8 +76,8 @@ export function unescapeBytes(escaped: string): Uint8Array {
 }
 
 /**
- * Returns the bytes that a typed text may stand for: first with its escapes, as in a link, and then literally. Pages show
- * a backslash as it is, so `C:\temp` on a page may have a tab or a backslash.
+ * Returns the byte sequences that a typed text may mean: first with its escapes decoded, as in a link, and then
+ * literally. Pages show a backslash unescaped, so `C:\temp` on a page may contain a tab or a backslash.
  */
 export function readingsOf(typed: string): readonly [Uint8Array, ...Uint8Array[]] {
   const [unescaped, literal] = [unescapeBytes(typed), Buffer.from(typed)];

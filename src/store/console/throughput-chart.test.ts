@@ -10,7 +10,7 @@ for (const [page, minutes, batchSizes] of [
   ['queues', 15, 26],
   ['queue?name=q', MINUTES_KEPT, 83],
 ]) {
-  test(`the chart of "${page}" is whole if each minute has every stripe, and ${batchSizes} sizes of batches`, () =>
+  test(`the chart of "${page}" is complete if each minute uses every counter stripe and ${batchSizes} batch sizes`, () =>
     calm(async ({ store }) => {
       await store.queue('q').add(0);
       const counter = new ThroughputCounter(queueKeys('q'), 'worker');

@@ -5,7 +5,7 @@ import { MINUTE_MS, type Throughput } from '../recipes/queue/records/throughput.
 
 const HEIGHT = 100;
 const MINUTE_WIDTH = 10;
-/** One failure among thousands of completions must still be visible. */
+/** Minimum height of a bar, so that one failure among thousands of completions is still visible. */
 const BAR_HEIGHT_MIN = 3;
 
 /** Renders a chart with its scale, and its numbers as text. */

@@ -1,4 +1,4 @@
-/** What the pages that edit and delete a key share. */
+/** Helpers shared by the pages that edit and delete a key. */
 import { type Content, html } from '../../kernel/html/template.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
@@ -12,7 +12,7 @@ import { inline } from './text.ts';
 type Target =
   { readonly kv: KeyValue; readonly indexes: KeyIndexes } | { readonly status: number; readonly refusal: string };
 
-/** Reads the key that the viewer wants to change, or says why there is no form for it. */
+/** Reads the key that the viewer wants to change, or returns the reason why it cannot be changed. */
 export async function readTarget(context: PageContext, key: Uint8Array): Promise<Target> {
   if (!context.allowWrites) return { status: 403, refusal: 'This console is read-only.' };
   if (!mayWrite(context, keySpan(key))) return { status: 403, refusal: 'Your roles do not allow changing this key.' };

@@ -15,7 +15,8 @@ export async function clusterPage(context: PageContext): Promise<View> {
   const before = await store.status();
   const data = await findProblems(context, before);
   if (isInNamespace(context)) return namespaceOverview(data);
-  // A check fails when the quorum has just been lost, which the earlier status does not show yet.
+  // Fetch the status again if a check failed: the quorum may just have been lost, which the earlier status does not
+  // show.
   const status = data.unchecked.length === 0 ? before : await store.status();
   const shown = { status, data, nowMs: store.clock.date().getTime() };
   if (context.isStandalone) return { title: 'Overview', header: null, main: renderOverview(shown).content };
@@ -24,7 +25,7 @@ ${status.members.length > 1 && note(html`Reported by ${inline(status.name)}. For
   return { title: 'Cluster', header: null, main };
 }
 
-/** Takes the place of the cluster page, whose members and totals belong to the whole store. */
+/** Renders a namespace's overview. It replaces the cluster page, whose members and totals belong to the whole store. */
 function namespaceOverview({ found, unchecked }: DataProblems): View {
   const calm =
     unchecked.length === 0

@@ -22,7 +22,7 @@ export async function collectionPage(context: PageContext): Promise<View> {
   const frame = { title: 'Collection', header: html`<h1>Collection ${inline(prefix)}</h1>` };
   if (readableParts(context, toByteString(prefix)).length === 0)
     return { ...frame, status: 403, main: html`<p class="empty">Your roles do not allow reading these entries.</p>` };
-  // The prefix of a collection is a string.
+  // A collection's prefix is always a string, so a non-UTF-8 prefix has no indexes.
   const stored = isUtf8(prefix)
     ? await orRefusal('permissionDenied', readCollection(store, Buffer.from(prefix).toString()))
     : null;

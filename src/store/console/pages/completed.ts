@@ -18,12 +18,12 @@ import { yieldIfDue } from '../time-slice.ts';
 import { took } from './job.ts';
 import { JOB_BYTES_MAX, JOBS_PER_PAGE, VALUE_BYTES_SHOWN, workerLabel } from './job-list.ts';
 
-/** The work of one page. Tests lower these. */
+/** Limits on the work of one page. Tests lower these. */
 export const COMPLETED_LIMITS: Record<'sortedKeys' | 'readOutcomes', number> = {
   sortedKeys: 10_000,
   readOutcomes: 1_000,
 };
-/** A result can have 1 MiB. */
+/** Outcomes are read in small batches, because a job's result can be as large as 1 MiB. */
 const OUTCOMES_PER_READ = 10;
 
 interface Completion {
@@ -37,7 +37,7 @@ export async function completedJobs(store: Namespace, { name }: QueueHealth): Pr
   const range = { prefix: keys.outcome('') };
   const total = await store.count(range);
   const found: Completion[] = [];
-  // Generated ids sort by time, so the last keys are the likeliest.
+  // Generated ids sort by time, so the last keys are most likely the most recent outcomes.
   const success = [firstKeys(range, sortedKeys, { keysOnly: true, order: 'descend' })];
   const listed = keysRead((await store.commit({ success })).results[0]);
   const newest = listed.toSorted((a, b) => b.modRevision - a.modRevision).map(({ keyText }) => keyText);

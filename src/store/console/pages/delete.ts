@@ -27,7 +27,9 @@ ${valueBlock(kv.value, VALUE_BYTES_SHOWN)}
   return view(key, 200, main);
 }
 
-/** Resolves with the URL of the key's page, or asks again if the key has changed. */
+/**
+ * Deletes the key, and resolves with the URL to redirect to. If the key has changed, shows the confirmation page again.
+ */
 export async function deleteKey(context: PageContext): Promise<string | View> {
   const revision = shownRevision(context);
   const key = await requireKey(context);
@@ -35,7 +37,7 @@ export async function deleteKey(context: PageContext): Promise<string | View> {
   if (outcome.type === 'written') {
     const notice = noticeParameters(outcome.isChecked ? 'deleted' : 'deleted-unchecked', subjectOf(context.query));
     const own = keyParameters('key', key);
-    // A long key is named by its digest, which no longer finds it.
+    // A long key's URL uses a digest, which cannot be resolved after the delete, so redirect to the list of keys.
     return own['digest'] === undefined ? url('key', { ...own, ...notice }) : url('keys', notice);
   }
   if (outcome.current === null) return view(key, 404, alert('This key no longer exists.'));

@@ -1,4 +1,7 @@
-/** Edits a key's value, if the key has not changed since it was shown. The page is not live, so the text stays. */
+/**
+ * Edits a key's value, if the key has not changed since it was shown. The page does not refresh itself, so the typed
+ * text is not lost.
+ */
 import { type Content, type Html, html } from '../../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../../api/console.ts';
 import { note } from '../../pages/elements.ts';
@@ -38,7 +41,10 @@ export async function editPage(context: PageContext): Promise<View> {
   ]);
 }
 
-/** Resolves with the URL of the key's page, or with a page that still has the user's text. */
+/**
+ * Saves the value, and resolves with the URL of the key's page. After a conflict, resolves with a page that keeps the
+ * user's text.
+ */
 export async function saveKey(context: PageContext, text: string): Promise<string | View> {
   const { query } = context;
   const value = fromEditable(text, parseStyle(requiredParameter(query, 'style')));
@@ -54,7 +60,7 @@ export async function saveKey(context: PageContext, text: string): Promise<strin
       alert('Not saved: the key was deleted after it was shown. Your text is below.'),
       editForm(target, text, null),
     ]);
-  // The change may be this form's own, if it was sent twice.
+  // The conflicting change may be this same form's, if it was submitted twice.
   if (Buffer.compare(current.value, value) === 0) return keyUrl('already-saved');
   return view(key, 409, [
     alert('Not saved: the key has changed since it was shown. Your text is below.'),
@@ -68,8 +74,9 @@ function view(key: Uint8Array, status: number, main: Content): View {
 }
 
 /**
+ * Renders the edit form.
  * @param target  the key, the revision that the text replaces, and the text's style
- * @param label  of the button, or null if the text can only be copied
+ * @param label  the button's label, or null for no button, so that the text can only be copied
  */
 export function editForm(target: Parameters, text: string, label: string | null = 'Save'): Html {
   const { key, digest, revision, style = '' } = target;

@@ -18,10 +18,13 @@ import { jobRows } from './job-list.ts';
 
 const GROUPS_SHOWN = 20;
 const PATTERN_BYTES_SHOWN = 300;
-/** The different messages that a group lists: among other groups, on its own page, and in a question. */
+/**
+ * Maximum number of distinct messages that an error group shows: in the list of groups, on its own page, and in a
+ * confirmation prompt.
+ */
 const MESSAGES_SHOWN = { inList: 10, alone: 200, inQuestion: 5 };
 
-/** What the groups and the buttons of one page have in common. */
+/** The state that a page's error groups and buttons share. */
 interface Listing {
   readonly context: PageContext;
   readonly name: string;
@@ -73,7 +76,8 @@ export async function failedJobs(context: PageContext, name: string, total: numb
   const largest = [...groups].sort(([, a], [, b]) => b.length - a.length);
   const shown = error === '' ? largest.slice(0, GROUPS_SHOWN) : [[error, matching] as const];
   const rest = error === '' ? largest.slice(GROUPS_SHOWN).flatMap(([, each]) => each) : [];
-  // The total was counted at an earlier revision than the one to which the buttons apply.
+  // Prefer the number of jobs read, because `total` was counted at an earlier revision than the one to which the
+  // buttons apply.
   const affected = isComplete ? jobs.length : total;
   const heading =
     error === ''
@@ -97,7 +101,8 @@ function groupRow(listing: Listing, error: string, jobs: readonly StateKey[]): C
   if (newest === undefined || oldest === undefined) return null;
   const message = errorOf(newest) ?? '';
   const messages = countMessages(jobs);
-  // A group's action also applies to the jobs that this page has not read, whose messages may differ.
+  // Show the pattern unless all jobs were read, because a group's action also applies to unread jobs, whose messages
+  // may differ.
   const pattern = isComplete && messages.length === 1 ? message : errorPattern(message);
   const title = pattern.trim() === '' ? 'No error message' : inline(pattern, PATTERN_BYTES_SHOWN);
   const count = isComplete

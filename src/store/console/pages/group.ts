@@ -26,10 +26,10 @@ export async function groupPage(context: PageContext): Promise<View> {
   const [name, group] = [requiredParameter(query, 'name'), requiredParameter(query, 'group')];
   const state = choiceParameter(query, 'state', JobState) ?? 'waiting';
   const [queue, keys] = [store.queue(name), queueKeys(name)];
-  // Read before the counts, so that a drain removes no job that was added after them.
+  // Read the revision before the counts, so that a drain removes no job that was added after the counts.
   const { revision } = await store.commit({ success: [op.count(keys.paused)] });
   const [isPaused, isQueuePaused] = [await queue.isPaused({ group }), await queue.isPaused()];
-  // Failed jobs are not stored by group, and a page must not read any number of them.
+  // Count the failed jobs only if there are few: they are not stored by group, and a page's reads must be bounded.
   const readsFailed = (await store.count(keys.newerStateKeys('failed'))) <= FAILED_LIMITS.readJobs;
   const counts = {
     ...(await countUnfinishedJobs(store, keys, group, {})),

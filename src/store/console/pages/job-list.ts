@@ -82,7 +82,8 @@ function jobRow(
     job.isBlocked && ` · waits for ${blockerOf(job)}`,
     deadLetterOf !== undefined && html` · dead letter of ${inline(deadLetterOf.id)} in ${inline(deadLetterOf.queue)}`,
   ];
-  // A job that an older release has moved is found only by a search, so the link says where to begin.
+  // A job that an older release has moved is not in the id index, so the link includes the key at which to start the
+  // search.
   const from = addedMicros === undefined ? toCursor(toByteString(toBytes(job.key, 'a key'))) : '';
   const error = errorOf(job);
   return html`<div class="job"><div><b>${link(jobUrl(name, id, { from }), inline(id))}</b> <span class="quiet">${facts}</span> <span class="actions">${jobButtons(context, name, job, list)}</span></div>
@@ -117,7 +118,7 @@ export function workerLabel(name: string): Html {
     : html`${inline(worker.host)} pid ${String(worker.pid)}`;
 }
 
-/** Returns the JSON text of a job, without the white space in which the queue keeps the job's position. */
+/** Returns a job's JSON value, without the trailing white space in which the queue encodes the job's position. */
 export function valueIn({ value }: KeyValue): Uint8Array {
   return value.subarray(0, value.findLastIndex((byte) => !WHITE_SPACE.includes(byte)) + 1);
 }

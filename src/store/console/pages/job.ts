@@ -53,7 +53,7 @@ export async function jobPage(context: PageContext): Promise<View> {
   };
 }
 
-/** An id is taken as it is first, then with its escapes, and then without the spaces that pasting adds. */
+/** Returns the interpretations of a typed job id, in order: verbatim, unescaped, and trimmed of pasted spaces. */
 function readings(given: string): string[] {
   const unescaped = toText(unescapeBytes(given)).toWellFormed();
   return [...new Set([given, unescaped, given.trim()])].filter((id) => id !== '');
@@ -176,7 +176,7 @@ export function delayForm(context: PageContext, job: Parameters, typed = ''): Co
   return actionButton(context, 'change-delay', job, { input });
 }
 
-/** A job's value is deleted together with the write of its outcome, so it is read from history. */
+/** Reads a finished job's value from history, because it is deleted in the revision that writes the outcome. */
 async function formerBody({ store }: PageContext, keys: JobKeys, id: string): Promise<KeyValue | null> {
   const outcome = await store.get(keys.outcome(id));
   if (outcome === null) return null;

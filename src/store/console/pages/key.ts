@@ -62,7 +62,10 @@ ${await describeHistory(store, own, await readHistory(store, key, kv, asked || c
   return { ...frame, main };
 }
 
-/** @param key  the key's parameters */
+/**
+ * Renders a key's history.
+ * @param key  the URL parameters that identify the key
+ */
 async function describeHistory(store: Namespace, key: Parameters, history: History): Promise<Html> {
   const { entries, next, isCompacted, older = null } = history;
   const at = (revision: number): string => url('key', { ...key, revision });

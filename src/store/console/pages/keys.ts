@@ -13,7 +13,7 @@ import { canEnter, enterUrl } from '../namespace-paths.ts';
 import { escapeBytes, inline, readingsOf } from '../text.ts';
 
 const KEYS_PER_PAGE = 50;
-/** Keys that one request of a search examines. */
+/** Maximum number of keys that one request of a search examines. */
 const SEARCHED_MAX = 10_000;
 const SUBPREFIXES_MAX = 24;
 const PREVIEW_BYTES = 100;

@@ -72,13 +72,19 @@ export async function leasePage(context: PageContext): Promise<View> {
   };
 }
 
-/** Asks before revoking. The page is not live, so the keys that the user confirms stay as they were shown. */
+/**
+ * Renders the confirmation page for a revocation. It does not refresh itself, so the keys that the user confirms stay
+ * as they were shown.
+ */
 export async function revokePage(context: PageContext): Promise<View> {
   const lease = await readRequested(context);
   return lease.ttlSeconds < 0 ? goneView(context, lease) : confirmation(context, lease);
 }
 
-/** Resolves with the URL of the list of leases, or asks again if the lease's keys are no longer those confirmed. */
+/**
+ * Revokes the lease, and resolves with the URL of the lease list. If the lease's keys have changed, shows the
+ * confirmation page again.
+ */
 export async function revokeLease(context: PageContext): Promise<string | View> {
   const confirmed = requiredParameter(context.query, 'keys');
   const lease = await readRequested(context);
@@ -130,7 +136,10 @@ function mayRevoke(viewer: PageContext, lease: Lease): boolean {
   );
 }
 
-/** Of a lease with many keys, a store returns any of them, so only their number counts. */
+/**
+ * Returns a digest of a lease's keys. For a lease with many keys the store returns an arbitrary subset, so the digest
+ * is just "many".
+ */
 function digestOfKeys({ keys }: Lease): string {
   if (keys.length > KEYS_OF_LEASE) return 'many';
   const digests = keys.map((key) => hash('sha256', key)).sort();

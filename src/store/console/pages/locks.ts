@@ -20,15 +20,18 @@ import { escapeBytes, inline } from '../text.ts';
 
 const LOCKS_PER_PAGE = 50;
 const LEASES_PER_SCAN = 200;
-/** An etcd client may take several locks with one lease. */
+/** Maximum number of keys examined per lease. An etcd client may take several locks with one lease. */
 const KEYS_PER_LEASE = 32;
-/** Keys below a lock's name that are examined for its row in the list, and for its own page. */
+/** Maximum number of keys examined below a lock's name: for its row in the list, and for its own page. */
 const KEYS_IN_LIST = 200;
 const KEYS_OF_LOCK = 10_000;
 const WAITERS_SHOWN = 100;
 const LOCKS_PER_SCAN = 50;
 const PREVIEW_BYTES = 100;
-/** The keys of a queue's or cron's workers, and the records of candidates, look like those of a lock, in any namespace. */
+/**
+ * Matches prefixes, in any namespace, whose keys look like a lock's but are not: the workers of queues and crons, and
+ * the records of election candidates.
+ */
 const NOT_LOCKS = new RegExp(`(?:^|/)(?:(?:queue|cron)/[^/]+/workers|${CANDIDATES})$`);
 const SEMAPHORES =
   'Elections and semaphores are locks too. Clients of etcd record neither their process nor the permits of a semaphore.';
@@ -123,7 +126,9 @@ async function findInLeases(context: PageContext): Promise<FoundWaiters> {
   };
 }
 
-/** For a namespace, and for a user who may read only some keys, and so may not list leases. */
+/**
+ * Finds lock waiters by scanning keys. It is used in a namespace, and for a restricted user, who may not list leases.
+ */
 async function findInKeys(context: PageContext): Promise<FoundWaiters> {
   const { found, last } = await scanKeys(context, {
     prefix: '',
@@ -142,7 +147,8 @@ async function findInKeys(context: PageContext): Promise<FoundWaiters> {
 /** Returns the holder and the waiters, in the order of arrival. */
 async function readWaiters(context: PageContext, name: Uint8Array, keysMax: number): Promise<Scan> {
   const prefix = waiterPrefix(name);
-  // Reading only a part of the queue could show a waiter as the holder, so the store must allow the whole prefix.
+  // Read the whole prefix regardless of the viewer's known permissions, and let the store reject it: a partial queue
+  // could show a waiter as the holder.
   const scan = await scanKeys(
     { ...context, readable: null },
     { prefix: toByteString(prefix), foundMax: keysMax, matches: (kv) => isWaiter(kv, prefix.length) },
@@ -157,7 +163,7 @@ async function describeLock(context: PageContext, name: Uint8Array): Promise<Con
   let [permits, waiters] = [0, 0];
   for (const [at, kv] of found.slice(0, WAITERS_SHOWN).entries()) {
     const { holder, process, value } = await readWaiter(kv);
-    // A client that records no permits is taken to use those of the clients before it.
+    // If a client has not recorded the number of permits, assume that of the clients before it.
     permits = holder?.permits ?? Math.max(1, permits);
     if (at >= permits) waiters += 1;
     rows.push([

@@ -30,7 +30,10 @@ import { JOBS_PER_PAGE, jobRows, workerLabel } from './job-list.ts';
 type Tab = JobState | 'completed';
 
 const TABS: readonly Tab[] = [...JobState, 'completed'];
-/** A minute has a key for each size of batch that occurred in it, and one for each stripe. */
+/**
+ * Limits of the small chart. Each minute has one counter key for each batch size that occurred in it, and one for each
+ * stripe.
+ */
 const SMALL_CHART = { minutes: 15, keysMax: 400 + 15 * STRIPES };
 const CHART_KEYS_MAX = 5_000 + MINUTES_KEPT * STRIPES;
 const WORKERS_SHOWN = 8;
@@ -74,7 +77,7 @@ export async function queuePage(context: PageContext): Promise<View> {
   const { store, query } = context;
   const name = requiredParameter(query, 'name');
   const frame = { title: 'Queue', header: queueHeader(context) };
-  // Read before the counts, so that a drain removes no job that was added after them.
+  // Read the revision before the counts, so that a drain removes no job that was added after the counts.
   const { revision } = await store.commit({ success: [op.count(queueKeys(name).paused)] });
   const health = await readQueueHealth(store, name);
   if (health === null) return { ...frame, main: html`<p class="empty">This queue has no jobs and no workers.</p>` };
@@ -153,7 +156,7 @@ async function scanJobs(
   return { found, last: null };
 }
 
-/** Without a choice, failed jobs come first, because they need an operator. */
+/** Returns the selected tab. It defaults to the failed jobs if there are any, because they need an operator. */
 function chooseState(query: URLSearchParams, { counts }: QueueStatus): Tab {
   return choiceParameter(query, 'state', TABS) ?? (counts.failed > 0 ? 'failed' : 'waiting');
 }
