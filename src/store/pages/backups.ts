@@ -1,11 +1,14 @@
-/** What a first page says about backups. Only the member that has made them knows of them. */
+/** Renders the backup section of a home page. Only the member that made the backups knows of them. */
 import { formatDuration } from '../../kernel/duration.ts';
 import { type Content, type Html, html } from '../../kernel/html/template.ts';
 import type { ContinuousBackupStatus, MemberStatus } from '../api/member-status.ts';
 import { backupState, formatBackupLag } from '../health/data.ts';
 import { figures, formatTime } from './elements.ts';
 
-/** @param ifNone  is shown if the member knows of no backup. Null leaves the section out. */
+/**
+ * Renders the backup section.
+ * @param ifNone  shown if the member knows of no backup. Null omits the section in that case.
+ */
 export function backupSection({ backup, lastBackupServedAtMs }: MemberStatus, nowMs: number, ifNone: Content): Content {
   const heading = html`<h2 id="backups">Backups</h2>`;
   if (backup === undefined && lastBackupServedAtMs === undefined) return ifNone !== null && [heading, ifNone];

@@ -1,4 +1,4 @@
-/** What a member's own page shares with the pages of the console. */
+/** HTML elements that a member's own page shares with the console's pages. */
 import { type Content, type Html, html } from '../../kernel/html/template.ts';
 
 /** On a narrow screen each row becomes a block. */
@@ -20,7 +20,7 @@ td:has(.data) { min-width: 130px; }
 /** Keeps Firefox from asking for /favicon.ico, which violates the pages' security policy. It needs `img-src data:`. */
 export const NO_ICON = '<link rel="icon" href="data:,">\n';
 
-/** Follows the statement that a console is read-only. */
+/** The hint that follows the statement that a console is read-only. */
 export const ALLOW_WRITES =
   'To allow writes, pass --console write, COTERIE_CONSOLE=write for coterie etcd, or the option allowWrites: true.';
 

@@ -1,21 +1,23 @@
 /**
- * Keeps a page up to date by fetching it again, so an update costs one page however fast the store changes, and the
- * server keeps nothing for a tab.
+ * Keeps a page up to date by polling, so an update costs one page however fast the store changes, and the server keeps
+ * no state per tab.
  *
- * An update replaces `main`. It waits while that would take something from the viewer: the keyboard's focus, a
- * selection or typed text, or the position of any link or button while the pointer is in `main`. The page then says how
- * old it is.
+ * An update replaces `main`. It is deferred while it would disturb the viewer: by removing the keyboard's focus, a
+ * selection or typed text, or by moving a link or button while the pointer is in `main`. The page then shows its age.
  */
 import { type Html, html } from '../../kernel/html/template.ts';
 
-/** A slow page is fetched less often, within these limits. */
+/** Limits of the polling interval, which grows for a slow page, and the timeout of each poll. */
 interface Pace {
   readonly intervalMsMin: number;
   readonly intervalMsMax: number;
   readonly timeoutMs: number;
 }
 
-/** The status floats, so that showing it moves nothing. The end of a page can be scrolled clear of it. */
+/**
+ * The style of the connection status. It floats, so that showing it shifts no content, and the bottom padding keeps it
+ * from covering the end of the page.
+ */
 export const LIVE_STYLE = `
 body { padding-bottom: 80px; }
 #updates { position: fixed; z-index: 1; inset: auto 16px 8px; pointer-events: none; }
@@ -24,7 +26,8 @@ body { padding-bottom: 80px; }
 #updates:has(#lost:not(:empty)) ~ main { opacity: .45; }`;
 
 /**
- * Must precede `main`. A response without it is not a page of the console.
+ * Renders the connection status, which must precede `main`. The script treats a response without it as not being a
+ * console page.
  * @param ifSilent  shown when the server does not respond
  */
 export function liveStatus(ifSilent: string): Html {
@@ -32,8 +35,9 @@ export function liveStatus(ifSilent: string): Html {
 }
 
 /**
- * The page may have a checkbox `#live`, which turns updates off, and a `#notice` about an action. A notice stays for a
- * few seconds, and then until the page has other links or buttons, because it may no longer be true.
+ * Returns the browser script for live updates. The page may have a checkbox `#live`, which turns updates off, and a
+ * `#notice` about an action. After a few seconds, a notice is removed as soon as the page's links or buttons change,
+ * because it may no longer be true.
  */
 export function liveScript({ intervalMsMin, intervalMsMax, timeoutMs }: Pace): string {
   return `

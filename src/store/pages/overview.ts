@@ -12,7 +12,7 @@ import { backupSection } from './backups.ts';
 import { figures, note } from './elements.ts';
 import { type DataProblems, type FirstPage, renderFindings } from './problems.ts';
 
-/** What only a member's monitor knows. */
+/** Activity figures that only a member's monitor has. */
 export interface Activity {
   readonly callsPerSecond: number;
   readonly keys: number;

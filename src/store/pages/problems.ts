@@ -1,13 +1,13 @@
-/** The problems and notes with which a first page begins. */
+/** Renders the problems and notes at the top of a home page. */
 import { type Content, type Html, html } from '../../kernel/html/template.ts';
 import type { Finding } from '../health/finding.ts';
 import { capitalize } from './elements.ts';
 
-/** What the console adds to a first page, from the queues and crons that the viewer may read. */
+/** The problems that the console adds to a home page, from the queues and crons that the viewer may read. */
 export interface DataProblems {
-  /** Each is a sentence with a link. */
+  /** The problems found, each a sentence with a link. */
   readonly found: readonly Content[];
-  /** Each is a sentence that says what was not checked, and why. */
+  /** One sentence for each check that was skipped, with the reason. */
   readonly unchecked: readonly Content[];
   /** A table of the first queues that were checked. Null if the check could not begin. */
   readonly queues: Content;
@@ -25,9 +25,9 @@ export function notChecked(reason: string, what = 'Queues and crons'): DataProbl
 interface FindingOptions {
   /** The heading if there is no problem. */
   readonly calm: string;
-  /** Follows the heading if only queues or crons have problems. */
+  /** Text after the heading if only queues or crons have problems. */
   readonly remark?: string;
-  /** Follows the remedy of a finding. */
+  /** Returns a link to show after a finding's remedy. */
   readonly linkTo?: (finding: Finding) => Content;
 }
 
@@ -55,7 +55,7 @@ ${list}`;
   return { headline, content };
 }
 
-/** A finding may begin with a member and its figures, as in `a (12.0 MB free)`. That name keeps its case. */
+/** Capitalizes a finding, unless it begins with a member's name, as in `a (12.0 MB free)`. */
 function sentence({ what, members = [] }: Finding): string {
   return members.some((name) => what.startsWith(`${name} (`)) ? what : capitalize(what);
 }
