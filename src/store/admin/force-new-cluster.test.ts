@@ -17,7 +17,7 @@ import { coreCommandV6 } from '../sharding/formats/requests.ts';
 import { encodeEnvelope } from '../sharding/messages.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
 
-test('a forced member keeps no log or snapshot of its old cluster, which a joiner would refuse', async (t) => {
+test("force-new-cluster drops the old cluster's log and snapshot, which a joining member would reject", async (t) => {
   const { root, start } = await stoppedCluster(t);
   const old = await start('c', { cluster: null, kind: { type: 'offline' } });
   const lastOldSlot = old.core.acceptor.log.last;
@@ -48,7 +48,7 @@ async function assertJumped(directory: string, lostRevision: number): Promise<vo
   await assert.rejects(Array.fromAsync(resumed), { code: 'compacted' });
 }
 
-test('a forced cluster continues above the lost revisions, and reports the revision before its jump', async (t) => {
+test('force-new-cluster bumps the revision above the lost ones, and reports the revision before the bump', async (t) => {
   const { root, directory, revision, lostRevision } = await withLaggingSurvivor(t);
   assert.equal((await salvage(directory, join(root, 'salvaged'))).revision, revision);
   assert.equal((await forceNewCluster(directory, {})).revision, revision);
@@ -57,7 +57,7 @@ test('a forced cluster continues above the lost revisions, and reports the revis
   await assertJumped(directory, lostRevision);
 });
 
-test('a second run repairs a directory in which a crash has left only one of the two new cluster ids', async (t) => {
+test('a second run repairs a directory after a crash stored the new cluster id in only one of two places', async (t) => {
   const { root, directory, revision, lostRevision } = await withLaggingSurvivor(t);
   const [oldLog, oldIdentity] = [join(root, 'old-log'), join(root, 'old-identity.json')];
   await cp(directory, oldLog, { recursive: true });
@@ -76,7 +76,7 @@ function copyAsKilled(from: string, to: string): void {
   cpSync(from, to, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
 }
 
-test('a run that is killed right after its jump leaves the earlier revision to the next runs', async (t) => {
+test('if a run is killed after the revision bump, later runs still report the revision before it', async (t) => {
   const { root, directory, revision, lostRevision, start } = await withLaggingSurvivor(t);
   const firstCommands = jumpCommands(1_000).map((command) => encodeEnvelope(coreCommandV6, command));
   const { node } = await start('c', { cluster: null, kind: { type: 'offline' }, forceNewCluster: true, firstCommands });
@@ -90,7 +90,7 @@ test('a run that is killed right after its jump leaves the earlier revision to t
   await assertJumped(killed, lostRevision);
 });
 
-test('the jump that `copy` makes in a single member is not taken for an interrupted run', async (t) => {
+test('the revision bump of `copy` is not mistaken for an interrupted force-new-cluster', async (t) => {
   const { root, start } = await newCluster(t, 'a');
   const member = await start('a');
   assert(await member.catchUp(PATIENT.timeoutMs));

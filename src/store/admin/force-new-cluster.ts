@@ -33,9 +33,11 @@ const jumpV1 = record<{ readonly clusterId: string; readonly revision: number }>
 });
 
 export interface NewCluster extends Pick<MemberStatus, 'name' | 'clusterId'> {
-  /** The revision that the member had before the jump. A backup with a higher one has writes that the member lacks. */
+  /**
+   * The member's revision before the revision bump. A backup with a higher revision has writes that the member lacks.
+   */
   readonly revision: number;
-  /** The revision to which the store has jumped. */
+  /** The store's revision after the revision bump. */
   readonly startRevision: number;
   /** Names of the old cluster's other members, which cannot rejoin. */
   readonly lost: readonly string[];
@@ -78,14 +80,15 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
 }
 
 /**
- * Returns the revision from before the jump with which this cluster began, or null if there was none. The state machine
- * knows it only until the next flush, so it is saved first, in case this run is interrupted before it has printed it.
+ * Returns the member's revision before the bump that started this cluster, or null if there was no bump. The state
+ * machine knows that revision only until the next flush, so it is saved to a file first, in case this run is
+ * interrupted before printing it.
  */
 function keepRevisionBeforeJump(member: RunningMember, directory: string): number | null {
   const file = join(directory, JUMP_FILE);
   const { cluster: clusterId, removed } = member.core.learner.membership;
   const revision = member.core.machine.revisionBeforeJump;
-  // `copy` also makes a store jump, but only a forced cluster has lost its other members.
+  // `copy` also bumps the revision, but only a forced cluster has removed members.
   if (revision !== null && removed.length > 0) {
     replaceDurably(file, `${JSON.stringify(jumpV1.save({ clusterId, revision }))}\n`);
     copyOwner(join(directory, IDENTITY_FILE), file);
@@ -94,7 +97,7 @@ function keepRevisionBeforeJump(member: RunningMember, directory: string): numbe
   return saved?.clusterId === clusterId ? saved.revision : null;
 }
 
-/** Flushes a member that is alone in its cluster, and closes it. Returns the revision from before its jump, if any. */
+/** Flushes and closes a member that is alone in its cluster. Returns its revision before the bump, if there was one. */
 async function finish(member: RunningMember, directory: string): Promise<number | null> {
   try {
     const revision = keepRevisionBeforeJump(member, directory);
@@ -115,7 +118,10 @@ function alreadyAlone(name: string, revisionBeforeJump: number | null): AdminErr
   );
 }
 
-/** Without a flush, a joiner would first receive state of the old cluster, and refuse its id. */
+/**
+ * Flushes the state and trims the log. Otherwise a joining member would first receive state with the old cluster's id,
+ * and reject it.
+ */
 async function flushState(member: RunningMember): Promise<void> {
   const { learner } = member.core;
   const { chosen } = learner;

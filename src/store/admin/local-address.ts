@@ -37,9 +37,9 @@ export async function addressTowards({ host, port }: Endpoint, isMember: boolean
 }
 
 /**
- * Returns the local IP address of a stopped member from its stored membership: the one that it last advertised, or, if
- * this machine no longer has that address, the one that leads to its peers.
- * @param typedHosts  hosts that the operator has chosen for a listener, and that are therefore no default
+ * Returns the local IP address of a stopped member from its stored membership: the address that it last advertised, or,
+ * if this machine no longer has that address, the one that routes to its peers.
+ * @param typedHosts  hosts that the operator has set explicitly for a listener, which are not used as the default
  */
 export async function storedLocalAddress(directory: string, typedHosts: readonly string[]): Promise<string> {
   const { members, memberId } = await withOfflineMember(directory, async (member) => member.status());

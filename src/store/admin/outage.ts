@@ -9,7 +9,7 @@ import { UnavailableError } from '../client/kv/errors.ts';
 import { Members } from '../client/members.ts';
 import { PROBE_TIMEOUT_MS, probe, seesQuorum } from './status.ts';
 
-/** What is visible from here. The voters that do not respond may have a quorum among themselves. */
+/** A loss of quorum as seen from this machine. The voters that do not respond may have a quorum among themselves. */
 export interface QuorumLoss {
   /** Names of the members that respond, learners included. */
   readonly up: readonly string[];

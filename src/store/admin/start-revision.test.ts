@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 const at = (timeMs) => new Date(timeMs).toISOString();
 const WRONG_TIMES = [null, 'garbage', at(0), at(Date.UTC(2025, 5)), at(Date.UTC(2040, 0))];
 
-test('a source behind the clock starts at the clock, however closely it follows and whatever its date', () => {
+test("a backup that is behind the revision clock is restored at the clock's revision, whatever its timestamp", () => {
   for (const takenAt of [at(NOW_MS - 1), ...WRONG_TIMES]) {
     for (const revision of [1, CLOCK - 100]) assert.equal(unseenRevision({ revision, takenAt }, NOW_MS), CLOCK);
     for (const revision of [1e14, (NOW_MS - 1) * 1_000])
@@ -16,7 +16,7 @@ test('a source behind the clock starts at the clock, however closely it follows 
   }
 });
 
-test('a second restore starts above everything that the first store can have written', () => {
+test('a second restore starts above every revision that the first restored store can have issued', () => {
   for (const takenAt of [at(NOW_MS - HOUR_MS), ...WRONG_TIMES]) {
     for (const revision of [1, CLOCK - 1, CLOCK + 1e10, 5e13, 1e14 - 4e8, 1e14, 2e15]) {
       const [first, second] = [0, HOUR_MS].map((laterMs) => unseenRevision({ revision, takenAt }, NOW_MS + laterMs));
@@ -26,6 +26,6 @@ test('a second restore starts above everything that the first store can have wri
   }
 });
 
-test('a clock before 2026 is refused', () => {
+test('a system clock before 2026 is rejected', () => {
   assert.throws(() => unseenRevision({ revision: 1, takenAt: null }, 0), /clock says 1970.*set the clock/);
 });

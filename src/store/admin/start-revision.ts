@@ -17,7 +17,10 @@ import { AdminError } from './errors.ts';
 /** The lowest revision with more than 14 digits. */
 export const LONG_REVISION: number = 10 ** 14;
 
-/** The jump of a recovered store that is ahead of the clock. It covers hours of revisions that no survivor has heard of. */
+/**
+ * The revision bump of a recovered store that is ahead of the revision clock. It covers hours of revisions that no
+ * survivor has seen.
+ */
 export const RECOVERY_MARGIN: number = 2 ** 32;
 
 const EPOCH_MS = Date.UTC(2026, 0, 1);
@@ -25,7 +28,7 @@ const REVISIONS_PER_MS = 100;
 const MICROSECONDS_PER_MS = 1_000;
 
 export interface RevisionSource {
-  /** The highest revision that is known of the source. */
+  /** The highest known revision of the source store. */
   readonly revision: number;
   /** When the source was at that revision, in ISO 8601, or null if that is unknown. */
   readonly takenAt: string | null;
@@ -58,6 +61,6 @@ export function unseenRevision(source: RevisionSource, nowMs: number, margin?: n
   if (isDated)
     start += Math.max(0, revision - revisionClock(revision, takenMs)); // keep the source's lead
   else if (revision >= clock) start = revision + (margin ?? revisionClock(0, nowMs));
-  // The lost store may have crossed the limit too, and then a recovery has moved it to the other clock.
+  // The lost store may have passed 10^14 too, in which case a recovery switched it to the microsecond clock.
   return start < LONG_REVISION ? start : Math.max(start, revisionClock(start, nowMs));
 }

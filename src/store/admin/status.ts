@@ -47,7 +47,7 @@ export async function seesQuorum(address: string, status: StoreStatus, options: 
       await using store = connect(address, probeOptions);
       await store.get('health');
     } else {
-      // Unlike a key, the member list needs no shard and no permission.
+      // Unlike reading a key, listing the members needs no shard and no permission.
       await using members = new Members([address], probeOptions);
       await members.list({ linearizable: true });
     }
@@ -100,7 +100,10 @@ export async function clusterStatus(endpoints: readonly string[], options: Conne
   return [...(await checkQuorum(members, options)), ...foreign];
 }
 
-/** Sets `seesQuorum` if a member is silent. A healthy store is spared the reads, which would wake an idle group. */
+/**
+ * Sets `seesQuorum` on each report if any member did not respond. A healthy store skips these reads, which would wake
+ * an idle group.
+ */
 async function checkQuorum(members: MemberReport[], options: ConnectOptions): Promise<MemberReport[]> {
   if (members.every(({ status }) => status !== null)) return members;
   const check = async (member: MemberReport): Promise<MemberReport> =>

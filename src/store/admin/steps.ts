@@ -9,7 +9,9 @@ import { RejectedError, type RemoteBackend } from '../client/backends/remote.ts'
 import { isUnavailableOrUnknown } from '../client/kv/errors.ts';
 import { AdminError } from './errors.ts';
 
-/** Timeout of one attempt at a step. It is longer than the member's own, so that the member's error arrives. */
+/**
+ * Timeout of one attempt at a step. It exceeds the member's own timeout, so that the member's error reaches the client.
+ */
 export const STEP_TIMEOUT_MS = 20_000;
 const STEP_RETRIES = { intervalMs: 200, timeoutMs: 60_000, isRetryable: isUnavailableOrUnknown };
 

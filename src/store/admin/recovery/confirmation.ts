@@ -1,10 +1,13 @@
-/** Ties the operator's confirmation to one situation, so that a node that is only restarting is never given up. */
+/**
+ * Checks that the operator has confirmed exactly the losses in the plan, so that a node that is only restarting is
+ * never declared lost.
+ */
 
 import type { NodeId } from '../../../kernel/address.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { RecoveryPlan } from './plan.ts';
 
-/** What the operator has agreed to give up. */
+/** The nodes and groups that the operator has confirmed as lost. */
 export interface Confirmation {
   readonly lost: readonly NodeId[];
   /** Groups that may be recreated empty. */

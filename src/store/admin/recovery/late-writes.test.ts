@@ -6,7 +6,7 @@ import { DEDUPLICATION_TTL_MS } from '../../api/deduplication-ttl.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { cluster, lose, recoverAndRepair } from './recover.fixture.ts';
 
-test("a recovery keeps a shard's horizon, and its jump does not outdate a recent stamp", async () => {
+test('after a recovery, a shard still rejects writes older than its deduplication window, and accepts recent ones', async () => {
   const store = cluster(['abc', 'abc', 'ade']);
   const idOf = (client) => ({ client, sequence: 1, acknowledged: 0, stamp: store.call(txn([], [])).revision });
   const write = (requestId) =>

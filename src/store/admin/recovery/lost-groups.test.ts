@@ -105,7 +105,7 @@ test('a plan needs a TTL if the lease group has lost its majority, also after an
   }
 });
 
-test('the leases of a recreated lease group do not expire before it serves keep-alives', async () => {
+test('the leases of a recreated lease group do not expire before the group serves keep-alives', async () => {
   const store = cluster(['de', 'abc', 'abc']);
   store.call({ type: 'leaseGrant', id: 5n, ttlSeconds: 600 });
   store.call(put(bytes('lock'), bytes('v'), { lease: 5n }));
@@ -154,7 +154,7 @@ test('a replica with part of a snapshot of the lost group is discarded', async (
 });
 
 for (const step of ['forceQuorum', 'group', 'listLeases']) {
-  test(`a transaction in doubt with a lost group leaves no lock, after an interruption at ${step}`, async () => {
+  test(`an in-doubt transaction on a lost group leaves no lock if recovery is interrupted at ${step}`, async () => {
     const store = cluster(['de', 'abc', 'de'], { voters: 'abc' });
     store.call(both('old'));
     store.wait(100);
@@ -179,21 +179,21 @@ function merge(store, replicas) {
 
 for (const change of [split, merge]) {
   for (const command of ['load', 'open']) {
-    test(`a ${change.name} whose new group is lost as "${command}" arrives copies the keys again`, async () => {
+    test(`a ${change.name} copies the keys again if its new group is lost while receiving "${command}"`, async () => {
       const store = cluster(['abc', 'abc', 'abc'], { voters: 'abc' });
       for (const key of 'bnx') store.put(key);
       store.begin({ type: 'order', group: 0, command: change(store, [...'de']) });
       const arrived = () => [...'de'].flatMap((node) => store.replica(node, 4)?.leaderState?.fetch?.commands ?? []);
       store.until(() => arrived().some(({ body }) => decodeEnvelope(groupCommandV6, body)?.type === command));
       lose(store, 'de');
-      // The placer takes back the handoff of the merge. This split is not marked as cancelable.
+      // The placer cancels the merge's handoff, so no range is lost. The split in this test is not cancelable.
       assert.equal(lostRanges(await plan(store)).length, command === 'open' && change === split ? 1 : 0);
       await recoverAndRepair(store);
       store.assertWhole();
     });
   }
 
-  test(`a ${change.name} whose source is lost finishes, and watches of the new group fail`, async () => {
+  test(`a ${change.name} finishes although its source group is lost, and watches of the new group fail`, async () => {
     const store = cluster(['abc', 'abc', 'de'], { voters: 'abc' });
     store.put('b');
     const { revision: seen } = store.call(put(bytes('x'), bytes('v')));
@@ -255,7 +255,7 @@ for (const change of [cancelableSplit, merge]) {
   });
 }
 
-test('the plan says that the old groups of a lost merged group are deleted, and where their copies are', async () => {
+test('if a merged group is lost, the plan warns that its source groups get deleted, and lists their nodes', async () => {
   const store = cluster(['ade', 'abc', 'ab'], { voters: 'abc' });
   for (const key of 'bx') store.put(key);
   store.begin({ type: 'order', group: 0, command: merge(store, [...'de']) });
@@ -268,7 +268,7 @@ test('the plan says that the old groups of a lost merged group are deleted, and 
   assert.match(losses, /groups 2 and 3 on a, b, c, .* copy their data directories/);
 });
 
-test('the plan lists the keys that a restarted split has moved to a group that the core has lost', async (t) => {
+test('the plan lists the keys that a restarted split moved to a group missing from the recovered shard map', async (t) => {
   const store = cluster(['abc', 'abc', 'abc'], { voters: 'de' });
   store.begin({ type: 'order', group: 0, command: cancelableSplit(store, [...'abc']) });
   store.until(() => [...'abc'].some((node) => store.replica(node, 4)?.machine.splitState.phase === 'settled'));
@@ -281,7 +281,7 @@ test('the plan lists the keys that a restarted split has moved to a group that t
 });
 
 for (const placement of ['ade', 'de']) {
-  test(`a recovery of a shard on ${placement} during a restore keeps the store closed, and the leases' TTLs`, async () => {
+  test(`recovering a shard on ${placement} during a restore keeps the store closed and preserves lease TTLs`, async () => {
     const store = cluster(['abc', 'abc', placement], { voters: 'abc' });
     async function* records() {
       for (let index = 0; index < 2_000; index += 1) {

@@ -6,7 +6,7 @@ import { UnknownOutcomeError } from '../../client/kv/errors.ts';
 import { serveMember } from '../../server/served.fixture.ts';
 import { SurvivorConnections } from './survivors.ts';
 
-test('finds a survivor that loses its quorum during the login', async (t) => {
+test('discovery finds a surviving node that loses its quorum during the login', async (t) => {
   await using served = await serveMember();
   for (const line of ['user add root', 'user grant root root', 'auth enable']) {
     const args = [...line.split(' '), `--endpoints=${served.address}`];
@@ -31,7 +31,7 @@ test('finds a survivor that loses its quorum during the login', async (t) => {
   );
 });
 
-test('says why each endpoint failed if none responds', async () => {
+test("discovery reports each endpoint's error if no endpoint responds", async () => {
   const [port] = await freePorts(1);
   await using survivors = new SurvivorConnections({});
   await assert.rejects(survivors.discover([`127.0.0.1:${port}`]), {

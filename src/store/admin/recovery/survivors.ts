@@ -12,11 +12,14 @@ import { retryStep, STEP_TIMEOUT_MS, sendStep } from '../steps.ts';
 import type { RecoveryPlan } from './plan.ts';
 import type { Survivors } from './recover.ts';
 
-/** Without a quorum, a member waits a second before each of the login and the reply. */
+/**
+ * Timeout for inspecting a node. Without a quorum, a member waits one second before the login and another before the
+ * reply.
+ */
 const INSPECT_TIMEOUT_MS = 6_000;
 /**
- * A leader that has just lost its quorum still holds its lease, so it tries to replicate the login, which times out. By
- * the second attempt the lease has expired, and the member issues a local token.
+ * Attempts to inspect a node. A leader that has just lost its quorum still holds its lease, so it tries to replicate
+ * the login, which times out. By the second attempt the lease has expired, and the member issues a local token.
  */
 const INSPECT_ATTEMPTS = 2;
 
