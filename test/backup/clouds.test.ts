@@ -134,7 +134,7 @@ test('one 503 for each request fails neither a start nor a restore', async (t) =
 
 test("the manual's function for AWS's SDK replaces credentials that the server has refused", async (t) => {
   const { root, data, gateway, program, bucket } = await setUp(t);
-  const manual = readFileSync(join(ROOT, 'docs/reference/backups.md'), 'utf8');
+  const manual = readFileSync(join(ROOT, 'docs/operations/backups.md'), 'utf8');
   const [, example] = /credentials: (.*defaultProvider.*),$/m.exec(manual);
   const file = join(root, 'credentials');
   const rotate = () => {
