@@ -14,7 +14,7 @@ import { Subprocess } from '../support/subprocess.ts';
 import { until } from '../support/until.ts';
 import { codeOf, read, stepsOf } from './pages.ts';
 
-const PAGE = 'docs/operations/compose.md';
+const PAGE = 'docs/operations/running.md';
 const CONTAINER_PORTS = ['2379', '2380', '2381'];
 const { services, volumes } = parse(read('deploy/compose.yaml'), { merge: true });
 const names = Object.keys(services);

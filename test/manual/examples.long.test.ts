@@ -11,7 +11,7 @@ import { ROOT } from '../support/paths.ts';
 const exclude = ['docs/guide/adapters.md', 'docs/guide/connect.md', 'docs/guide/testing*.md'];
 const pages = [
   'docs/{clients,concepts,guide}/*.md',
-  'docs/operations/{erasure,security}.md',
+  'docs/operations/{security,space}.md',
   'docs/lab/reference/catalogue-factories.md',
   'docs/reference/collections.md',
 ];

@@ -38,7 +38,7 @@ const QUESTIONS = {
   'why did my job run twice': 'guide/job-problems',
   'what size of machine': 'operations/sizing',
   'is my data encrypted': 'operations/security',
-  'docker compose': 'operations/compose',
+  'docker compose': 'operations/running',
   'can I use it from Go': 'clients/go',
 };
 

@@ -10,14 +10,14 @@ export const UNNOTICED = 50;
 export const FAILOVER = 1_375;
 /** operations/timing.md: placement transfers leadership. A router looks for the successor at its next heartbeat. */
 export const HANDOVER = 2 * UNNOTICED;
-/** reference/shards.md, "Transactions": if a coordinator dies, its keys stay locked for "one or two seconds". */
+/** operations/sharding.md, "Transactions": if a coordinator dies, its keys stay locked for "one or two seconds". */
 export const RECOVERY = 2_000;
-/** reference/shards.md, "Writes during a split, merge or move": keys "pause for well under a second". */
+/** operations/sharding.md, "Range or hash sharding": keys "pause for well under a second". */
 const HANDOFF = 500;
 /** The clients of a node whose link a copy fills are slow, but within their timeout. */
 const TIMEOUT = 5_000;
 
-/** reference/shards.md: a transaction that was sent just as a group failed may end with `unknownOutcome`. */
+/** operations/sharding.md: a transaction that was sent just as a group failed may end with `unknownOutcome`. */
 const IN_DOUBT = ['held lease', 'transaction'];
 
 export interface Budget {
@@ -40,7 +40,7 @@ export const BUDGETS: readonly (readonly [EventName, Topology | 'both', Budget])
   // operations/members.md: members "can be added, replaced and removed while clients write".
   ['replaced member',         'single group', { mayFail: [],             extraMs: FAILOVER,                 settlesMs: FAILOVER, mayFire: [] }],
   ['replaced member',         'sharded',      { mayFail: [],             extraMs: FAILOVER + RECOVERY,      settlesMs: FAILOVER, mayFire: ['transaction recovery'] }],
-  // reference/shards.md: a balancing move never throttles writes, and no other copy does while it gains.
+  // internals/sharding.md: a balancing move never throttles writes, and no other copy does while it gains.
   ['slower node',             'single group', NO_EFFECT],
   ['slower node',             'sharded',      { mayFail: [],             extraMs: HANDOVER,                 settlesMs: FAILOVER, mayFire: [] }],
   ['slower node with clients','sharded',      { mayFail: [],             extraMs: TIMEOUT,                  settlesMs: FAILOVER, mayFire: [] }],

@@ -1,4 +1,4 @@
-/** The cases in which a check may fail. docs/reference/members.md lists each under the same name. */
+/** The cases in which a check may fail. docs/operations/in-service.md lists each under the same name. */
 import { Replica } from '../../../src/replication/replica.ts';
 import type { Departure, Plan, Refusal, Supervisor } from './supervisor.ts';
 

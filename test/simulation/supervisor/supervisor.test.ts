@@ -43,6 +43,6 @@ test('a seed repeats exactly', async () => {
 });
 
 test('the manual lists every exception', () => {
-  const page = readFileSync(new URL('../../../docs/reference/members.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/operations/in-service.md', import.meta.url), 'utf8');
   for (const name of EXCEPTIONS) assert.ok(page.includes(`| ${name} |`), name);
 });
