@@ -10,7 +10,7 @@ test('a batch that the store refuses as too large is halved until it has one ite
   assert.deepEqual([tried, size.items], [[6, 3, 2, 1], 1]);
 });
 
-test('another refusal leaves the size as it is', () => {
+test('an error other than "too large" leaves the batch size unchanged', () => {
   const size = new BatchSize(10);
   assert.deepEqual([size.halveIfTooLarge(new RefusedError('noSpace', 'full'), 10), size.items], [false, 10]);
 });

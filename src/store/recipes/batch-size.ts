@@ -27,7 +27,7 @@ export class BatchSize {
     this.#items = Math.min(this.#items, Math.ceil(failedItems / 2));
   }
 
-  /** Halves the size if the store has refused a batch as too large. Returns whether there is a smaller batch to try. */
+  /** Halves the size if the store rejected a batch as too large. Returns whether a smaller batch can be tried. */
   halveIfTooLarge(error: unknown, failedItems: number): boolean {
     if (!isTooLarge(error)) return false;
     this.halve(failedItems);

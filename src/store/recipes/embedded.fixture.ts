@@ -18,7 +18,7 @@ export async function embedded(
   };
 }
 
-/** Gives the same backend to a store that is closed before it. */
+/** Wraps a backend so that closing a store on top of it leaves the backend open. */
 export function outliving(backend: Backend): Backend {
   return {
     clock: backend.clock,

@@ -6,7 +6,7 @@ const NEW_YEAR_2199 = '0 0 0 1 1 * 2199';
 
 /** The tests of `queues`, `crons`, `triggerCron` and `removeCron`. Part of `recipesSuite`. */
 export function listingTests(stores: () => readonly [Store, Store]): void {
-  it('queues are listed by name, whatever the name and whatever other keys are among them', async () => {
+  it('queues are listed by name, even with unusual names or unrelated keys among them', async () => {
     const [store, other] = stores();
     const names = ['listed', 'listed "é"\n', 'listed%2F', 'listed-a', 'listed/a', 'listed0'];
     await Promise.all(names.map((name) => store.queue(name).add(1)));

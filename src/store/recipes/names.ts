@@ -20,7 +20,7 @@ export function keyPrefix(kind: 'cron' | 'limiter' | 'queue' | 'topic', name: st
 const latest = new WeakMap<Clock, number>();
 const latestWall = new WeakMap<Clock, number>();
 
-/** `wallMicros` keeps its order through a correction of the clock up to this size. */
+/** Largest backward clock adjustment across which `wallMicros` stays monotonic. */
 const SMALL_CORRECTION_MICROS = 1_000_000;
 
 /**
@@ -34,7 +34,7 @@ export function distinctMicros(clock: Clock): number {
   return micros;
 }
 
-/** Like `distinctMicros`, but follows a clock that is set back. */
+/** Like `distinctMicros`, but jumps back if the system clock is set back by more than a second. */
 export function wallMicros(clock: Clock): number {
   const nowMicros = clock.date().getTime() * 1_000;
   const next = Math.max(nowMicros, (latestWall.get(clock) ?? 0) + 1);
@@ -44,15 +44,15 @@ export function wallMicros(clock: Clock): number {
 }
 
 /**
- * Returns a new position for a job that was added at `firstMicros`. If that is still in the future, its producer's other
- * jobs are too, and the wall clock's position would overtake them every time.
+ * Returns a new queue position for a job first added at `firstMicros`. If that time is still in the future, so are its
+ * producer's other jobs, and a wall-clock position would overtake them on every requeue.
  */
 export function requeueMicros(clock: Clock, firstMicros: number): number {
   const micros = wallMicros(clock);
   return isInFuture(firstMicros, micros) ? distinctMicros(clock) : micros;
 }
 
-/** Whether a time is further ahead than clocks usually differ. */
+/** Whether a time is further in the future than normal clock skew explains. */
 export function isInFuture(micros: number, nowMicros: number): boolean {
   return micros - nowMicros > SMALL_CORRECTION_MICROS;
 }

@@ -12,9 +12,9 @@ import type { LockFixture } from './lock/lock.suite.ts';
 import { topicTests } from './topic/topic.suite.ts';
 import type { SubscribeOptions } from './topic/topic.ts';
 
-/** Crons, topics, collections and leases that end pass this suite on every kind of store. */
+/** Tests of crons, topics, collections and expiring leases, which run on every kind of store. */
 export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): void {
-  describe(`${name}: crons, topics, collections and leases that end`, () => {
+  describe(`${name}: crons, topics, collections and expiring leases`, () => {
     let fixture: LockFixture;
     let store: Store;
     let other: Store;
@@ -39,7 +39,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
     indexTests(() => store);
     topicTests(() => store);
 
-    it('each run of a cron is begun by one instance, at its time', async () => {
+    it('each cron run is started by one instance, at its scheduled time', async () => {
       const runs: number[] = [];
       const enough = Promise.withResolvers<void>();
       const work = async (run: Run): Promise<void> => {
@@ -60,7 +60,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
       assert.ok(Number((await store.get('last-run'))?.valueText) >= (runs[2] ?? 0));
     });
 
-    it('a run whose instance dies is begun again by another', async () => {
+    it('a cron run whose instance dies is restarted by another instance', async () => {
       const mortal = fixture.connect();
       const begun = Promise.withResolvers<Run>();
       const hang = async (run: Run): Promise<void> => {
@@ -78,7 +78,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
       assert.equal((await late.commit()).succeeded, false);
     });
 
-    it('a new pattern replaces the old one', async () => {
+    it("a cron's new pattern replaces the old one", async () => {
       const yearly = await store.cron('changed', '0 0 1 1 *', async () => assert.fail('it is not January'));
       await yearly.close();
       const ran = Promise.withResolvers<void>();
@@ -86,7 +86,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
       await ran.promise;
     });
 
-    it('a lease that is not to be kept alive ends after its time, and not before', async () => {
+    it('a lease without keepAlive expires after its TTL, and not before', async () => {
       const brief = await store.lease(4, { keepAlive: false });
       const long = await store.lease(365 * 86_400, { keepAlive: false });
       await store.put('brief', '', { lease: brief });
@@ -107,7 +107,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
       assert.deepEqual(await hourly(2).take(), { allowed: true, remaining: 0, retryAfterMs: 0 });
     });
 
-    it('says what is wrong with a pattern', async () => {
+    it('an invalid cron pattern is rejected with a descriptive error', async () => {
       const work = async (): Promise<void> => {};
       await assert.rejects(store.cron('c', 'at noon', work), { code: 'invalidArgument', message: /'at noon'/ });
       await assert.rejects(store.cron('c', '* * * * *', work, { timeZone: 'Atlantis' }), { code: 'invalidArgument' });
@@ -134,15 +134,15 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
         [2, 3],
         [1, 2, 3],
       ]);
-      await topic.publish(4); // at the latest now the one who had begun to listen hears one
+      await topic.publish(4); // by this message at the latest, the subscriber without `after` receives one
       const [value = 0] = await fromNow;
       assert.ok(value > 1);
-      // When the history is gone, the messages are still there. Shards skip revisions, so they cannot rule out a gap.
+      // Messages survive a compaction of the history. Shards skip revisions, so they cannot rule out a gap.
       await store.compact((await topic.publish(5)) - 1);
       assert.deepEqual(await received({ after: first, onPossibleGap: () => {} }, 4), [2, 3, 4, 5]);
     });
 
-    it('a collection checks what goes in and comes out', async () => {
+    it('a collection validates values on both writes and reads', async () => {
       const flags = store.collection('flags/', flagSchema);
       assert.equal(await flags.put('dark', { percent: '50' }), true);
       const dark = await flags.get('dark');
@@ -159,7 +159,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
       assert.equal(await flags.delete('odd'), false);
     });
 
-    it('a collection writes on a condition, updates, lists and watches', async () => {
+    it('a collection supports conditional writes, updates, lists and watches', async () => {
       const flags = store.collection('more/', flagSchema);
       assert.equal(await flags.put('a', { percent: '1' }, { if: null }), true);
       assert.equal(await flags.put('a', { percent: '2' }, { if: null }), false);
@@ -193,7 +193,7 @@ interface Flag {
   readonly percent: number;
 }
 
-/** It converts: the percentage is written as text. */
+/** A converting schema: the percentage is written as a string, and read as a number. */
 const flagSchema: StandardSchema<{ readonly percent: string }, Flag> = {
   '~standard': {
     version: 1,

@@ -6,7 +6,10 @@ import { StoppedError } from '../client/kv/stopped.ts';
 
 const TRANSIENT_RETRIES = { intervalMs: 100, isRetryable: isTransient };
 
-/** The `retry` of all recipes. It goes on until the operation succeeds or fails for good, or the signal aborts. */
+/**
+ * The retry loop of all recipes. Retries transient errors until the operation succeeds or fails permanently, or the
+ * signal aborts.
+ */
 export function retryTransient<T>(
   clock: Clock,
   signal: AbortSignal | undefined,

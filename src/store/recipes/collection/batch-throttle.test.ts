@@ -16,7 +16,7 @@ for (const [rate, length, batchMax] of [
   [2, 10, 1],
   [200, 50, 4],
 ]) {
-  test(`an import and a build keep to ${rate} entries per second, in batches of ${batchMax}`, () =>
+  test(`an import and an index build are throttled to ${rate} entries per second, in batches of ${batchMax}`, () =>
     calm(async ({ store }) => {
       for (const [prefix, task] of [
         ['c/', () => importEntries(store, length, rate)],
@@ -33,7 +33,7 @@ for (const [rate, length, batchMax] of [
     }));
 }
 
-test('a signal ends a pause at once, and a rate must be a positive integer', () =>
+test("an abort interrupts the throttle's pause, and the rate must be a positive integer", () =>
   calm(async ({ store }) => {
     await importEntries(store, 3);
     const stop = new AbortController();
@@ -45,7 +45,7 @@ test('a signal ends a pause at once, and a rate must be a positive integer', () 
       await assert.rejects(indexOf(store).build({ entriesPerSecond }), { code: 'invalidArgument' });
   }));
 
-test('updateMany and deleteMany keep to a rate, in small batches', () =>
+test('updateMany and deleteMany obey entriesPerSecond, and use small batches', () =>
   calm(async ({ store }) => {
     await importEntries(store, 6);
     await indexOf(store).build();

@@ -13,13 +13,13 @@ import { BatchThrottle, type ThrottleOptions } from './batch-throttle.ts';
 const FIRST_ITEMS = 8;
 const ITEMS_MAX = 128;
 const TARGET_BYTES = 512 * 1024;
-/** Growth of a batch once one has failed. Doubling would make every second batch fail. */
+/** Growth factor of the batch size after a batch has failed. Doubling would make every second batch fail. */
 const CAUTIOUS_GROWTH = 1.125;
 const RETRY_MS = 10;
 
-/** What the transaction of a batch returns. */
+/** The result of one batch's transaction. */
 export interface BatchResult {
-  /** Size of the values that it has read or written. */
+  /** Total size of the values that the batch read or wrote. */
   readonly bytes: number;
 }
 

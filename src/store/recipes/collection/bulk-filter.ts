@@ -15,7 +15,7 @@ const READ_KEYS_MAX = 128;
 /** Resolves with whether a stored entry matches, or with the error if it fails the schema. */
 export type EntryTest = (kv: RawKeyValue) => Promise<boolean | InvalidValueError>;
 
-/** The filter gets its own copy of each value, so nothing that it changes there is stored. */
+/** Builds the predicate for a filter. The filter gets a copy of each value, so its mutations are never stored. */
 export function entryTest<Output>(
   codec: EntryCodec<unknown, Output>,
   filter: FilterOptions<Output>['filter'],
@@ -32,7 +32,8 @@ export function entryTest<Output>(
     }
     const result = await filter(entry.value, entry.key);
     if (result === true || !result) return result === true;
-    // Common mistakes are truthy for every entry: `=` in place of `===`, an empty array, the -1 of `indexOf`.
+    // Require a boolean, because common mistakes are truthy for every entry: `=` in place of `===`, an empty array, the
+    // -1 of `indexOf`.
     throw new InvalidArgumentError(
       `the filter of deleteMany() or updateMany() must return true or false: got ${describe(result)} for '${codec.prefix}${entry.key}'. Return a comparison, or Boolean(value)`,
     );

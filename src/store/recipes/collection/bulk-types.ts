@@ -14,9 +14,9 @@ export interface BulkOptions extends CallOptions {
 
 export interface BulkFilterOptions<T> {
   /**
-   * Selects the entries for which it returns, or resolves with, true. Any other truthy result is an error, and so is
-   * `filter: undefined`. It is called again in each batch's transaction, so it must have no side effects. An entry that
-   * fails the schema never matches.
+   * Selects the entries for which the function returns, or resolves with, true. Any other truthy result is an error,
+   * and so is `filter: undefined`. It is called again in each batch's transaction, so it must have no side effects. An
+   * entry that fails the schema never matches.
    */
   readonly filter?: (value: T, key: string) => boolean | undefined | PromiseLike<boolean | undefined>;
 }
@@ -28,7 +28,10 @@ export type BulkUpdateOptions = BulkOptions & InvalidEntryOptions & Pick<UpdateO
  * an error or an abort, the earlier batches stay. An entry is changed only if it still matches in its batch.
  */
 export interface BulkWriter<Input, Output, Query> {
-  /** Deletes the matching entries, without a filter also those that fail the schema. Resolves with their number. */
+  /**
+   * Deletes the matching entries, and resolves with their number. Without a filter, it also deletes entries that fail
+   * the schema.
+   */
   deleteMany(query: Query & BulkOptions & BulkFilterOptions<Output>): Promise<number>;
   /**
    * Like `update` for each matching entry, except that the entry keeps its TTL or lease. Resolves with the number of

@@ -1,4 +1,4 @@
-/** What does not depend on the backend. `collection.suite.ts` has the rest. */
+/** Backend-independent tests of `deleteMany` and `updateMany`. `collection.suite.ts` has the rest. */
 import assert from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
 import { z } from 'zod';
@@ -41,7 +41,7 @@ function beforeFirstWrite(work) {
   };
 }
 
-test('a query that may select more than was meant is refused, and changes nothing', async () => {
+test('a query that could accidentally select too many entries is rejected, and changes nothing', async () => {
   await fill(3);
   const common = [undefined, null, 'a', {}, { all: false }, { all: 'yes' }, { prefix: '' }, { from: '' }];
   const unknown = ['limit', 'filter', 'dryRun', 'cursor', 'revision'].map((name) => ({ all: true, [name]: 1 }));
@@ -63,7 +63,7 @@ test('a query that may select more than was meant is refused, and changes nothin
   assert.deepEqual([await tasks.count(), await visitCounts()], [3, new Set([0])]);
 });
 
-test('a stale row does not make its type a stored one', async () => {
+test("the type check of a query's bounds ignores the value types of stale index rows", async () => {
   await fill(3);
   await other.collection('t/', z.any(), { indexes }).put('old', { at: '2020' });
   await other.delete('t/old');
@@ -72,7 +72,7 @@ test('a stale row does not make its type a stored one', async () => {
   assert.equal(await byTime.deleteMany({ to: 5 }), 1);
 });
 
-test('entries are selected by an element of an array or by a missing value, and all their rows are maintained', async () => {
+test('bulk calls select by array element or missing field, and maintain all index rows', async () => {
   const Post = z.object({ tags: z.array(z.string()), closedAt: z.number().optional() });
   const posts = store.namespace('blog/').collection('posts/', Post, {
     indexes: {
@@ -93,13 +93,13 @@ test('entries are selected by an element of an array or by a missing value, and 
   assert.equal(await store.count({ prefix: 'blog/_coterie/index/posts%2F/v2/' }), 0);
 });
 
-test('an index that is not ready is refused, and an empty collection is not', async () => {
+test('a bulk call on an unbuilt index is rejected, unless the collection is empty', async () => {
   assert.equal(await byTime.deleteMany({ to: new Date() }), 0);
   await other.put('t/raw', '{"at":1}');
   await assert.rejects(byTime.deleteMany({ to: 5 }), { code: 'indexNotReady' });
 });
 
-test('an update visits each entry once, although it moves entries ahead and the history is compacted', async () => {
+test('updateMany visits each entry once, even if it moves entries ahead and history is compacted', async () => {
   await fill(60);
   onWrite = async () => other.compact((await other.put('x', '')).revision);
   assert.equal(await byTime.updateMany({ from: 0 }, (task) => visit({ ...task, at: task.at + 1_000 })), 60);
@@ -107,7 +107,7 @@ test('an update visits each entry once, although it moves entries ahead and the 
   assert.equal(await byTime.count({ from: 1_000, verify: false }), 60);
 });
 
-test('an entry is changed only if it still matches, wherever in the range it has moved', async () => {
+test('a concurrently modified entry is deleted only if it still matches the query', async () => {
   await fill(60);
   beforeFirstWrite(async () => {
     for (const at of [0, 40]) await otherTasks.put(keyOf(at), { at: 500 });
@@ -118,14 +118,14 @@ test('an entry is changed only if it still matches, wherever in the range it has
   assert.deepEqual(await Array.fromAsync(tasks.list(), ({ key }) => key), [keyOf(0), keyOf(40)]);
 });
 
-test('a call ends although entries are added faster than it deletes them', async () => {
+test('deleteMany terminates even if entries are added faster than it deletes them', async () => {
   await fill(20);
   let added = 20;
   onWrite = () => Promise.all(Array.from({ length: 20 }, () => otherTasks.put(keyOf(added++), { at: added })));
   assert.equal(await tasks.deleteMany({ all: true }), 20);
 });
 
-test('a conflict repeats fewer entries each time', async () => {
+test('each conflict halves the batch that is retried', async () => {
   await fill(8);
   const runs = [];
   let conflicts = 3;
@@ -134,14 +134,14 @@ test('a conflict repeats fewer entries each time', async () => {
   assert.deepEqual([runs.length, await visitCounts()], [8 + 4 + 2 + 8, new Set([1])]);
 });
 
-test('large values are split over requests that fit, and one that is too large fails the call', async () => {
+test('large values are split across requests, and a single oversized value fails the call', async () => {
   await fill(10, 'x'.repeat(400_000));
   assert.equal(await tasks.updateMany({ all: true }, visit), 10);
   const grow = (task) => ({ ...task, text: 'x'.repeat(2_000_000) });
   await assert.rejects(tasks.updateMany({ all: true }, grow), { code: 'requestTooLarge' });
 });
 
-test('progress is reported for each batch, an abort keeps the finished batches, and a repeat skips them', async () => {
+test('progress is reported per batch, an abort keeps committed batches, and a rerun skips them', async () => {
   await fill(40);
   const cancel = new AbortController();
   const markDone = (task) => ({ ...task, visits: 1 });
@@ -161,7 +161,7 @@ test('progress is reported for each batch, an abort keeps the finished batches, 
   );
 });
 
-test('an entry that fails the schema is refused, reported or repaired, and is deleted like any other', async () => {
+test('updateMany rejects, reports or repairs an invalid entry, and deleteMany deletes it', async () => {
   await fill(2);
   await other.put('t/old', '{"time":7}');
   await other.put('t/text', 'no JSON');
@@ -178,7 +178,7 @@ test('an entry that fails the schema is refused, reported or repaired, and is de
   assert.equal(await tasks.deleteMany({ from: 'a' }), 2);
 });
 
-test('an entry whose lease ends during its batch is not brought back', async () => {
+test('an entry whose lease expires during its batch is not recreated', async () => {
   await fill(2);
   const lease = await other.lease(600);
   await otherTasks.put('leased', { at: 5 }, { lease });
@@ -187,7 +187,7 @@ test('an entry whose lease ends during its batch is not brought back', async () 
   assert.equal(await tasks.get('leased'), null);
 });
 
-test('options after the query are refused, not ignored', async () => {
+test('options passed as an argument after the query are rejected, not ignored', async () => {
   await fill(3);
   const refusal = { code: 'invalidArgument', message: /takes its options in the query/ };
   for (const target of [tasks, byTime]) {
@@ -197,7 +197,7 @@ test('options after the query are refused, not ignored', async () => {
   assert.deepEqual([await tasks.count(), await visitCounts()], [3, new Set([0])]);
 });
 
-test('a function that returns nothing is told what to return, and for which entry', async () => {
+test('if the updateMany callback returns nothing, the error names the entry and what to return', async () => {
   await fill(1);
   const refusal = { code: 'invalidArgument', message: new RegExp(`must return the new value of 't/${keyOf(0)}'`) };
   await assert.rejects(
@@ -206,7 +206,7 @@ test('a function that returns nothing is told what to return, and for which entr
   );
 });
 
-test('a transaction refuses a bulk call, and says what to do instead', async () => {
+test('a bulk call inside a transaction is rejected with advice', async () => {
   const refusal = { code: 'invalidArgument', message: /cannot be part of a transaction/ };
   await store.transact((tx) => {
     for (const target of [tasks.in(tx), tasks.in(tx).index('at')]) {
@@ -216,7 +216,7 @@ test('a transaction refuses a bulk call, and says what to do instead', async () 
   });
 });
 
-test('updateMany does not write an entry that stays the same JSON value', async () => {
+test("updateMany skips the write if an entry's JSON value is unchanged", async () => {
   const documents = store.collection('d/', z.any());
   const texts = [
     '{ "b": [1.0, 1e2], "a": "\\u00e9" }\n',
@@ -228,7 +228,7 @@ test('updateMany does not write an entry that stays the same JSON value', async 
   assert.equal(await documents.updateMany({ all: true }, ({ a, b }) => ({ a, b })), 0);
 });
 
-test('updateMany writes a change of only the order of elements, or of digits that JavaScript rounds', async () => {
+test('updateMany writes a change that only reorders elements, or alters digits that JavaScript rounds', async () => {
   await store.put('d/short', '[1,2]');
   await store.put('d/long', '[{"id":9007199254740993},{"id":9007199254740992}]');
   assert.equal(await store.collection('d/', z.any()).updateMany({ all: true }, (ids) => ids.toReversed()), 2);

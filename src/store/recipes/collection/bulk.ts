@@ -35,21 +35,21 @@ import { isSameJsonValue } from './values/exact-numbers.ts';
 export interface BulkTarget extends QueryTarget {
   /** Whether `entryKeys` can yield a key twice. */
   readonly mayRepeat: boolean;
-  /** Yields the store's keys of the entries in the range, and possibly of others. */
+  /** Yields the full store keys of the entries in the range. May also yield keys of entries outside it. */
   entryKeys(keys: Selection, options: CallOptions): AsyncIterable<Uint8Array>;
   isInRange(entry: RawKeyValue, keys: Selection): boolean | Promise<boolean>;
 }
 
-/** What a batch does to one entry. A write without a put deletes it. */
+/** The effect of a batch on one entry. `put: null` deletes the entry. */
 type Outcome = { readonly put: EntryPut | null } | 'unchanged' | InvalidValueError;
 
 interface BulkCall {
   readonly keys: Selection | null;
   readonly options: BulkUpdateOptions;
-  /** Whether the call must remember its entries, so that it changes none twice. */
+  /** Whether the call must deduplicate keys, so that no entry is changed twice. */
   readonly skipsRepeats: boolean;
   readonly hasFilter: boolean;
-  /** Applies the filter. Without one, every entry matches. */
+  /** The filter's predicate. Without a filter, every entry matches. */
   readonly test: EntryTest;
   decide(transaction: OpenTransaction, key: string, kv: KeyValue): Promise<Outcome>;
 }
@@ -84,7 +84,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
   async deleteMany(query: BulkQuery<Output> = {}, extra?: unknown): Promise<number> {
     refuseExtraArgument(DELETE_MANY, extra);
     const parsed = this.#parse(DELETE_MANY, query);
-    // An entry that fails the schema does not match a filter, and a delete reports no such entry.
+    // An entry that fails the schema does not match a filter, and `deleteMany` does not report it.
     const test: EntryTest = async (kv) => (await parsed.test(kv)) === true;
     const call = { ...parsed, test, skipsRepeats: false, decide: async () => ({ put: null }) };
     return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#run(call));
@@ -106,7 +106,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
       let isStoredValueValid = false;
       const changeValue = (value: Output | null): Input | Promise<Input> => {
         isStoredValueValid = true;
-        return change(value as Output, key); // null only if the schema accepts that
+        return change(value as Output, key); // `value` is null only if the schema accepts null
       };
       try {
         const encoded = await this.#codec.updated(key, kv, changeValue, repair);
@@ -161,7 +161,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     return changed;
   }
 
-  /** Yields the keys for the batches: those of the matching entries, and of the invalid ones that they must report. */
+  /** Yields the keys to process: those of matching entries, and of invalid entries that must be reported. */
   #candidates(call: BulkCall, keys: Selection): AsyncIterable<Uint8Array> {
     const found = this.#target.entryKeys(keys, { signal: call.options.signal });
     const distinct = call.skipsRepeats ? firstOccurrences(found) : found;
@@ -194,7 +194,10 @@ export function keyOfEntry(prefix: string, { key, keyText }: KeyValue): string {
   throw new InvalidValueError(keyText, [{ message: 'the key is not valid UTF-8: delete it with store.delete()' }]);
 }
 
-/** Other libraries take options such as a limit after the query. To ignore them would change more than was meant. */
+/**
+ * Rejects an argument after the query. Other libraries take options such as a limit there, and ignoring them would
+ * change more entries than intended.
+ */
 function refuseExtraArgument({ name }: QueryCall, extra: unknown): void {
   if (extra === undefined) return;
   throw new InvalidArgumentError(
@@ -202,7 +205,7 @@ function refuseExtraArgument({ name }: QueryCall, extra: unknown): void {
   );
 }
 
-/** A missing variable must not widen a bulk call, as `{ to: undefined }` or `{ filter: undefined }` would. */
+/** Rejects undefined selectors such as `{ to: undefined }`, so that an unset variable cannot widen a bulk operation. */
 export function requireDefinedSelectors(call: string, query: UncheckedQuery): void {
   for (const name of [...SELECTORS, 'filter'] as const)
     if (name in query && (query[name] === undefined || query[name] === null))
@@ -211,13 +214,14 @@ export function requireDefinedSelectors(call: string, query: UncheckedQuery): vo
       );
 }
 
-/** Nor must an empty variable, as in `{ prefix: '' }`. */
+/** Rejects a query that selects every entry without `all: true`, such as `{ prefix: '' }` from an empty variable. */
 function requireExplicitSelection(call: string, query: UncheckedQuery & BulkOptions): void {
   requireDefinedSelectors(call, query);
   const { all = false, from = '', to, prefix = '', where = {} } = query;
   const hasFields = isFields(where) && Object.keys(where).length > 0;
   if (all || from !== '' || to !== undefined || prefix !== '' || hasFields) return;
-  // A filter alone is a selection. But it does not excuse an empty bound, which may have been meant to name a tenant.
+  // A filter without bounds counts as an explicit selection. A filter with an empty bound does not, because the bound
+  // may have been meant to name a tenant.
   const hasFilter = query.filter !== undefined;
   if (hasFilter && !SELECTORS.some((name) => name in query)) return;
   const problem = hasFilter ? 'applies its filter to every entry, because its bounds are empty' : 'selects every entry';

@@ -20,7 +20,7 @@ function counting(schema) {
 const usersOf = (store, tenant, schema = User, declared = indexes) =>
   store.namespace(`${tenant}/`).collection('users/', schema, { indexes: declared });
 
-test("a new collection object runs its schema as often as a kept one, but no store uses another's trials", async () => {
+test('schema trial runs are cached across collection objects, but not across stores', async () => {
   const schema = counting(User);
   const runsOfPut = async (users, key) => {
     schema.runs = 0;
@@ -38,7 +38,7 @@ test("a new collection object runs its schema as often as a kept one, but no sto
   assert.equal(await runsOfPut(usersOf(other, 'a', schema), 'ada'), first);
 });
 
-test('namespaces whose first writes are concurrent, or later, all store the same definitions', async () => {
+test('all namespaces store the same index definitions, whether their first writes are concurrent or not', async () => {
   await using store = await open(':memory:');
   const declared = { login: { fields: ['role', 'email'], unique: true } };
   const put = (tenant) => usersOf(store, tenant, User, declared).put('ada', { email: 'ada' });
@@ -51,7 +51,7 @@ test('namespaces whose first writes are concurrent, or later, all store the same
   }
 });
 
-test('each namespace has its own state of an index, and its own name in errors', async () => {
+test('each namespace has its own index state, and errors name the namespace', async () => {
   await using store = await open(':memory:');
   for (const tenant of ['a', 'b', 'c']) {
     await usersOf(store, tenant, User, {}).put('ada', { email: 'ada' });
@@ -71,7 +71,7 @@ test('each namespace has its own state of an index, and its own name in errors',
   assert.equal((await find('a')).key, 'ada');
 });
 
-test('a program can change its object of indexes between calls', async () => {
+test('mutating the indexes option between collection() calls takes effect despite caching', async () => {
   await using store = await open(':memory:');
   const declared = { email: { fields: ['email'], unique: true } };
   const users = () => usersOf(store, 'a', User, declared);
@@ -88,7 +88,7 @@ test('a program can change its object of indexes between calls', async () => {
   await assert.rejects(users().index('email').get('ada'), { code: 'indexMismatch' });
 });
 
-test('the same definitions are parsed once, until many other prefixes or states have been', () => {
+test('parsed index definitions are cached until many other prefixes or versions evict them', () => {
   const caches = new CollectionCaches();
   const isParsed = (prefix, text) => {
     const parse = test.mock.fn(() => []);

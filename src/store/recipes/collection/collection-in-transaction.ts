@@ -69,18 +69,21 @@ export interface CollectionInTransaction<Input, Output = Input, Indexes = unknow
 }
 
 /**
- * It must not refer to its transaction. V8's minor collections keep the values of a `WeakMap` alive, so every transaction
- * would stay in memory until a full collection.
+ * Orders the writes of a transaction. Must not reference the transaction: V8's minor collections keep the values of a
+ * `WeakMap` alive, so every transaction would stay in memory until a full collection.
  */
 interface WriteOrder {
-  /** Resolves when the latest write has ended, in any way. */
+  /** Resolves when the latest write has succeeded or failed. */
   last: Promise<unknown>;
-  /** Number of writes that have not ended. */
+  /** Number of writes in flight. */
   pending: number;
 }
 
 interface UpdateOrder extends WriteOrder {
-  /** All namespaces of a transaction have one order, or updates that read each other's collections would deadlock. */
+  /**
+   * The root transaction. All its namespaces share one write order, or updates that read each other's collections would
+   * deadlock.
+   */
   readonly transaction: object;
 }
 
@@ -98,12 +101,12 @@ const UPDATE_OPTIONS: OptionTypes<Omit<UpdateOptions, 'signal'>> = {
   repair: 'function',
 };
 const LIST = keyListCall('collection.in(tx).list', { pageSize: 'number' });
-/** The types lack these methods, but JavaScript can call them. */
+/** Stubs that throw. The types omit these methods, but untyped JavaScript can still call them. */
 const BULK_REFUSALS = { deleteMany: refuseBulkCall, updateMany: refuseBulkCall };
 
 const encoder = new TextEncoder();
 const orders = new WeakMap<object, WriteOrder>();
-/** Calls that the function of an `update` makes have their own order, or they would wait for that `update` forever. */
+/** Separate write order for calls made inside an `update` callback, which would otherwise deadlock on that `update`. */
 const orderInUpdate = new AsyncLocalStorage<UpdateOrder>();
 
 export class JoinedCollection<Input, Output, Indexes> implements CollectionInTransaction<Input, Output, Indexes> {
@@ -219,7 +222,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const isWaiting = this.#order().pending > 0;
     const prepare = async (): Promise<void> => {
       const kv = await read();
-      // Most updates keep their unique values. Only an update that must wait anyway has time for this guess.
+      // Prefetch the current unique values, which most updates keep. Do so only if the update has to wait anyway.
       if (isWaiting && kv !== null) await this.#writer.prefetch(transaction, key, jsonOrText(kv));
     };
     return this.#write(key, prepare(), async () => {

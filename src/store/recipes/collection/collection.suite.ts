@@ -54,12 +54,12 @@ export function collectionTests(current: () => Store): void {
     assert.deepEqual(await Array.fromAsync(counts.list(), ({ value }) => value.count), [1, 3, 5, 5]);
   });
 
-  it('pages, counts and getMany agree with list, and leave out locks', async () => {
+  it('page, count and getMany agree with list, and skip lock keys', async () => {
     const counts = current().collection('paged/', schema);
     for (const key of ['', 'a', 'b1', 'b2', 'c', 'é']) await counts.put(key, { count: 1 });
     assert.equal(await counts.count({ from: 'a', to: 'c' }), 3);
     await using _ = await current().lock('paged/b2');
-    // The second count knows the lock's key.
+    // The second count has the lock's key cached.
     assert.deepEqual([await counts.count(), await counts.count()], [6, 6]);
     const keysOf = ({ entries }: Page<Count>): string => entries.map(({ key }) => key).join();
     const first = await counts.page({ order: 'descend', limit: 3 });
@@ -74,7 +74,7 @@ export function collectionTests(current: () => Store): void {
     );
   });
 
-  it('bulk calls keep indexes and TTLs, and leave out locks', async () => {
+  it('bulk calls maintain indexes, preserve TTLs, and skip lock keys', async () => {
     const indexes = { count: { fields: ['count'], unique: true } } as const;
     const counts = current().collection('bulk/', schema, { indexes });
     await current().transact((tx) => {
@@ -107,7 +107,7 @@ export function collectionTests(current: () => Store): void {
     assert.equal((await current().get('fenced-count'))?.valueText, '3');
   });
 
-  it('an invalid value fails the transaction even if it is not awaited', async () => {
+  it('an invalid put fails the transaction even if it is not awaited', async () => {
     const counts = current().collection('unawaited/', schema);
     const transaction = current().transact((tx) => {
       void counts.in(tx).put('good', { count: 1 });
@@ -117,7 +117,7 @@ export function collectionTests(current: () => Store): void {
     assert.equal(await counts.get('good'), null);
   });
 
-  it('entries of an older shape can be skipped and repaired', async () => {
+  it('entries that fail a newer schema can be skipped and repaired', async () => {
     const counts = current().collection('shapes/', schema);
     await current().put('shapes/a', '{"total":4}');
     await counts.put('b', { count: 1 });

@@ -6,7 +6,7 @@ import { open } from '../../../exports/coterie.ts';
 const store = await open(':memory:');
 after(() => store.close());
 
-test('the errors for z.date(), keysOnly and a lock in place of its condition say what to do', async () => {
+test('errors give advice for z.date(), for keysOnly, and for a lock passed instead of lock.holds', async () => {
   for (const [schema, value] of [
     [z.date('when?'), new Date()],
     [z.date(), '2026-01-01'],

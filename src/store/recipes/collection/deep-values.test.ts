@@ -38,7 +38,7 @@ for (const [kind, validate] of Object.entries({ a: overflowIfDeep, 'an async': a
   });
 }
 
-test('an update of a value that is too deep to merge has a code, and the entry can still be read', async () => {
+test('updating a too deeply nested value fails with an error code, and leaves it readable', async () => {
   await using store = await open(':memory:');
   const entries = store.collection('c/', z.object({ id: z.number().default(1), deep: z.unknown() }));
   for (const leaf of ['1', '12345678901234567891']) {
@@ -52,13 +52,13 @@ test('an update of a value that is too deep to merge has a code, and the entry c
   await assert.rejects(deepened, tooDeep('invalidArgument'));
 });
 
-test('a deep value in an indexed field is refused with a code', async () => {
+test('a deeply nested value in an indexed field is rejected with an error code', async () => {
   await using store = await open(':memory:');
   const entries = store.collection('c/', z.any(), { indexes: { deep: { fields: ['deep'] } } });
   await assert.rejects(entries.put('k', { deep: JSON.parse(nested(1_500)) }), { code: 'invalidValue' });
 });
 
-test("a program's own endless recursion is not blamed on a flat value", async () => {
+test("a stack overflow from the program's own recursion is not blamed on a flat value", async () => {
   await using store = await open(':memory:');
   const recurse = () => [recurse()];
   await store.put('c/k', nested(3));

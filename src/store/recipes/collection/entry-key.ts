@@ -17,7 +17,7 @@ function keyRemedy(key: unknown): string {
   return "Pass the entry's id as a string";
 }
 
-/** Returns the bound `name` of a query, or undefined if there is none. */
+/** Validates the key bound of a query, whose option is called `name`. Returns undefined if the bound is not set. */
 export function keyBound(prefix: string, name: string, bound: unknown): string | undefined {
   if (bound === undefined || typeof bound === 'string') return bound;
   const problem = `"${name}" is compared with the keys of the collection '${prefix}', so it must be a string`;
@@ -37,7 +37,7 @@ export function storeKeys(prefix: string, keys: readonly string[]): string[] {
   return Array.from(keys, (key) => prefix + entryKey(prefix, key));
 }
 
-/** Returns the store's key of an entry. Only an import has keys that are not text. */
+/** Returns the full store key of an entry. Keys are binary only during an import. */
 export function joinKey(prefix: string, key: Bytes): Uint8Array {
   return toKey(typeof key === 'string' ? prefix + key : concatBytes([toBytes(prefix, 'a prefix'), key]));
 }

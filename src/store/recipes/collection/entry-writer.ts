@@ -16,11 +16,14 @@ export interface EntryWrite {
 
 /** Writes a collection's entries in a transaction, with or without indexes. */
 export interface EntryWriter {
-  /** Returns the condition under which a put or a delete needs no read, or null if it must be a transaction. */
+  /**
+   * Returns the compares that let a put or delete commit without a prior read, or null if it needs a read-write
+   * transaction.
+   */
   guard(): WriteGuard | null;
-  /** Returns the error to throw for one that a write has caused. */
+  /** Maps an error from a write to the error that the caller should see. */
   explain(error: unknown): unknown;
-  /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
+  /** Reads an entry that is about to be written. The same request prefetches the keys that `write` will need. */
   read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null>;
   /** Like `read`, for the store's keys of several entries. */
   readMany(transaction: OpenTransaction, entryKeys: readonly Uint8Array[]): Promise<(KeyValue | null)[]>;
@@ -28,13 +31,16 @@ export interface EntryWriter {
   prefetch(transaction: OpenTransaction, key: string, json: unknown): Promise<void>;
   /** Puts the entry, or deletes it for null. If this rejects, the entry is unchanged. */
   write(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<void>;
-  /** Writes distinct entries that the transaction has read. It reads their index rows together, and skips the right ones. */
+  /**
+   * Writes distinct entries that the transaction has read. Reads their index rows in one batch, and skips rows that are
+   * already correct.
+   */
   writeMany(transaction: OpenTransaction, writes: readonly EntryWrite[]): Promise<void>;
 }
 
 const UNCONDITIONAL: WriteGuard = { compares: [] };
 
-/** Bypasses all indexes. */
+/** Returns a writer that maintains no indexes. */
 export function plainWriter(prefix: string): EntryWriter {
   return {
     guard: () => UNCONDITIONAL,
@@ -52,7 +58,10 @@ export function plainWriter(prefix: string): EntryWriter {
   };
 }
 
-/** Resolves with false if the entry is not the `expected` one, or if there is nothing to delete. */
+/**
+ * Writes an entry conditionally. Resolves with false if the current entry differs from `expected`, or if there is
+ * nothing to delete.
+ */
 export async function writeIf(
   writer: EntryWriter,
   transaction: OpenTransaction,

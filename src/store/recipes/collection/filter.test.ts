@@ -1,4 +1,4 @@
-/** What does not depend on the backend. `collection.suite.ts` has the rest. */
+/** Backend-independent tests of the `filter` option. `collection.suite.ts` has the rest. */
 import assert from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
 import { z } from 'zod';
@@ -28,7 +28,7 @@ async function fill(length) {
   }
 }
 
-/** Both kinds of cursor end with the key of the entry that they name. */
+/** Asserts that a key or index cursor points at `entry`. Both kinds end with the entry's key. */
 function assertEndsAt(cursor, entry) {
   assert.equal(Buffer.from(cursor, 'base64url').subarray(-keyOf(0).length).toString(), entry?.key);
 }
@@ -63,7 +63,7 @@ test('a query awaits its filter, and its limit counts the matches', async () => 
   assert.deepEqual(await timesOf(tasks.list({ ...newest, filter: ({ at }) => at < 3 })), [2, 1]);
 });
 
-test('after 1,000 entries a page ends at its next match, and its cursors lead to every match', async () => {
+test('after examining 1,000 entries a filtered page ends at its next match, and paging misses none', async () => {
   await fill(1_010);
   await withEachReader(async (reader) => {
     for (const [order, matching, expected] of [
@@ -97,7 +97,7 @@ test('after 1,000 entries a page ends at its next match, and its cursors lead to
   assert.equal(await tasks.count(), 999);
 });
 
-test('a cursor never names an entry that fails the schema', async () => {
+test('a cursor never points at an entry that fails the schema', async () => {
   await fill(1_010);
   await store.put(`t/${keyOf(999)}`, '{"at":999,"note":1}');
   await withEachReader(async (reader) => {
@@ -135,7 +135,7 @@ test('a page gives up if its filter always reads a compacted revision', async ()
   await assert.rejects(tasks.page({ filter: () => store.get('other', { revision }) }), { code: 'compacted' });
 });
 
-test('a signal ends a page that finds no match', async () => {
+test('an abort stops a filtered page that finds no match', async () => {
   await fill(1_010);
   for (const reader of targets) {
     const controller = new AbortController();
@@ -166,7 +166,7 @@ test('a count with a filter gives up if each of its snapshots is compacted', asy
   await assert.rejects(byTime.count({ filter }), { code: 'compacted' });
 });
 
-test('a query refuses a filter that it cannot apply', async () => {
+test('a query rejects a filter that it cannot apply', async () => {
   await fill(2);
   for (const reader of targets) {
     await assert.rejects(reader.count({ filter: isEven, verify: false }), refused(/verify: false/));
@@ -180,7 +180,7 @@ test('a query refuses a filter that it cannot apply', async () => {
   await assert.rejects(timesOf(tasks.watch({ filter: isEven, initial: true })), refused(/no option "filter"/));
 });
 
-test('the deletes of raw keys refuse a filter', async () => {
+test('store-level deletes and namespace clear() reject a filter option', async () => {
   await fill(2);
   const filter = () => false;
   for (const call of [
@@ -194,7 +194,7 @@ test('the deletes of raw keys refuse a filter', async () => {
   assert.equal(await tasks.count(), 2);
 });
 
-test('a bulk call changes nothing if its filter is missing, is no function, fails, or is merely truthy', async () => {
+test('a bulk call changes nothing if its filter is undefined, not a function, throws, or returns a non-boolean', async () => {
   await fill(3);
   const before = await stored();
   await withEachBulkCall(async (call) => {
@@ -210,7 +210,7 @@ test('a bulk call changes nothing if its filter is missing, is no function, fail
   assert.deepEqual(await stored(), before);
 });
 
-test('a bulk call applies its filter again to an entry that has changed since the scan, or during its batch', async () => {
+test('a bulk call re-evaluates its filter for an entry changed after the scan or during its batch', async () => {
   await withEachBulkCall(async (call) => {
     for (const changingCall of [1, 2]) {
       await fill(1);
@@ -226,7 +226,7 @@ test('a bulk call applies its filter again to an entry that has changed since th
   });
 });
 
-test('a bulk call stores nothing that its filter has changed, and leaves no index row behind', async () => {
+test("a bulk call does not store its filter's mutations, and leaves no stale index row", async () => {
   await fill(2);
   const filter = (task) => {
     task.at += 100;
@@ -246,7 +246,7 @@ test('updateMany leaves alone the entries that its filter excludes', async () =>
   assert.equal((await store.get('u/Bob')).valueText, '{"name":"Bob"}');
 });
 
-test('an invalid entry never matches, and is reported by the calls that report one without a filter', async () => {
+test('an invalid entry never matches a filter, and is reported just as without a filter', async () => {
   await fill(2);
   await store.put(`t/${keyOf(1)}`, '{"at":1,"note":7}');
   const filter = () => true;
@@ -271,7 +271,7 @@ test('the filter of updateMany sees a repaired entry, which is stored only if it
   assert.deepEqual([(await store.get('t/0')).valueText, (await store.get('t/1')).valueText], ['{"at":0}', '1']);
 });
 
-test("a filter's own invalidValue error ends the call, and is not passed to onInvalid", async () => {
+test('an invalidValue error thrown by the filter fails the call, and is not passed to onInvalid', async () => {
   await fill(1);
   await store.put('other/a', '[]');
   const query = { filter: () => store.collection('other/', Task).get('a'), onInvalid: assert.fail };

@@ -15,16 +15,16 @@ import { type Selection, toKeyRange } from '../../client/kv/selection.ts';
 import type { EntryCodec } from './entry-codec.ts';
 import { COUNTED_PAGE_SIZE, type QueryReader, type Reader } from './snapshot.ts';
 
-/** Each takes a compare and a read in the request of step 1. */
+/** Maximum number of cached leased keys. Each adds a compare and a read to the count request. */
 const REMEMBERED_KEYS_MAX = 64;
-/** That request has each key three times, and its size is limited. */
+/** Maximum total size of the cached keys. The count request contains each key three times, and its size is limited. */
 const REMEMBERED_BYTES_MAX = 64 * 1024;
-/** Keys per request, when their values decide whether they belong to locks. */
+/** Maximum keys per request when reading values to distinguish lock keys from entries. */
 const LOCK_CANDIDATES_MAX = 128;
 
 export class KeyCounter {
   readonly #codec: EntryCodec<unknown, unknown>;
-  /** Byte strings in ascending order. */
+  /** Leased keys found by an earlier count, as byte strings in ascending order. */
   #leased: readonly string[] = [];
 
   constructor(codec: EntryCodec<unknown, unknown>) {
@@ -46,7 +46,7 @@ export class KeyCounter {
     return count;
   }
 
-  /** `leased` ends once it has more keys than can be remembered. */
+  /** Counts by scanning all keys. Stops adding to `leased` once it exceeds `REMEMBERED_KEYS_MAX`. */
   async #scan(reader: Reader, keys: Selection): Promise<{ count: number; leased: string[] }> {
     let count = 0;
     const leased: string[] = [];
@@ -60,7 +60,7 @@ export class KeyCounter {
     return { count: count - (await this.#locksAmong(reader, candidates)), leased };
   }
 
-  /** Reads the values of the keys that are named like a lock's. */
+  /** Counts the lock keys among `kvs`, by reading the values of the keys that have a lock key's format. */
   async #locksAmong(reader: Reader, kvs: readonly RawKeyValue[]): Promise<number> {
     let locks = 0;
     for (const kv of await reader.getMany(kvs.filter((each) => isWaiter(each)).map(({ key }) => key)))

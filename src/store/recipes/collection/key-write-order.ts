@@ -11,7 +11,9 @@ import { isUnavailableOrUnknown } from '../../client/kv/errors.ts';
 import type { WriteGuard } from './write-guard.ts';
 
 export interface OrderedWrite {
-  /** Null if the write reads first, and may be retried, as with indexes. */
+  /**
+   * Compares that let the write commit without a read. Null if it must read first and may be retried, as with indexes.
+   */
   readonly guard: WriteGuard | null;
   /** A write with a TTL may wait for a lease, which it shares with the writes that have the same TTL. */
   readonly ttlMs: number | undefined;
@@ -23,12 +25,12 @@ interface KeyWrites {
   latest?: {
     readonly guard: WriteGuard | null;
     readonly ttlMs: number | undefined;
-    /** Resolves when this write, and all before it, have been sent. */
+    /** Resolves when this write, and all earlier writes of the key, have been sent. */
     readonly sent: Promise<void>;
-    /** Resolves when they have ended, or need not be waited for. */
+    /** Resolves when this write and all earlier writes have completed, or later writes need not wait for them. */
     readonly ended: Promise<void>;
   };
-  /** Number of writes that have failed because the store did not answer. */
+  /** Number of writes that failed because the store was unavailable or the outcome is unknown. */
   timeouts: number;
 }
 
@@ -65,14 +67,14 @@ export class KeyWriteOrder {
       if (earlier !== undefined) await untilAborted(isPipelined ? earlier.sent : earlier.ended, signal);
       const result = send(value, earlierWrites);
       sent.resolve();
-      // In an outage, the waiting writes would otherwise time out one after another.
+      // Unblock later writes. In an outage, the queued writes would otherwise time out one after another.
       if (writes.timeouts > timeoutsAtCall) ended.resolve();
       return await result;
     } catch (error) {
       if (isUnavailableOrUnknown(error)) writes.timeouts += 1;
       throw error;
     } finally {
-      // If this write was never sent, the next must still wait for all that this one would have waited for.
+      // If this write was never sent, the next write must still wait for the earlier writes.
       if (earlier === undefined) sent.resolve();
       else void earlier.ended.then(sent.resolve);
       ended.resolve();

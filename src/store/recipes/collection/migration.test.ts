@@ -20,7 +20,7 @@ async function putOld(count, create = (at) => ({ name: `user ${at}` })) {
   });
 }
 
-test('migrate stores the result with its TTL, indexes, unknown fields and digits, and a repeat writes nothing', async () => {
+test('migrate preserves TTLs, indexes, unknown fields and long numbers, and a rerun writes nothing', async () => {
   const users = store.collection('u/', User, { indexes });
   await users.put('new', { fullName: 'Bob' });
   await store.put('u/old', '{"name":"Ada","id":9007199254740993,"more":[{"x":1}]}', { ttlMs: 600_000 });
@@ -49,7 +49,7 @@ test("migrate stores the schema's output, without computed fields", async () => 
   assert.deepEqual(JSON.parse(await textOf('a')), { email: 'ada@x', hex: '61', newer: 1, id });
 });
 
-test('a function that would alter its own result is refused before it stores anything', async () => {
+test('a non-idempotent migration function is rejected before anything is stored', async () => {
   await putOld(3, (at) => ({ amount: at }));
   const invoices = store.collection('u/', z.object({ amount: z.number() }).or(z.object({ cents: z.number() })));
   for (const change of [
@@ -64,7 +64,7 @@ test('a function that would alter its own result is refused before it stores any
   assert.deepEqual(await Array.fromAsync(invoices.list(), ({ value }) => value.amount), [0, 1, 2]);
 });
 
-test('entries that throw, fail the schema or are duplicates stay, and the others change', async () => {
+test('migrate skips entries that throw, fail the schema or are duplicates, and changes the others', async () => {
   const users = store.collection('u/', User, { indexes });
   await users.put('taken', { fullName: 'user 2' });
   await putOld(300, (at) => (at === 0 ? null : { name: at % 20 === 1 ? at : `user ${at}` }));
@@ -98,7 +98,7 @@ test('two migrations and a writer can run at once', async () => {
   assert.equal(await textOf('199'), JSON.stringify({ ...JSON.parse(await textOf('199')), visits: 2 }));
 });
 
-test('migrate keeps to its bounds, reports its progress, and goes on after an abort', async () => {
+test('migrate respects its bounds, reports progress, and can be rerun after an abort', async () => {
   await putOld(100);
   const users = store.collection('u/', User);
   assert.equal(await users.migrate(rename, { from: '010', to: '020' }), 10);
@@ -109,7 +109,7 @@ test('migrate keeps to its bounds, reports its progress, and goes on after an ab
   assert.equal(await users.migrate(rename), 82);
 });
 
-test('a function that returns nothing changes nothing', async () => {
+test('a migration function that returns nothing changes no entry', async () => {
   await putOld(1);
   await assert.rejects(
     store.collection('u/', z.any()).migrate(() => {}),

@@ -24,7 +24,7 @@ export interface MigrateOptions extends Omit<BulkOptions, 'all'> {
   readonly onProblem?: ((problem: MigrationProblem) => unknown) | undefined;
 }
 
-/** Why the entry `key` has stayed as it was. */
+/** Why the entry `key` could not be migrated. */
 export interface MigrationProblem {
   /**
    * - `threw`: the function or the schema has thrown `error`

@@ -122,7 +122,10 @@ class Model {
 }
 
 const keyAndValue = ({ key, value }) => ({ key, value });
-/** Keeps the address, because the result of a bulk call that fails depends on its batches. */
+/**
+ * Updates a user without changing the unique email, because the result of a failing bulk call would depend on its
+ * batching.
+ */
 const visited = (user, { patch: { email: _, ...patch } }) => ({ ...user, ...patch, visits: user.visits + 1 });
 
 /** Makes a call, and resolves with its result in the model's form. */

@@ -1,4 +1,4 @@
-/** Keeps the calls of a collection away from the keys of everything else that its client uses. */
+/** Prevents a collection's calls from changing keys that belong to other collections or recipes of the same client. */
 import type { InvalidArgumentError } from '../../client/kv/errors.ts';
 import type { Selection } from '../../client/kv/selection.ts';
 import type { BulkTarget } from './bulk.ts';
@@ -10,14 +10,14 @@ export interface OverlapCheck {
    * @throws InvalidArgumentError if the write would bypass the indexes of another collection
    */
   checkWrite(key: string, put: { readonly json: unknown } | null): void;
-  /** Returns the error of a bulk call on these keys of the store, or null if they belong to the collection alone. */
+  /** Returns the error for a bulk call on these store keys, or null if they belong only to this collection. */
   bulkError(keys: Selection): InvalidArgumentError | null;
 }
 
 /** Registers a collection with these declared indexes in its client. */
 export type RegisterCollection = (indexes: readonly IndexLayout[]) => OverlapCheck;
 
-/** For the CLI and the console, which find the owner of a key in the stored definitions. */
+/** Disables the check. For the CLI and the console, which find the owner of a key from the stored index definitions. */
 export const NO_OVERLAP_CHECK: OverlapCheck = { checkWrite() {}, bulkError: () => null };
 
 export function checkBulk(overlaps: OverlapCheck, keys: Selection): void {
@@ -25,7 +25,7 @@ export function checkBulk(overlaps: OverlapCheck, keys: Selection): void {
   if (error !== null) throw error;
 }
 
-/** Makes a bulk call by key check its range before it changes an entry. */
+/** Wraps a key-range bulk target, so that the range is checked for overlaps before any entry is changed. */
 export function checkedByKey(overlaps: OverlapCheck, target: BulkTarget): BulkTarget {
   return {
     ...target,
@@ -36,7 +36,10 @@ export function checkedByKey(overlaps: OverlapCheck, target: BulkTarget): BulkTa
   };
 }
 
-/** A range of an index can name any entry. So if the collection overlaps anything, the call reads its rows twice. */
+/**
+ * Wraps an index bulk target with an overlap check. An index range can point to any entry, so if the collection
+ * overlaps anything, the rows are read twice: to check, then to write.
+ */
 export function checkedByIndex(overlaps: OverlapCheck, prefix: string, target: BulkTarget): BulkTarget {
   return {
     ...target,

@@ -3,7 +3,7 @@ import type { OptionTable } from '../../../kernel/options.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
 import type { QueryRange, UncheckedQuery } from './query-range.ts';
 
-/** What a query is about: the keys of a collection, or one of its indexes. */
+/** The target of a query: the keys of a collection, or one of its indexes. */
 export interface QueryTarget {
   /** The options that select entries. */
   readonly optionTypes: OptionTable;
@@ -13,7 +13,7 @@ export interface QueryTarget {
 export interface QueryCall {
   /** The name of the function, as users write it. */
   readonly name: string;
-  /** The options that it takes besides those that select entries. */
+  /** The call's own options, in addition to those that select entries. */
   readonly optionTypes: OptionTable;
 }
 

@@ -1,4 +1,4 @@
-/** Every call that selects entries applies a filter, refuses it or warns of it. */
+/** Every call that selects entries must apply a selection option, reject it or warn about it, and never ignore it. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -52,7 +52,7 @@ async function costOf(work) {
   return { result: await work(), requests, valueBytes };
 }
 
-test('every call by key refuses "where", and a Date as a bound', async () => {
+test('every key-order query rejects "where", and a Date as a bound', async () => {
   for (const call of QUERIES) {
     await assert.rejects(call({ where: { owner: 'ada' } }), { code: 'invalidArgument', message: /no option "where"/ });
     for (const bound of ['from', 'to', 'prefix'])
@@ -62,7 +62,7 @@ test('every call by key refuses "where", and a Date as a bound', async () => {
     for (const call of ['list', 'watch']) await assert.rejects(keysOf(notes[call](query)), { code: 'invalidArgument' });
 });
 
-test('every call by key refuses a field of the entries as an option', async () => {
+test('every key-order query rejects an entry field passed as an option', async () => {
   for (const call of QUERIES) await assert.rejects(call({ owner: 'bob' }), /no option "owner"/);
 });
 
@@ -89,14 +89,14 @@ test('a short list by key takes one request, and keeps the options of a range re
   assert.deepEqual(await keysOf(notes.list({ revision })), ['ada/1', 'ada/2']);
 });
 
-test('a list asks for no sorting, for which etcd would read the rest of the range for each page', async () => {
+test('a list requests no sorting, which would make etcd read the rest of the range for each page', async () => {
   const orders = new Set();
   const call = (request, signal) => orders.add(request.order) && backend.call(request, signal);
   await keysOf(new BackedStore({ ...outliving(backend), call }).collection('notes/', Note).list());
   assert.deepEqual(orders, new Set(['none']));
 });
 
-test('a count by key reads no entry, also beside TTLs and locks', async () => {
+test('a count by key reads no values, even if some keys have TTLs or are locks', async () => {
   const texts = store.collection('texts/', Note);
   for (const key of ['a', 'b', 'c'])
     await texts.put(key, { owner: key.repeat(1_000) }, key === 'b' ? { ttlMs: 600_000 } : {});
@@ -108,7 +108,7 @@ test('a count by key reads no entry, also beside TTLs and locks', async () => {
   assert.deepEqual(await costOf(() => texts.count({ verify: false })), { result: 4, requests: 1, valueBytes: 0 });
 });
 
-test('a count by key remembers a few keys with a TTL, and is right whatever has become of them', async () => {
+test('a count by key caches a few keys with a TTL, and stays correct when they change', async () => {
   const texts = store.collection('leased/', Note);
   const expiring = { ttlMs: 600_000 };
   for (const key of ['', 'a', 'b', 'b\0', 'c']) await texts.put(key, { owner: key }, key === 'a' ? {} : expiring);
@@ -125,7 +125,7 @@ test('a count by key remembers a few keys with a TTL, and is right whatever has 
   assert.deepEqual([await texts.count(), await texts.count()], [204, 204]);
 });
 
-test('a count by key does not remember more keys than fit a request', async () => {
+test('a count by key caches no more leased keys than fit into a request', async () => {
   // Only a server limits the size of a read.
   const call = (request, signal) => {
     assert.ok(StoreRequest.encode(request).length <= DEFAULT_REQUEST_LIMITS.requestBytesMax);
@@ -136,7 +136,7 @@ test('a count by key does not remember more keys than fit a request', async () =
   assert.deepEqual([await texts.count(), await texts.count()], [60, 60]);
 });
 
-test('only a count that is not verified includes stale rows, and it reads no entry', async () => {
+test('only a count with verify: false includes stale index rows, and it reads no entry', async () => {
   const texts = store.collection('counted/', Note, { indexes });
   for (const key of ['a', 'b', 'c']) await texts.put(key, { owner: 'ada', text: 'x'.repeat(1_000) });
   await store.delete('counted/c');
@@ -154,7 +154,7 @@ test('only a count that is not verified includes stale rows, and it reads no ent
   await assert.rejects(unbuilt.index('text').count({ verify: false }), { code: 'indexNotReady' });
 });
 
-test('a count by an index that is not verified takes one request, also with a lone bound or a revision', async () => {
+test('an index count with verify: false takes one request, also with a single bound or a revision', async () => {
   const byOwner = notes.index('owner');
   const { revision } = await notes.get('ada/2');
   for (const [query, expected] of [
@@ -183,7 +183,7 @@ test('the last of concurrent writes to a key wins, however long the others take 
   }
 });
 
-test('a write that waits for an earlier one can be cancelled, and other keys do not wait', async () => {
+test('a write queued behind an earlier write of its key can be aborted, and blocks no other key', async () => {
   const released = Promise.withResolvers();
   const gated = store.collection(
     'gated/',
@@ -200,7 +200,7 @@ test('a write that waits for an earlier one can be cancelled, and other keys do 
   assert.equal((await gated.get('k')).value, 'last');
 });
 
-test('when the store is unavailable, the writes of a key do not wait for the timeout one after another', async () => {
+test('in an outage, queued writes of a key do not time out one after another', async () => {
   let timeouts = 0;
   let timeout = null;
   async function call() {

@@ -6,7 +6,7 @@ import { take } from '../../client/kv/take.fixture.ts';
 
 const Count = z.object({ count: z.number().default(0) });
 
-test("a collection's watch resumes after any entry, past those that it skips", async () => {
+test("a collection watch resumes from any entry's cursor, also across skipped entries", async () => {
   await using store = await open(':memory:');
   const tenant = store.namespace('t/');
   const counts = tenant.collection('counts/', Count);
@@ -26,7 +26,7 @@ test("a collection's watch resumes after any entry, past those that it skips", a
   await assert.rejects(take(counts.watch({ prefix: 'a', after: seen[0].cursor }), 1), { code: 'invalidArgument' });
 });
 
-test('previous is the parsed entry, or null if there was none or it fails the schema', async () => {
+test("a change's previous is the parsed old entry, or null if it was absent or invalid", async () => {
   await using store = await open(':memory:');
   for (const value of ['{}', '{"count":1}', '{"count":"x"}', '{"count":2}', 'text', '{"count":3}'])
     await store.put('counts/a', value);

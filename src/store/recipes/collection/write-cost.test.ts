@@ -1,4 +1,4 @@
-/** The runs of the schema, the requests and the index rows that a write takes. */
+/** The cost of a write, in schema runs, requests and index rows. */
 import assert from 'node:assert/strict';
 import { after, beforeEach, mock, test } from 'node:test';
 import { z } from 'zod';
@@ -49,7 +49,7 @@ for (const [kind, fields, given, expected] of [
   });
 }
 
-test('a field that is a default in one value is not stored where the schema computes it', async () => {
+test('a field with a default in one union member is not stored for a member that computes it', async () => {
   const sealed = z.object({ sealed: z.string() }).transform((value) => ({ ...value, text: `open ${value.sealed}` }));
   const notes = store.collection('n/', z.union([sealed, z.object({ text: z.string().default('') })]));
   await notes.put('plain', {});
@@ -57,7 +57,7 @@ test('a field that is a default in one value is not stored where the schema comp
   assert.deepEqual((await store.get('n/sealed')).json(), { sealed: 's' });
 });
 
-test('a write skips the rows that it has read and that are right', async () => {
+test('a write skips the index rows that it has read and found correct', async () => {
   const keys = ['a', 'b', 'c', 'd'];
   await users.put('k', userOf('k'));
   const putAll = (tx) => Promise.all(keys.map((key) => users.in(tx).put(key, userOf(key))));
@@ -69,7 +69,7 @@ test('a write skips the rows that it has read and that are right', async () => {
   assert.deepEqual(await costOf(() => users.updateMany({ all: true }, retag)), { requests: 4, rows: 5 });
 });
 
-test('updateMany repairs a row that is missing, or has another value or lease', async () => {
+test('updateMany repairs an index row that is missing, or has the wrong value or lease', async () => {
   const lease = await store.lease(3_600);
   const contents = async () => (await rows()).map((row) => [row.keyText, row.valueText, row.lease]);
   await users.put('k', userOf('k'), { lease });
@@ -85,7 +85,7 @@ test('updateMany repairs a row that is missing, or has another value or lease', 
   }
 });
 
-test('the rows gain and lose a TTL with their entry, also within one transaction', async () => {
+test('index rows gain and lose a TTL with their entry, also within one transaction', async () => {
   const leasedRows = async () => (await rows()).filter(({ lease }) => lease !== 0n).length;
   await users.put('k', userOf('k'));
   await users.update('k', visit, { ttlMs: 600_000 });

@@ -6,7 +6,9 @@ import type { CallOptions } from '../../client/kv/options/call-options.ts';
 import type { OperationResult } from '../../client/kv/results.ts';
 
 export interface WriteGuard {
-  /** These hold while the definitions of the indexes are as they were when they listed none that is live. */
+  /**
+   * Compares that succeed as long as the index definitions are unchanged since they were seen to list no live index.
+   */
   readonly compares: readonly Compare[];
 }
 
@@ -28,7 +30,7 @@ export async function commitGuarded(
     return succeeded ? hasChanged(results) : 'guardFailed';
   }
   const compares = [...guard.compares, compare.modRevision(entryKey).equals(expected?.revision ?? 0)];
-  // The failure branch shows which of the two conditions has failed.
+  // The failure branch reveals whether the guard or the caller's condition failed.
   const failure = guard.compares.length === 0 ? [] : [op.txn({ compares: guard.compares })];
   const { succeeded, results } = await store.commit({ compares, success, failure }, options);
   if (succeeded) return hasChanged(results);

@@ -42,8 +42,8 @@ export function expectedEntry(options: Omit<EntryPutOptions, 'signal'>): Entry<u
 }
 
 /**
- * Returns a function that gives the expiry of an updated entry. Keeping a TTL can delete an entry that was meant to stay,
- * and removing it can keep a secret for ever, so the caller must choose.
+ * Returns a function that computes the expiry of an updated entry. The caller must choose explicitly: keeping a TTL can
+ * delete an entry that was meant to stay, and removing it can retain a secret forever.
  */
 export function expiryOfUpdate(
   options: Omit<UpdateOptions, 'signal'>,

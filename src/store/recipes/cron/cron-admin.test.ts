@@ -8,7 +8,7 @@ const EVERY_TEN_SECONDS = '*/10 * * * * *';
 const status = async (store: Store) => (await store.crons())[0] ?? assert.fail('no cron is listed');
 
 for (const instances of [1, 2]) {
-  test(`with ${instances} instances, triggers run once each, and neither overlap nor move the schedule`, async () => {
+  test(`with ${instances} instances, each triggered run executes once, without overlap or a change to the schedule`, async () => {
     await simulate({ seed: 1, faults: [] }, async ({ store, connect }) => {
       const { clock } = store;
       await clock.wait(11_000 - (clock.date().getTime() % 10_000));
@@ -53,7 +53,7 @@ test('a triggered run whose instance dies is run again by an instance with anoth
   });
 });
 
-test('the last outcome shows a failure with a bounded message, and a missed deadline', async () => {
+test('lastRun reports a failure with a truncated message, and a missed starting deadline', async () => {
   await simulate({ seed: 1, faults: [] }, async ({ store }) => {
     const failed = Promise.withResolvers<unknown>();
     const fail = () => Promise.reject(new Error('x'.repeat(100_000)));

@@ -32,7 +32,7 @@ export interface CronStatus {
   readonly nextRun: Date | null;
   /** Null until a run has ended. Release 0.2 did not record its runs. */
   readonly lastRun: LastRun | null;
-  /** When a run that has failed is attempted again. Absent if no run waits for a retry, or no instance is alive. */
+  /** Time of the next retry of a failed run. Absent if no retry is pending, or no instance is alive. */
   readonly retryAt?: Date;
   /** The latest ten ranges of due times that did not run, newest first. Absent if none is recorded. */
   readonly skipped?: readonly SkippedRuns[];
@@ -46,9 +46,9 @@ export interface CronStatus {
 
 export interface TriggerOptions extends CallOptions {
   /**
-   * The time that the run stands for, such as that of a run that was missed: a `Date`, a time with its zone such as
-   * `'2027-03-01T03:00:00Z'`, or a day in UTC. It sets only `run.at`: the run starts now, and replaces no scheduled run.
-   * Default: now.
+   * The nominal time of the run, such as that of a missed run: a `Date`, a time with its zone such as
+   * `'2027-03-01T03:00:00Z'`, or a day in UTC. It sets only `run.at`: the run starts now, and replaces no scheduled
+   * run. Default: now.
    */
   readonly at?: Date | string | undefined;
 }
@@ -57,10 +57,10 @@ const TRIGGER_OPTIONS: OptionTypes<TriggerOptions> = { at: 'custom', ...CALL_OPT
 
 /** Maximum number of schedules and triggered runs that one status reads. */
 const JOBS_MAX = 128;
-/** A run that outlasts this many due times is reported. */
+/** A run that is still executing after this many further due times is reported as overrunning. */
 export const OVERRUN_DUE_TIMES = 3;
 
-/** Returns null if the keys below `cron/NAME/` are not those of a cron, or if there are none. */
+/** Reads a cron's status. Returns null if there are no keys below `cron/NAME/`, or if they do not belong to a cron. */
 export async function readCronStatus(
   store: KeyValueStore,
   name: string,
@@ -89,7 +89,7 @@ export async function readCronStatus(
   const skipped = parseSkipped(ranges).map(
     ({ fromMs, toMs, count, reason }): SkippedRuns => ({ from: new Date(fromMs), to: new Date(toMs), count, reason }),
   );
-  // The oldest claim executes, and the others wait for it.
+  // Only the oldest claimed run is executing. Later claims wait for it.
   const startMs = running[0] && startOf(jobs.readLeniently(running[0]), jobs, bodies, lastRun);
   const isOverrunning = startMs !== undefined && schedules.some(({ id }) => overrunsAt(id, startMs) <= nowMs);
   return {
@@ -107,8 +107,8 @@ export async function readCronStatus(
 }
 
 /**
- * A run starts once it is claimed and due, and the previous one has ended. Releases 0.2 and 0.3 stored no claim time.
- * A trigger is due at once, whatever time it stands for.
+ * Estimates when a run started: the latest of its claim time, its due time and the end of the previous run. Releases
+ * 0.2 and 0.3 stored no claim time. A triggered run is due immediately, whatever its nominal time.
  */
 function startOf(run: StateKey, jobs: JobKeys, bodies: readonly KeyValue[], lastRun: LastRun | null): number {
   const [due] = bodies.filter(({ keyText }) => keyText === jobs.body(run.id) && !isTrigger(run.id)).map(parseBody);
@@ -122,7 +122,7 @@ function overrunsAt(schedule: string, startMs: number): number {
   return atMs ?? Number.POSITIVE_INFINITY;
 }
 
-/** Adds a job beside the cron's schedule, which stays as it is. */
+/** Enqueues a one-off run of the cron, without changing its schedule. */
 export async function triggerCron(store: KeyValueStore, name: string, options: TriggerOptions): Promise<void> {
   checkOptions('triggerCron()', options, TRIGGER_OPTIONS);
   const { jobs } = new CronKeys(name);
@@ -133,7 +133,7 @@ export async function triggerCron(store: KeyValueStore, name: string, options: T
   const workers = { prefix: jobs.worker() };
   const { succeeded } = await store.commit(
     {
-      // False if there is no worker.
+      // A value compare on an empty range fails, so this requires at least one live worker.
       compares: [compare.value(workers).notEquals('')],
       success: [
         op.put(jobs.body(id), JSON.stringify(at)),

@@ -44,7 +44,7 @@ export class CronKeys {
   }
 }
 
-/** Returns no ranges if the key is absent or holds anything else. */
+/** Parses the record of skipped runs. Returns an empty list if the key is absent or malformed. */
 export function parseSkipped(kv: KeyValue | undefined): readonly SkippedRange[] {
   const stored = kv && jsonOrNull(kv);
   return skippedRangesV1.check(stored, 'ignore') === null ? skippedRangesV1.load(stored) : [];

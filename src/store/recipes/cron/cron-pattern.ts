@@ -8,13 +8,14 @@ import { InvalidArgumentError } from '../../client/kv/errors.ts';
 export const SECOND_MS = 1_000;
 
 /**
- * The abbreviations that mean what they say. The runtime accepts more, but reads `BST` as Bangladesh and `IST` as India,
+ * The unambiguous time zone abbreviations. The runtime accepts more, but reads `BST` as Bangladesh and `IST` as India,
  * and `EST` has no daylight saving time.
  */
 const ZONE_ABBREVIATIONS: readonly string[] = ['UTC', 'GMT', 'CET', 'EET', 'WET'];
 
 /**
- * Parses the arguments of `cron()`. A stored schedule is read by `timesOf`, which accepts all that any release did.
+ * Parses the arguments of `cron()`. Stored schedules are parsed by `timesOf` instead, which accepts every pattern that
+ * any release accepted.
  * @throws InvalidArgumentError
  */
 export function parsePattern(pattern: string, timeZone: string): NextTime {
@@ -42,8 +43,8 @@ function isTimeZone(name: string): boolean {
 }
 
 /**
- * Finds the patterns that mean something else in the schedulers that use `?`. Amazon EventBridge's sixth field is the year,
- * and not the second. Quartz counts Sunday as 1.
+ * Returns an error message for a pattern written for a scheduler that uses `?` and would mean something else here.
+ * Amazon EventBridge's sixth field is the year, and not the second. Quartz counts Sunday as 1.
  */
 function dialectProblem(fields: readonly string[]): string | null {
   if (fields.length < 5) return null;

@@ -41,20 +41,20 @@ import { includesTime, type SkippedRange, skippedRanges } from './skipped-runs.t
 const RECREATE_PAUSE_MS = 100;
 const OVERLAP_POLL_MS = 100;
 
-/** What a worker has decided to do with the job that it holds. */
+/** A worker's decision on whether to run the cron job that it has claimed, and for which time. */
 interface Admission {
   /** The job's fencing token. */
   readonly token: number;
-  /** A run is `late` after its starting deadline, and `unclaimed` if it is not this schedule's to execute. */
+  /** `late` if the starting deadline has passed, and `unclaimed` if this schedule must not execute the run. */
   readonly verdict: 'run' | 'late' | 'unclaimed';
   /** The time of the run. It is later than the job's value if due times were missed. */
   readonly atMs: number;
   readonly decidedAtMs: number;
-  /** Whether a closing worker had started this run and given its attempt back. */
+  /** Whether this run was started earlier by a worker that closed and returned the attempt. */
   readonly isResumed?: boolean;
   /** The record of skipped times. Runs do not overlap, so no other worker changes it before this job ends. */
   readonly skipped: readonly SkippedRange[];
-  /** The times that had been claimed for other runs, in ascending order. */
+  /** Due times already claimed by other runs, in ascending order. */
   readonly claimedMs: readonly number[];
 }
 
@@ -72,7 +72,7 @@ export class CronSchedule implements CompletionPolicy {
   readonly #cronKeys: CronKeys;
   readonly #nextTime: NextTime;
   readonly #runAttempts: RunAttempts;
-  /** The decision on the latest job. A cron's worker holds one job at a time. */
+  /** The decision on the most recently claimed job. A cron's worker holds one job at a time. */
   #admission: Admission | null = null;
 
   /** @throws InvalidArgumentError */
@@ -147,7 +147,7 @@ export class CronSchedule implements CompletionPolicy {
         if (kv?.valueText === this.id) return;
       }
     } catch {
-      // The worker reports any error that lasts.
+      // Ignore the error: the worker reports it if it persists.
     }
   }
 
@@ -227,7 +227,8 @@ export class CronSchedule implements CompletionPolicy {
       ],
     });
     const [claims = [], [record] = [], schedules = []] = results.map(keysRead);
-    // The body is newer than the job's value if an earlier call has committed, and its response was lost.
+    // The stored body is newer than the job's value if an earlier attempt of this call committed but its response was
+    // lost.
     const body = schedules.find(({ keyText }) => keyText === bodyKey);
     const dueMs = body === undefined ? Date.parse(job.value) : parseDueMs(body.valueText);
     const unfinished = claims.find(({ keyText, valueText }) => keyText === this.#claim(dueMs) && valueText === job.id);
@@ -236,7 +237,8 @@ export class CronSchedule implements CompletionPolicy {
       .filter((each) => each !== unfinished)
       .map(({ keyText }) => Date.parse(keyText.slice(cronKeys.claims.length)));
     const claim = claims.find(({ keyText }) => keyText === this.#claim(atMs));
-    // While this schedule was deleted, another may have passed the time and already deleted its claim.
+    // While this schedule was deleted, another schedule may have advanced past this due time and already deleted its
+    // claim on it.
     const hasPassed = (other: KeyValue): boolean =>
       other.keyText > this.#claim(atMs) &&
       other.createRevision < (body?.createRevision ?? 0) &&
@@ -248,12 +250,13 @@ export class CronSchedule implements CompletionPolicy {
     const toMs = verdict === 'late' ? atMs : atMs - 1;
     const missed = skippedRanges({ schedule: job.id, reason: 'missed', fromMs: dueMs, toMs }, claimedMs);
     const recorded = parseSkipped(record);
-    // During a deploy, this schedule may run a time that another has skipped.
+    // During a deploy, this schedule may run a time that another schedule recorded as skipped. Remove it from the
+    // record.
     const isRevised = verdict === 'run' && recorded.some((range) => includesTime(range, atMs));
     const revise = (range: SkippedRange) => (includesTime(range, atMs) ? skippedRanges(range, [atMs]) : [range]);
     const skipped = [...missed, ...(isRevised ? recorded.flatMap(revise) : recorded)];
     const admission: Admission = { token: job.token, verdict, atMs, decidedAtMs: this.#nowMs(), skipped, claimedMs };
-    // Without a run, the record is written in the transaction that advances the schedule.
+    // If nothing runs, the skipped times are recorded later, in the transaction that advances the schedule.
     if (verdict !== 'run') return admission;
 
     const earliestMs = Math.min(dueMs, ...schedules.map(({ valueText }) => parseDueMs(valueText)));
@@ -290,15 +293,15 @@ export class CronSchedule implements CompletionPolicy {
   }
 
   /**
-   * Returns the scheduled time that follows a run, or null if there is none. The run of an abandoned schedule is followed
-   * by this worker's pattern, whose times before the attempt may have passed before that pattern was deployed.
+   * Returns the next scheduled time after a run, or null if there is none. After the run of an abandoned schedule, this
+   * worker's pattern applies from the time of the attempt, because its earlier times may predate its deployment.
    */
   #nextTimeAfter({ id, token, value }: FailedAttempt): number | null {
     if (isTrigger(id)) return null;
     const admission = this.#admissionOf(token);
     if (id !== this.id) return this.#nextTime(admission?.decidedAtMs ?? this.#nowMs());
     const atMs = admission?.atMs ?? Date.parse(String(value));
-    return Number.isNaN(atMs) ? null : this.#nextTime(atMs); // someone may have deleted the body
+    return Number.isNaN(atMs) ? null : this.#nextTime(atMs); // NaN if the job's body was deleted by hand
   }
 
   failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean): Operation[] {
@@ -328,9 +331,9 @@ export class CronSchedule implements CompletionPolicy {
    * Returns the operations to commit after a run. They move this worker's own schedule to its next due time, and delete
    * an abandoned schedule or a triggered run.
    *
-   * If the latest due time passed while the handler was executing, all times so far are skipped. If it passed earlier,
-   * as in an outage before a retry, the schedule stays overdue, so that the time is made up. It also does after an
-   * extra attempt, which must not cost the next run.
+   * If the latest due time passed while the handler was executing, all due times so far are skipped. If it passed
+   * earlier, as in an outage before a retry, the schedule stays overdue, so that the missed run is caught up. It also
+   * stays overdue after an extra attempt, which must not displace the next run.
    */
   #advance(job: StateKey, body: string, progress: JobProgress): Operation[] {
     const { id, revision } = job;

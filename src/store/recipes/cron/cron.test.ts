@@ -56,7 +56,7 @@ test('a cron whose keys are deleted schedules itself again', async () => {
   });
 });
 
-test('a run that an old version began and lost is finished by the new one', async () => {
+test('a run that an old version started but did not finish is completed by the new version', async () => {
   await simulate({ seed: 1, faults: [] }, async (cluster) => {
     const begun = Promise.withResolvers();
     const old = cluster.connect('old');
@@ -81,7 +81,7 @@ test('a pattern that never fires is reported', async (t) => {
   assert.match(warnings[0].message, /cron "c" will never run.*'0 0 30 2 \*'/);
 });
 
-test('a time zone or pattern that would be misread is refused, and its usual forms are accepted', async () => {
+test('an ambiguous time zone or pattern is rejected, and the common forms are accepted', async () => {
   await using store = await open(':memory:');
   const start = async (pattern, timeZone) => (await store.cron('c', pattern, () => {}, { timeZone })).close();
   for (const zone of ['', ' ', 'BST', 'ist', 'EST', 'PST', 'ART', 'CEST', 'Atlantis'])
@@ -109,12 +109,12 @@ test('a time zone or pattern that would be misread is refused, and its usual for
     await start(pattern);
 });
 
-test('a schedule that an earlier release has stored keeps its times, although cron() refuses it', () => {
+test('a schedule stored by an earlier release keeps its times, even if cron() now rejects its pattern', () => {
   assert.equal(timesOf('0 12 * * ? * UTC')(0), 12 * 60_000);
   assert.equal(timesOf('0 12 * * * BST')(Date.UTC(2026, 0)), Date.UTC(2026, 0, 1, 6));
 });
 
-test('a store refuses a second cron of one name, until the first has been closed or has failed to start', async () => {
+test('a second cron with the same name is rejected until the first is closed or fails to start', async () => {
   await using store = await open(':memory:');
   const start = (view, pattern = '0 3 1 1 *') => view.cron('c', pattern, () => {});
   const inUse = { code: 'invalidArgument', message: /cron "c" is already open/ };
@@ -139,7 +139,7 @@ test('onError gets the error of a run', async () => {
   });
 });
 
-test('runs of two versions do not overlap', async () => {
+test('runs of the old and new version of a cron do not overlap during a deploy', async () => {
   await simulate({ seed: 1, faults: [] }, async (cluster) => {
     const events = [];
     const start = (pattern, machine) => {

@@ -20,7 +20,7 @@ export interface CronOptions {
   readonly timeZone?: string | undefined;
   /**
    * Skips a run that cannot start within this many seconds of its scheduled time, for example because all instances
-   * were down. Default: no deadline. After an outage, only the latest due time is made up.
+   * were down. Default: no deadline. After an outage, only the latest missed run is caught up.
    */
   readonly startingDeadlineSeconds?: number | undefined;
   /**
@@ -120,14 +120,14 @@ async function startWorker(
     dedicatedTo: schedule.id,
     async handler(job) {
       if (!(await inBackground(() => schedule.admit(job, lateMs)))) return;
-      // The worker's own time limit would include the wait for an earlier run.
+      // Apply the timeout here, because the worker's own timeout would include the wait for an earlier run.
       await traceCronRun(name, job, () => job.run(() => work(toRun(job, schedule)), timeoutMs));
     },
     onError: onError && ((error, job) => onError(error, job && toRun(job, schedule))),
     background: (signal) => schedule.keepScheduled(pending, signal),
   });
-  // From here on the caller expects `crons`, `triggerCron` and `removeCron` to see this instance. The worker keeps
-  // trying through an outage, so an outage ends only the wait.
+  // Wait until this instance has registered, so that `crons`, `triggerCron` and `removeCron` see it once this call
+  // resolves. In an outage, stop waiting after the TTL. The worker itself keeps retrying.
   const outage = new AbortController();
   const stopTimer = store.clock.after(1_000 * ttlSeconds, () => outage.abort());
   await inBackground(() => schedule.untilRegistered(revision, AbortSignal.any([worker.signal, outage.signal])));

@@ -12,7 +12,7 @@ const EVERY_MINUTE = '* * * * *';
 
 interface Scenario {
   readonly cluster: SimulatedCluster;
-  /** The time of each attempt's run. */
+  /** The scheduled time of each attempt's run. */
   readonly runs: number[];
   /** When each attempt started, rounded down. */
   readonly starts: number[];
@@ -81,7 +81,7 @@ for (const [name, [pattern, options, expected]] of Object.entries<[string, CronO
       assert.equal((await status()).retryAt, undefined);
     }));
 
-test('the run after one that has failed for good starts on time', () =>
+test('the next run starts on time after a run has failed permanently', () =>
   scenario(async ({ start, until, starts, status }) => {
     await start('m', EVERY_MINUTE, failFirstRun, { startingDeadlineSeconds: 1 });
     await until(65);
@@ -89,7 +89,7 @@ test('the run after one that has failed for good starts on time', () =>
   }));
 
 for (const ending of ['fails', 'succeeds'])
-  test(`a time that passes during an extra attempt still runs if that attempt ${ending}`, () =>
+  test(`a run that becomes due during the previous run's extra attempt still executes if that attempt ${ending}`, () =>
     scenario(async ({ start, until, runs, status }) => {
       await start('m', EVERY_MINUTE, async (run) => {
         if (run.attempt === 6) await until(62);
@@ -99,7 +99,7 @@ for (const ending of ['fails', 'succeeds'])
       assert.deepEqual([runs, (await status()).skipped], [[...times(6), 60], undefined]);
     }));
 
-test('a NonRetryableError ends the extra attempts', () =>
+test("a NonRetryableError stops a cron run's extra attempts", () =>
   scenario(async ({ start, until, runs }) => {
     await start('m', MONTHLY, ({ attempt }) => (attempt < 6 ? fail() : Promise.reject(new NonRetryableError('no'))));
     await until(130);
@@ -112,7 +112,7 @@ for (const [crashing, expected] of [
   [6, 6],
   [7, 7],
 ])
-  test(`a crash in attempt ${crashing} ${crashing === expected ? 'ends' : 'does not end'} a run`, () =>
+  test(`a crash in attempt ${crashing} ${crashing === expected ? 'ends' : 'does not end'} a run's retries`, () =>
     scenario(async ({ cluster, start, until, runs, status }) => {
       const work = ({ attempt }: Run): unknown => {
         if (attempt !== crashing) return attempt < 8 && fail();
@@ -127,7 +127,7 @@ for (const [crashing, expected] of [
       assert.equal(lastRun?.outcome, crashing === expected ? 'failed' : 'completed');
     }));
 
-test('a deploy that interrupts an extra attempt does not end the run', () =>
+test("a deploy that interrupts an extra attempt does not stop the run's retries", () =>
   scenario(async ({ start, until, status }) => {
     const old = await start('old', MONTHLY, ({ attempt }) => (attempt < 6 ? fail() : forever()));
     await until(35);
@@ -141,7 +141,7 @@ for (const [name, [pattern, expected]] of Object.entries<[string, number[]]>({
   'whose next time is far': ['10 0 0 1 * *', times(9)],
   'whose next time is near': ['*/2 * * * *', [...times(7), 120, 240]],
 }))
-  test(`a new pattern ${name} sets the end of the old pattern's retries`, () =>
+  test(`a new pattern ${name} determines when the old pattern's failed run stops being retried`, () =>
     scenario(async ({ start, until, runs }) => {
       const old = await start('old', MONTHLY, fail);
       await until(20);
@@ -151,7 +151,7 @@ for (const [name, [pattern, expected]] of Object.entries<[string, number[]]>({
       assert.deepEqual(runs, expected);
     }));
 
-test('a warning gives the number of attempts only once that is known', () =>
+test('a failure warning includes the total number of attempts only once that is known', () =>
   scenario(async ({ cluster, until }) => {
     const warnings: unknown[] = [];
     await cluster.run('m', async (store) => {
@@ -162,7 +162,7 @@ test('a warning gives the number of attempts only once that is known', () =>
     assert.deepEqual(warnings, [...[1, 2, 3, 4, 5].map((attempt) => `attempt ${attempt}`), 'attempt 6 of 6']);
   }));
 
-test('a run that waits for its retry is reported, and is not overdue after a trigger', () =>
+test('a run awaiting its retry is reported with retryAt, and a trigger does not make it overdue', () =>
   scenario(async ({ cluster: { store }, start, until, status }) => {
     const cron = await start('m', MONTHLY, failFirstRun);
     await until(35);
@@ -188,7 +188,7 @@ for (const [options, expected] of [
       assert.deepEqual(runs, times(expected));
     }));
 
-test("a trigger's time sets run.at, and neither delays the trigger nor replaces a scheduled run", () =>
+test("a trigger's at option sets run.at, and neither delays the run nor replaces a scheduled one", () =>
   scenario(async ({ cluster: { store }, start, until, runs, starts, status }) => {
     await start('m', EVERY_MINUTE, () => {}, { startingDeadlineSeconds: 1 });
     await until(10);
@@ -202,7 +202,7 @@ test("a trigger's time sets run.at, and neither delays the trigger nor replaces 
     assert.deepEqual(starts, [0, 10, 10, 10, 10, 60, 120]);
   }));
 
-test('a hung trigger is reported although its time is in the future', () =>
+test('a hung triggered run is reported even if its at is in the future', () =>
   scenario(async ({ cluster: { store }, start, until, status }) => {
     await start('m', '*/10 * * * * *', ({ at }) => seconds(at) > 0 && forever());
     await until(1);
@@ -211,7 +211,7 @@ test('a hung trigger is reported although its time is in the future', () =>
     assert.equal(Math.floor(seconds((await status()).overrunningSince)), 1);
   }));
 
-test('the time after a failed run becomes overdue if no instance is alive', () =>
+test('the next run after a failed one becomes overdue if no instance is alive', () =>
   scenario(async ({ start, until, status }) => {
     const cron = await start('m', EVERY_MINUTE, fail);
     await until(20);
@@ -221,7 +221,7 @@ test('the time after a failed run becomes overdue if no instance is alive', () =
     assert.deepEqual([seconds(nextRun), retryAt], [60, undefined]);
   }));
 
-test('bad numbers of attempts and bad times are refused', () =>
+test('an invalid attempts option or trigger time is rejected', () =>
   scenario(async ({ cluster: { store }, start }) => {
     for (const attempts of [0, 1.5, Number.NaN])
       await assert.rejects(start('m', MONTHLY, fail, { attempts }), /attempts must be a positive integer/);

@@ -15,7 +15,7 @@ const ATTEMPTS = 5;
 const BACKOFF_MS = 1_000;
 
 export class RunAttempts {
-  /** Number of attempts that every run has. */
+  /** Number of attempts that every run is allowed, regardless of the next scheduled time. */
   readonly guaranteed: number;
   readonly #max: number | undefined;
 
@@ -25,11 +25,12 @@ export class RunAttempts {
   }
 
   /**
-   * Returns the number of attempts that a run has in all, or infinity if it is retried and its last attempt is not known.
+   * Returns a run's total number of attempts, or infinity if it will be retried and its last attempt is not yet known.
    * @param untilNextMs  time left until the next scheduled time, or null if the run has no next time
    */
   totalFor({ chargedAttempt, hasCrashedForGood }: FailedAttempt, untilNextMs: number | null): number {
-    if (hasCrashedForGood) return chargedAttempt - 1; // the claim that stores the failure is no attempt
+    // the claim that only records the failure does not count as an attempt
+    if (hasCrashedForGood) return chargedAttempt - 1;
     if (untilNextMs === null) return Math.max(this.#max ?? ATTEMPTS, chargedAttempt);
     const mayHaveExtra = this.#max === undefined || this.#max > Math.max(ATTEMPTS, chargedAttempt);
     const isRetryInTime = retryDelayMs({ attempts: chargedAttempt }) < untilNextMs;

@@ -37,7 +37,7 @@ function scenario(body) {
 }
 
 for (const options of [{ startingDeadlineSeconds: 5 }, { startingDeadlineSeconds: 500 }, {}]) {
-  test(`after an outage the latest time runs and the others are recorded, with ${JSON.stringify(options)}`, () =>
+  test(`after an outage, the latest missed run executes and the others are recorded as skipped, with ${JSON.stringify(options)}`, () =>
     scenario(async ({ until, start, runs, skipped, status }) => {
       await until(22);
       await using _cron = await start('first', options);
@@ -48,7 +48,7 @@ for (const options of [{ startingDeadlineSeconds: 5 }, { startingDeadlineSeconds
     }));
 }
 
-test('the latest time is skipped too if it is past the deadline', () =>
+test('the latest missed run is skipped too if it is past the starting deadline', () =>
   scenario(async ({ until, start, runs, skipped }) => {
     await until(26);
     await using _cron = await start('first', { startingDeadlineSeconds: 5 });
@@ -56,7 +56,7 @@ test('the latest time is skipped too if it is past the deadline', () =>
     assert.deepEqual([runs, await skipped()], [[30], [['missed', 0, 20, 3]]]);
   }));
 
-test('times that pass during a run are recorded, and removed with the cron', () =>
+test('due times that pass during a run are recorded as skipped, and removed with the cron', () =>
   scenario(async ({ cluster: { store }, until, start, runs, skipped }) => {
     const cron = await start('first', {}, () => runs.length === 1 && until(25));
     await until(35);
@@ -66,7 +66,7 @@ test('times that pass during a run are recorded, and removed with the cron', () 
     assert.equal(await store.count({ prefix: 'cron/' }), 0);
   }));
 
-test('a made-up run keeps its time through a retry and a crash, and the next outage is made up too', () =>
+test('a catch-up run keeps its time through a retry and a crash, and the next outage is caught up too', () =>
   scenario(async ({ cluster, until, start, runs, skipped }) => {
     const options = { startingDeadlineSeconds: 5, ttlSeconds: 2 };
     await until(11);
@@ -89,7 +89,7 @@ for (const [name, [options, pattern, expected]] of Object.entries({
   'a change of the pattern': [{}, '0 0 0 1 1 * 2199', [0, 0, 0]],
 })) {
   for (const cause of ['deploy', 'crash']) {
-    test(`a run that a ${cause} interrupts runs again, despite ${name}`, () =>
+    test(`a run interrupted by a ${cause} is run again, despite ${name}`, () =>
       scenario(async ({ cluster, until, start, runs, skipped }) => {
         for (const [index, each] of [EVERY_TEN_SECONDS, pattern].entries()) {
           const cron = await start(`m${index}`, { ...options, ttlSeconds: 2 }, forever, each);
@@ -106,7 +106,7 @@ for (const [name, [options, pattern, expected]] of Object.entries({
   }
 }
 
-test('the times that pass during a run are an overlap, also those before a deploy has interrupted it', () =>
+test('due times that pass during a run are recorded as overlap, even if a deploy interrupts the run', () =>
   scenario(async ({ until, start, skipped }) => {
     const old = await start('old', {}, forever);
     await until(12);
@@ -127,7 +127,7 @@ test('closing the store during a run is not reported as an error', () =>
     assert.deepEqual(errors, []);
   }));
 
-test('a run that an outage interrupts runs again with its time', () =>
+test('a run interrupted by an outage is run again with the same scheduled time', () =>
   scenario(async ({ cluster, until, start, runs, skipped }) => {
     const work = () => runs.length === 1 && until(8);
     await using _cron = await start('first', { startingDeadlineSeconds: 2, ttlSeconds: 2 }, work);
@@ -182,7 +182,7 @@ for (const [name, patterns] of Object.entries({
   'both versions': [EVERY_TEN_SECONDS, '*/5 * * * * *'],
   'only the new version': ['*/5 * * * * *'],
 })) {
-  test(`with ${name} of a deploy, each time either runs once or is recorded`, () =>
+  test(`with ${name} of a deploy, each due time either runs once or is recorded as skipped`, () =>
     scenario(async ({ cluster: { store }, until, start, runs, skipped }) => {
       await until(21);
       const work = () => store.clock.wait(runs.length < 4 ? 11_000 : 0);
@@ -199,7 +199,7 @@ for (const [name, patterns] of Object.entries({
     }));
 }
 
-test('an instance that returns during a deploy does not repeat a time that the other version has run', () =>
+test('an instance that restarts during a deploy does not repeat a run of the other version', () =>
   scenario(async ({ cluster: { simulation }, until, start, runs }) => {
     await using _old = await start('old', { ttlSeconds: 2 });
     await using _new = await start('new', {}, undefined, '* * * * * *');
@@ -211,7 +211,7 @@ test('an instance that returns during a deploy does not repeat a time that the o
     assert.equal(new Set(runs).size, runs.length, `${runs}`);
   }));
 
-test('an outage of a year is one record', () =>
+test('the runs missed in a year-long outage are recorded as one range', () =>
   simulate({ seed: 1, faults: [] }, async ({ store }) => {
     await (await store.cron('c', '* * * * * *', async () => {})).close();
     const from = new Date(Number((await store.crons())[0].nextRun) - 365 * 86_400_000);
@@ -222,7 +222,7 @@ test('an outage of a year is one record', () =>
     assert.deepEqual((await store.crons())[0].skipped, [{ from, to, count: null, reason: 'missed' }]);
   }));
 
-test('the search for the latest time agrees with iteration when the clocks change', () => {
+test('the binary search for the latest due time agrees with iteration across daylight saving changes', () => {
   for (const [timeZone, day] of [
     ['Europe/Paris', '2026-03-28T20:00Z'],
     ['Europe/Paris', '2026-10-24T20:00Z'],

@@ -7,9 +7,9 @@ import { latestTime } from './cron-pattern.ts';
 /** Consecutive due times at which a cron did not run. */
 export interface SkippedRuns {
   readonly from: Date;
-  /** The last of the times. It equals `from` if there is only one. */
+  /** The last skipped due time. Equals `from` if there is only one. */
   readonly to: Date;
-  /** Number of times, or null if there are more than 100. */
+  /** Number of skipped due times, or null if there are more than 100. */
   readonly count: number | null;
   /**
    * `overlap` if an earlier run was executing at these times. `missed` if no run could start before the next due time or
@@ -19,7 +19,7 @@ export interface SkippedRuns {
 }
 
 export interface SkippedRange extends Pick<SkippedRuns, 'count' | 'reason'> {
-  /** The id of the schedule whose times these are. */
+  /** Id of the schedule whose due times were skipped. */
   readonly schedule: string;
   readonly fromMs: number;
   readonly toMs: number;
@@ -37,7 +37,10 @@ export const skippedRangesV1: Schema<readonly SkippedRange[]> = list(
 );
 
 export const SKIPPED_RANGES_MAX = 10;
-/** Times can only be counted one by one, and each takes a fraction of a millisecond. */
+/**
+ * Maximum number of skipped due times to count. They can only be enumerated one by one, at a fraction of a millisecond
+ * each.
+ */
 const SKIPPED_COUNT_MAX = 100;
 
 /**

@@ -12,7 +12,7 @@ const WAITERS = 1_500;
 const HANDOVERS = 20;
 const TTL = { ttlSeconds: 600 };
 
-/** Counts the keys that ranges take from the index. */
+/** Counts the keys that range reads visit in the store's key index. */
 function countVisits(t) {
   const visits = { keys: 0 };
   const { findSome } = KeyIndex.prototype;
@@ -26,7 +26,7 @@ function countVisits(t) {
 }
 
 for (const shards of [null, ['m'], 2])
-  test(`a handover does not scan the waiters, with shards: ${JSON.stringify(shards)}`, async (t) => {
+  test(`a lock handover does not scan all waiters, with shards: ${JSON.stringify(shards)}`, async (t) => {
     await using served = await serveMember();
     if (shards !== null) await enableSharding([served], shards);
     await using store = connect(served.address, LONG_TIMEOUT);
@@ -79,7 +79,7 @@ for (const [permits, clients] of [
     assert.ok(perWaiter <= 6, `each waiter sent ${perWaiter} requests`);
   });
 
-test('a waiter behind other waiters of its client can give up, and moves up when they do', async () => {
+test('a semaphore waiter behind others of the same client can abort, and advances when they abort', async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   const seats = store.semaphore('s', 2);

@@ -25,7 +25,9 @@ export function encodeHolder({ host, pid, permits }: Holder): Uint8Array {
   return Buffer.from(TAG + JSON.stringify({ host, pid, permits }));
 }
 
-/** Returns null for any other value, such as that of an etcd client or of release 0.3. */
+/**
+ * Parses a holder record. Returns null for any other value, such as one written by an etcd client or by release 0.3.
+ */
 export function parseHolder(value: Uint8Array): Holder | null {
   if (toText(value.subarray(0, TAG.length)) !== TAG) return null;
   try {

@@ -1,11 +1,15 @@
 /**
- * Lets one client's waiters for a semaphore share a watch. Permits go out in order, so a waiter cannot get one while an
- * earlier waiter cannot. Only the first therefore watches the queue, and the others sleep until an earlier one leaves.
+ * Lets one client's waiters for a semaphore share a watch. Permits are granted in order, so no waiter can acquire
+ * before an earlier one. So only the first waiter watches the queue, and the others sleep until an earlier waiter
+ * leaves.
  */
 import { toByteString } from '../../api/byte-string.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 
-/** More than one, so that the number of waiters that read at once grows while many permits are free. */
+/**
+ * Number of sleepers that each departing waiter wakes. More than one, so that wake-ups fan out while many permits are
+ * free.
+ */
 const WOKEN_BY_EACH = 2;
 
 /** For each store or namespace, the waiters of each semaphore, sorted by create revision. */
@@ -16,7 +20,7 @@ export class LocalWaiter {
   readonly #id: string;
   readonly #waiters: LocalWaiter[];
   readonly #createRevision: number;
-  /** Null unless it sleeps. */
+  /** Wakes this waiter, or null if it is not sleeping. */
   #wake: (() => void) | null = null;
 
   constructor(store: object, name: Uint8Array, permits: number, createRevision: number) {

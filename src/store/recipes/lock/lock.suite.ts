@@ -4,9 +4,9 @@ import { after, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { type Held, type KeyValue, op, type Store } from '../../../exports/coterie.ts';
 
-/** All tests share this store. */
+/** The store that all tests of a suite share. */
 export interface LockFixture {
-  /** Gives a client of its own: to close one is no harm to others. */
+  /** Returns a new client, which can be closed without affecting the others. */
   connect(): Store;
   tearDown(): Promise<void>;
 }
@@ -72,7 +72,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       );
     });
 
-    it('a former holder cannot write, and its signal aborts', async () => {
+    it("a former lock holder's fenced writes fail, and its signal aborts", async () => {
       const late = await store.lock('late', { ttlSeconds: 4 });
       const aborted = once(late.signal, 'abort');
       const write = (lock: Held) =>
@@ -82,7 +82,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
           .then(op.put('fenced', String(lock.token)))
           .commit();
       assert.equal((await write(late)).succeeded, true);
-      await other.delete({ prefix: 'late/' }); // as an operator breaks a lock
+      await other.delete({ prefix: 'late/' }); // simulates an operator breaking the lock
       await using next = await other.lock('late');
       assert.ok(next.token > late.token);
       assert.equal((await write(next)).succeeded, true);
@@ -92,16 +92,16 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       assert.equal(next.signal.aborted, false);
     });
 
-    it('waiting ends when the holder dies, which knows it first', async () => {
+    it("a waiter gets the lock when the holder's lease expires, after the holder's signal has aborted", async () => {
       const mortal = fixture.connect();
       const held = await mortal.lock('mortal', { ttlSeconds: 4 });
-      await mortal.close(); // its lease is not kept alive any more
+      await mortal.close(); // stops renewing its lease
       await using next = await store.lock('mortal');
       assert.equal(held.signal.aborted, true);
       assert.ok(next.token > held.token);
     });
 
-    it('a lock that is held can be left alone, or waited for until a signal', async () => {
+    it('ifAvailable returns null for a held lock, and a signal aborts a wait', async () => {
       const held = await store.lock('busy');
       assert.equal(await other.lock('busy', { ifAvailable: true }), null);
       assert.equal(await other.lock('busy', { ifAvailable: true }, () => assert.fail('ran without the lock')), null);
@@ -120,7 +120,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       assert.equal(await other.lock('idle', { ifAvailable: true }, () => 'ran'), 'ran');
     });
 
-    it('a lock is released when its work is done, or throws', async () => {
+    it('a lock is released when its callback returns or throws', async () => {
       assert.equal(await store.lock('work', async () => 7), 7);
       const mistake = new Error('a mistake');
       const failing = store.lock('work', async () => {
@@ -141,7 +141,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       await (await third).release();
     });
 
-    it('an election has one leader, whom all can see', async () => {
+    it('an election has one leader, which all clients can observe', async () => {
       const leaders = store.leaders('office')[Symbol.asyncIterator]();
       const next = async (): Promise<string | null> => {
         const { value } = (await leaders.next()) as { value: KeyValue | null };
@@ -174,7 +174,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       });
     }
 
-    it('data keys below a name neither hold a lock nor hide its holder', async () => {
+    it("data keys below a lock's name neither hold the lock nor hide its holder", async () => {
       await putData('orders', 'a');
       const first = await store.lock('orders', { ifAvailable: true });
       assert.ok(first !== null);
@@ -190,7 +190,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       assert.notEqual(nested, null);
     });
 
-    it('a semaphore counts only holders, with ids in hexadecimal or decimal', async () => {
+    it("a semaphore counts only holders' keys, with lease ids in hexadecimal or decimal", async () => {
       await putData('desks', 'a');
       await using lease = await other.lease(60);
       await other.put(`desks/${lease.id}`, '', { lease });
@@ -213,7 +213,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       await leaders.return?.();
     });
 
-    it('a collection leaves out locks below its prefix', async () => {
+    it('a collection skips lock keys below its prefix', async () => {
       const users = store.collection('people/', {
         '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
       });
@@ -233,7 +233,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
       assert.deepEqual(changed, ['7', own]);
     });
 
-    it('says what is wrong with a name or a number', async () => {
+    it('an invalid lock name or number is rejected with a descriptive error', async () => {
       await assert.rejects(store.lock(''), { code: 'invalidArgument' });
       assert.throws(() => store.semaphore('seats', 0), { code: 'invalidArgument' });
     });

@@ -12,7 +12,7 @@ test("an election adds only the candidate's key to the application's prefix", as
   assert.equal(await store.count({ prefix: 'services/' }), 1);
 });
 
-test("an election is won although the record of the candidate's process cannot be written", async (t) => {
+test('a candidate wins an election even if the record of its process cannot be written', async (t) => {
   await using store = await open(':memory:');
   t.mock.method(store, 'put', () => new Promise(() => {}));
   await using term = await store.elect('office');

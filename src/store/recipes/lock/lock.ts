@@ -78,7 +78,7 @@ export interface Semaphore {
   acquire(options?: HoldOptions): Promise<Held>;
 }
 
-/** Only an election has a `value`. */
+/** Parameters for acquiring a lock, permit or leadership. `value` is set only for an election. */
 interface AcquireRequest extends ElectOptions {
   readonly name: string;
   readonly permits: number;
@@ -95,9 +95,12 @@ export const ELECT_OPTIONS: OptionTypes<ElectOptions & IfAvailable> = { value: '
 const TTL_SECONDS = 10;
 /** How often a holder checks that its key still exists, in case an operator deleted it. */
 const CHECK_INTERVAL_MS = 1_000;
-/** How long an election waits for the write that records its process. */
+/** Maximum time that an election waits for the write that records the candidate's host and process id. */
 const RECORD_MS_MAX = 250;
-/** A waiter opens a watch for each of at most this many keys. For more, it filters the changes of the whole queue. */
+/**
+ * Maximum number of keys that a waiter watches individually. Above this, it watches the whole wait queue and filters
+ * the events.
+ */
 const WATCHED_KEYS_MAX = 8;
 
 /**
@@ -141,7 +144,10 @@ async function enqueueAndWait(store: KeyValueStore, request: AcquireRequest): Pr
   return null;
 }
 
-/** The election does not depend on this key: a role for only `NAME/` may not write it, and its shard may be down. */
+/**
+ * Records the candidate's process, best effort. The election does not depend on this key: a role limited to `NAME/` may
+ * not write it, and its shard may be down.
+ */
 function recordCandidate(store: KeyValueStore, lease: Lease, holder: Uint8Array): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const cancel = store.clock.after(RECORD_MS_MAX, resolve);

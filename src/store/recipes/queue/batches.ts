@@ -1,4 +1,4 @@
-/** Bounds requests in number of operations and in bytes, and splits those that the store refuses. */
+/** Limits requests by number of operations and by bytes, and splits requests that the store rejects as too large. */
 
 import type { Operation, RangeRequest } from '../../api/kv_pb.ts';
 import { afterUnfaked } from '../../client/kv/after-unfaked.ts';
@@ -69,13 +69,13 @@ export async function* inBatches(
   if (batch.length > 0) yield batch;
 }
 
-/** An embedded store can answer without a turn of the event loop. */
+/** Yields to the event loop, which an embedded store may otherwise never do between requests. */
 export function yieldToEventLoop({ clock }: KeyValueStore): Promise<void> {
   const turn = new Promise<void>((resolve) => afterUnfaked(clock, 1, resolve));
   return turn.finally(clock.keepProcess());
 }
 
-/** Nests a long list of operations in several lists, because the store limits the length of each. */
+/** Splits a long list of operations into nested transactions, because the store limits the operations per list. */
 export function inChunks(operations: readonly Operation[]): readonly Operation[] {
   if (operations.length <= CHUNK_OPERATIONS_MAX) return operations;
   const chunks: Operation[] = [];

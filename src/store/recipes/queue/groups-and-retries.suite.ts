@@ -7,7 +7,7 @@ const QUIET = { onError: () => {} };
 
 /** The part of the queue suite for groups, dead letters, retries and ids. */
 export function groupAndRetryCases(current: () => Store): void {
-  it('dead letters keep the groups and the order of their jobs, also when a full batch fails together', async () => {
+  it("dead letters preserve their jobs' groups and order, even when a full batch fails together", async () => {
     const store = current();
     const queue = store.queue<number>('doomed', { attempts: 1, deadLetter: 'undo', groupConcurrency: 2 });
     const ids = await queue.addMany(Array.from({ length: 100 }, (_, value) => ({ value, group: `g/${value % 50}` })));
@@ -71,7 +71,8 @@ export function groupAndRetryCases(current: () => Store): void {
       await gate.promise;
     };
     await using _worker = queue.work(handler, { concurrency: 10 });
-    using _opened = { [Symbol.dispose]: gate.resolve }; // or a failed assertion would leave the worker closing forever
+    // otherwise a failed assertion would block the worker's close forever
+    using _opened = { [Symbol.dispose]: gate.resolve };
     await second.promise;
     await queue.result(await queue.add(-1, { group: 'small' }));
     assert.deepEqual(started, [0, 1]);
@@ -80,7 +81,7 @@ export function groupAndRetryCases(current: () => Store): void {
     assert.deepEqual(started, [0, 1, 2]);
   });
 
-  it('a job that fails for good is added to the dead-letter queue', async () => {
+  it('a permanently failed job is added to the dead-letter queue', async () => {
     const store = current();
     const queue = store.queue<string>('mortal-mail', { attempts: 2, backoffMs: 0, deadLetter: 'refunds' });
     const ids = await queue.addMany([{ value: 'throws' }, { value: 'hangs', timeoutMs: 20 }]);
@@ -101,7 +102,7 @@ export function groupAndRetryCases(current: () => Store): void {
     assert.equal(await queue.discard(), 2);
   });
 
-  it('retryAfter uses no attempt, aborts the signal as release does, and a job records its times and worker', async () => {
+  it('retryAfter uses no attempt and aborts the signal like release, and jobs record their times and worker', async () => {
     const store = current();
     const queue = store.queue<string>('retry-after', { attempts: 1 });
     const runs: unknown[] = [];
@@ -125,7 +126,7 @@ export function groupAndRetryCases(current: () => Store): void {
     assert.deepEqual([host, pid], [hostname(), process.pid]);
   });
 
-  it('numbers are ids in every call, objects in none, and a producer learns of duplicates', async () => {
+  it('every call accepts a number as a job id and rejects an object, and duplicates are reported', async () => {
     const queue = current().queue<unknown>('numeric', { attempts: 1 });
     const duplicates: string[] = [];
     const onDuplicate = (id: string) => duplicates.push(id);

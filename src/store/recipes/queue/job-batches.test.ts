@@ -9,7 +9,10 @@ import { DEFAULT_REQUEST_LIMITS, isReadOnly, validate } from '../../machine/vali
 import { withOwnDispatcher } from './dispatch/placement.fixture.ts';
 
 const fill = (queue, count) => queue.addMany(numbersBelow(count).map((value) => ({ value })));
-/** Whether it is a step that completes several jobs. A worker's own batch also compares its receipt, and not its key. */
+/**
+ * Whether a transaction is a dispatcher's step that completes several jobs. A worker's own batch differs: it compares
+ * its receipt, and not its worker key.
+ */
 const isBatch = ({ compares = [] }) =>
   compares[1]?.target === 'create' && Buffer.from(compares.at(-1).key).includes('/workers/');
 
@@ -57,7 +60,7 @@ for (const options of [{}, { rateLimit: { limit: 10_000, windowMs: 1_000 } }]) {
     }));
 }
 
-test('a cancelled job and large results do not affect the other jobs that end with them', async (t) => {
+test('a cancelled job and large results do not affect other jobs in the same completion batch', async (t) => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const ids = await fill(queue, 6);
@@ -121,7 +124,7 @@ for (const [what, mishap] of Object.entries(MISHAPS)) {
     }));
 }
 
-test('a pause stops a busy worker, which then starts with the highest priority', () =>
+test('a pause stops a busy worker, which resumes with the highest-priority job', () =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     await fill(queue, 200);
@@ -171,7 +174,7 @@ test('jobs that fail together share a transaction', (t) =>
     assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 60 });
   }));
 
-test('a dispatcher shrinks its steps to a store that allows few operations in a transaction', (t) =>
+test("a dispatcher shrinks its batches to fit a store's low limit on transaction operations", (t) =>
   calmCluster(async ({ store }) => {
     const queue = withOwnDispatcher(store).queue('q');
     await fill(queue, 200);
@@ -184,7 +187,7 @@ test('a dispatcher shrinks its steps to a store that allows few operations in a 
     assert.ok(refused.length > 0 && refused.length < 20, `${refused.length} refusals`);
   }));
 
-test('a drain shrinks its batches too, and fails if one job is too much', (t) =>
+test('drain shrinks its batches to fit the operation limit, and fails if one job exceeds it', (t) =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     await fill(queue, 201);

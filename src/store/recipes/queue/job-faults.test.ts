@@ -19,7 +19,7 @@ function fillStore(t, store) {
   );
 }
 
-test('on a full store jobs can be removed, running jobs go on, and the worker says why it waits', (t) =>
+test('on a full store, jobs can be removed, running jobs continue, and the worker reports why it is blocked', (t) =>
   calmCluster(async ({ store }) => {
     const queue = withOwnDispatcher(store).queue('q', { attempts: 1 });
     const [seen, errors, jobs] = [[], [], new Map()];
@@ -48,7 +48,7 @@ test('on a full store jobs can be removed, running jobs go on, and the worker sa
   }));
 
 for (const isFull of [false, true]) {
-  test(`a slow drain${isFull ? ' of a full store' : ''} removes the jobs that move meanwhile, and no later ones`, (t) =>
+  test(`a slow drain${isFull ? ' of a full store' : ''} removes jobs that change state during it, but not jobs added later`, (t) =>
     calmCluster(async ({ store, connect }) => {
       const queue = store.queue('q');
       const worker = store.queue('q', { rateLimit: { limit: 1, windowMs: 600_000 } }).work(() => {});
@@ -76,14 +76,14 @@ for (const isFull of [false, true]) {
     }));
 }
 
-test('a drain ends while fake timers stand still', async (t) => {
+test('a drain finishes under fake timers that never advance', async (t) => {
   t.mock.timers.enable();
   await using store = await open(':memory:');
   await store.queue('q').add(1);
   assert.equal(await store.queue('q').drain(), 1);
 });
 
-test('a drain spares the retries of jobs that were active or failed at the call, but not of delayed ones', (t) =>
+test('a drain spares later retries of jobs that were active or failed when it began, but not of delayed jobs', (t) =>
   calmCluster(async ({ store, connect }) => {
     const queue = store.queue('q', { attempts: 1 });
     await queue.addMany(['failed', 'delayed', 'active'].map((id) => ({ id, value: 0 })));
@@ -108,7 +108,7 @@ test('a drain spares the retries of jobs that were active or failed at the call,
     assert.equal((await queue.get('delayed')).state, 'cancelled');
   }));
 
-test('a job that has left no keys is not called completed', async () => {
+test('an unknown job id is reported as not found, never as completed', async () => {
   await using first = await open(':memory:');
   await using second = await open(':memory:');
   const id = await first.queue('q').add(1);
@@ -120,7 +120,7 @@ for (const [what, isSent] of [
   ['is committed', true],
   ['is lost', false],
 ]) {
-  test(`done() cannot tell what happened if its write ${what} and the lease then ends`, (t) =>
+  test(`done() rejects with unknownOutcome if its write ${what} and the lease then expires`, (t) =>
     calmCluster(async ({ store }) => {
       const queue = store.queue('q');
       await queue.add(1);
@@ -177,7 +177,7 @@ for (const attempts of [1, 5]) {
     }));
 }
 
-test('long jobs whose worker died twice hold up the queue only for a bounded time', () =>
+test('long jobs that stalled twice block the queue only for a bounded time', () =>
   calmCluster(async ({ store, connect }) => {
     const queue = store.queue('q');
     await queue.addMany([{ value: 'long' }, { value: 'long' }]);
@@ -199,7 +199,7 @@ test('long jobs whose worker died twice hold up the queue only for a bounded tim
     await worker.close({ timeoutMs: 0 });
   }));
 
-test('a group keeps the order of the commits when each producer has an earlier clock than the last', (t) =>
+test("a group's jobs run in commit order even if each producer's clock is behind the previous one's", (t) =>
   calmCluster(async ({ store, connect }) => {
     const producers = numbersBelow(8).map((index) => {
       const own = connect(`producer-${index}`);
@@ -213,7 +213,7 @@ test('a group keeps the order of the commits when each producer has an earlier c
     assert.deepEqual(seen, numbersBelow(24));
   }));
 
-test('many due retries with large progress do not stop a worker', () =>
+test('many due retries with large progress values do not block a worker', () =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q', { backoffMs: 10_000 });
     await queue.addMany(numbersBelow(110).map((value) => ({ value, priority: 1 })));
@@ -272,13 +272,13 @@ test('the job of a dead worker is requeued although its progress nearly fills a 
     assert.equal((await queue.get(id)).state, 'completed');
   }));
 
-test('a group goes on after a cancellation on a full store, if its jobs were added during its first check', (t) =>
+test('a group continues after a cancellation on a full store, even for jobs added during its first check', (t) =>
   calmCluster(async ({ store, connect }) => {
     const queue = connect('producer').queue('q');
     await queue.cancel(await queue.add('cancelled', { group: 'g' }));
     const commit = withOwnDispatcher(store).commit.bind(store);
     const jobs = ['first', 'second'].map((id) => ({ value: id, id, group: 'g' }));
-    // The jobs arrive when the dispatcher has found the group's request, just before it reads the group.
+    // The jobs arrive after the dispatcher has found the group's check request, just before it reads the group.
     t.mock.method(store, 'commit', async (txn, options) => {
       if (txn.success[0].type === 'txn') await queue.addMany(jobs.splice(0));
       return commit(txn, options);

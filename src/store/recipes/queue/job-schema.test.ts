@@ -34,14 +34,14 @@ const STORED_AS_IN_COLLECTIONS = [
   [z.object({ at: z.coerce.date(), cents: z.string().transform(BigInt) }), { at: new Date(0), cents: '12' }],
   [z.array(z.string()).transform((tags) => new Set(tags)), ['a']],
   [z.string().transform((text) => text || null), ''],
-  // It throws for the trial values that lack the field.
+  // This schema throws for trial values that lack the field.
   [z.preprocess((mail) => ({ ...mail, to: mail.to.toLowerCase() }), Mail), { to: 'ADA' }],
   [v.object({ size: v.optional(v.number(), 3) }), {}],
   [type({ size: 'string.numeric.parse' }), { size: '3' }],
 ];
 
 for (const [how, add] of Object.entries({ ...WAITING_ADDS, ...SYNCHRONOUS_ADDS })) {
-  test(`${how} stores what a collection stores, and the handler gets what it reads`, async () => {
+  test(`${how} stores the schema's output as a collection does, and the handler gets the parsed value`, async () => {
     await using store = await open(':memory:');
     for (const [index, [schema, value]] of STORED_AS_IN_COLLECTIONS.entries()) {
       const [queue, entries] = [store.queue(`q${index}`, { schema }), store.collection(`c${index}/`, schema)];
@@ -54,7 +54,7 @@ for (const [how, add] of Object.entries({ ...WAITING_ADDS, ...SYNCHRONOUS_ADDS }
     }
   });
 
-  test(`${how} refuses an invalid value, and an output that would not read back`, async () => {
+  test(`${how} rejects an invalid value, and a schema output that would not round-trip`, async () => {
     await using store = await open(':memory:');
     const adding = (schema, value) => add(store, store.queue('q', { schema }), value);
     await assert.rejects(adding(Mail, { to: 1 }), { code: 'invalidValue', message: /of queue "q": to: / });
@@ -108,7 +108,7 @@ for (const [kind, options, expected] of [
   });
 }
 
-test('an add that waits for its schema can be aborted, and the next keeps what it was given', async () => {
+test('an add waiting for async validation can be aborted, and a queued add ignores later mutations of its arguments', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q', { schema: schemaOf(async (value) => (value === 'hangs' ? forever() : { value })) });
   const abort = new AbortController();
@@ -122,14 +122,14 @@ test('an add that waits for its schema can be aborted, and the next keeps what i
   assert.deepEqual([await next, await valuesIn(queue)], ['first', [{ to: 'ada' }]]);
 });
 
-test('an add without tx in a transaction is refused with an asynchronous schema too', async () => {
+test('an add that bypasses its enclosing transaction is rejected, also with an asynchronous schema', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q', { schema: z.number().refine(async () => true) });
   const adding = store.transact(() => queue.add(1));
   await assert.rejects(adding, { message: /not part of its transaction/ });
 });
 
-test('a stored job that fails the schema fails its attempts without the handler, and keeps its value', async () => {
+test('a stored job that fails the schema fails without calling the handler, and keeps its value', async () => {
   await using store = await open(':memory:');
   const stripping = schemaOf((value) => {
     delete value.to;
@@ -153,7 +153,7 @@ test('a stored job that fails the schema fails its attempts without the handler,
   assert.deepEqual(await queue.result(id), { to: '1' });
 });
 
-test('the handler does not start if the attempt times out during the check', async () => {
+test('the handler does not start if the attempt times out during schema validation', async () => {
   await using store = await open(':memory:');
   const checked = Promise.withResolvers();
   const queue = store.queue('q', { schema: schemaOf(() => checked.promise), timeoutMs: 10, attempts: 1 });

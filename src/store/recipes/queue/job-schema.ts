@@ -1,8 +1,8 @@
 /**
- * A queue's schema. An add stores what a collection's `put` would, and a worker reads the value through the schema again.
+ * A queue's schema. An add stores what a collection's `put` would, and a worker parses the value with the schema again.
  *
- * With a synchronous schema, an add takes no more turns than without one. An asynchronous schema takes longer for some
- * values than for others, so each add then also waits for the earlier ones to be sent.
+ * A synchronous schema adds no asynchronous step to an add. An asynchronous schema takes longer for some values than
+ * for others, so to preserve the order each add then waits for the earlier ones to be sent.
  */
 import { isRecord } from '../../../kernel/is-object.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
@@ -16,7 +16,7 @@ import { invalidValue, ValueEncoder } from '../collection/values/value-encoder.t
 import { type DebounceOption, errorOfJob, type NewJob } from './producer/new-jobs.ts';
 import type { HeldJob } from './worker/attempt/held-job.ts';
 
-/** A call that adds jobs, in a transaction or by itself. */
+/** The context of a call that adds jobs: inside a transaction, or standalone. */
 type AddCall =
   { readonly transaction: OpenTransaction } | { readonly store: object; readonly signal: AbortSignal | undefined };
 
@@ -24,11 +24,11 @@ type GivenJob = NewJob<unknown> & DebounceOption;
 type Jobs = readonly GivenJob[];
 type Handler<T> = (job: HeldJob<T>) => unknown;
 
-/** Decides what a queue stores of a value, and what its handler gets. */
+/** Converts job values between the producer's input, the stored form, and the handler's argument. */
 export interface JobValues {
-  /** Returns what to store, for `adds()`. */
+  /** Synchronously returns the form of a value to store, for `adds()`. */
   now(value: unknown): unknown;
-  /** Calls `add` with what to store. */
+  /** Validates one value, and calls `add` with the form to store. */
   one<Options extends DebounceOption, R>(
     call: AddCall,
     value: unknown,
@@ -47,8 +47,8 @@ export const UNCHECKED: JobValues = {
 };
 
 /**
- * By store or transaction and then by name, because a queue may have many objects. A promise resolves when the latest add
- * that had to wait, and all before it, have been sent or refused.
+ * Orders adds that wait for validation, by store or transaction and then by queue name, because one queue may have many
+ * objects. Each promise resolves when the latest such add, and all before it, have been sent or rejected.
  */
 const latestAdds = new WeakMap<object, Map<string, Promise<void>>>();
 
@@ -72,7 +72,7 @@ export class JobSchema implements JobValues {
     add: (value: unknown, options: Options) => R,
   ): R | Promise<Awaited<R>> {
     const stored = this.#encode('a job', value);
-    const options = { ...given }; // the caller may change its object meanwhile
+    const options = { ...given }; // copied, because the caller may mutate the object during validation
     if ('transaction' in call && options.debounceKey === undefined)
       return add(this.#withoutWaiting('in(tx).add()', stored), options);
     return this.#inOrder(call, stored, (value) => add(value, options));
@@ -91,7 +91,7 @@ export class JobSchema implements JobValues {
     return async (job) => {
       const subject = this.#describe(`job "${job.id}"`);
       try {
-        // The schema may change what it is given, and `onError` is to see the stored value.
+        // Validate a copy, because the schema may mutate its input, and `onError` must see the stored value.
         const result = await this.#forms.schema['~standard'].validate(JSON.parse(job.json));
         if (result.issues !== undefined) throw invalidValue(subject, result.issues, false);
         job.setValue(result.value as T);
@@ -109,7 +109,8 @@ export class JobSchema implements JobValues {
     let isAsynchronous = false;
     const steps = new ValueEncoder(this.#describe(job), this.#forms, []).encodingNew(given);
     const encoded = runSteps(steps, ({ value }) => {
-      // `parse` is safer for trials, but always returns a promise.
+      // `parse` is safer for trial runs, but always returns a promise, so use it only once the schema has proved
+      // asynchronous.
       const result = isAsynchronous ? parse(value) : parseAtOnce(schema, value);
       isAsynchronous = 'then' in result;
       return result;
@@ -117,7 +118,7 @@ export class JobSchema implements JobValues {
     return encoded instanceof Promise ? encoded.then(({ json }) => json) : encoded.json;
   }
 
-  /** A job that is malformed stays as it is, for `NewJobs` to refuse. */
+  /** Encodes the value of one job of `addMany`. A malformed job is returned unchanged, for `NewJobs` to reject. */
   #encodeAt(given: GivenJob, index: number): GivenJob | Promise<GivenJob> {
     if (!isRecord(given) || given.value === undefined) return given;
     const job = { ...given };
@@ -128,7 +129,7 @@ export class JobSchema implements JobValues {
       const value = this.#encode(`jobs[${index}]`, job.value);
       if (!(value instanceof Promise)) return { ...job, value };
       const pending = value.then((value: unknown) => ({ ...job, value }), refuse);
-      pending.catch(() => {}); // only the error of one job is reported
+      pending.catch(() => {}); // avoids an unhandled rejection: only one job's error is reported
       return pending;
     } catch (error) {
       return refuse(error);

@@ -1,5 +1,5 @@
 /**
- * The spans of jobs, named after OpenTelemetry's semantic conventions for messaging.
+ * Tracing spans for jobs, named after OpenTelemetry's semantic conventions for messaging.
  *
  * A call that adds jobs is a producer span, whose `traceparent` each job stores in its state key. Each attempt is a
  * consumer span. It is the producer's child, as in BullMQ, and also links to it, as the conventions require.
@@ -10,11 +10,14 @@ import { activeTracer, inSpan, markFailed, type Span, startSpan, traceparentOf }
 export interface ProducerSpan {
   /** Undefined if nothing is traced. */
   readonly traceparent: string | undefined;
-  /** @param ids  one for each job, or null if that job's id is not known yet */
+  /**
+   * Records the added jobs on the span.
+   * @param ids  one for each job, or null if that job's id is not known yet
+   */
   describe(ids: readonly (string | null)[]): void;
 }
 
-/** What a handler's span reads of its `HeldJob`. */
+/** The fields of `HeldJob` that a handler's span needs. */
 interface Attempt {
   readonly id: string;
   readonly attempt: number;
@@ -80,7 +83,7 @@ export class JobSpans {
   }
 }
 
-/** Traces one attempt at a run of a cron. No call has added it, so it starts a trace. */
+/** Traces one attempt at a cron run. The run has no producer span, so it starts a new trace. */
 export function traceCronRun(cron: string, job: Attempt, callHandler: () => Promise<unknown>): Promise<unknown> {
   const tracer = activeTracer();
   if (tracer === null) return callHandler();
@@ -89,8 +92,8 @@ export function traceCronRun(cron: string, job: Attempt, callHandler: () => Prom
 }
 
 /**
- * Calls the handler, and ends its span. A handler that returns has failed all the same if its job has timed out or was
- * cancelled meanwhile. One that throws has not, if it has completed its job.
+ * Calls the handler, and ends its span. The span fails if the job timed out or was cancelled, even if the handler
+ * returns. It succeeds if the job was completed, even if the handler then throws.
  */
 async function untilHandled(span: Span, job: Attempt, callHandler: () => Promise<unknown>): Promise<unknown> {
   try {

@@ -4,11 +4,14 @@ interface Limits {
    * nested lists, and each job has a compare.
    */
   batchJobs: number;
-  /** Well below etcd's default limit of 1.5 MiB per request. A larger job is a batch of its own. */
+  /**
+   * Maximum size of a batch. Well below etcd's default limit of 1.5 MiB per request. A larger job is sent in its own
+   * batch.
+   */
   batchBytes: number;
-  /** Maximum number of keys that are read, and of jobs that are moved, at a time outside a claim. */
+  /** Page size for reading keys and moving jobs, other than in claims. */
   pageKeys: number;
 }
 
-/** The sizes of a queue's requests. Simulations change them for each seed. */
+/** Size limits of a queue's requests. Simulations vary them per seed. */
 export const LIMITS: Limits = { batchJobs: 100, batchBytes: 512 * 1024, pageKeys: 100 };

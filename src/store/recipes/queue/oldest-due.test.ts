@@ -31,34 +31,40 @@ const KINDS = {
 };
 
 for (const [kind, options] of Object.entries(KINDS)) {
-  scenario(`${kind} waits from when it is added`, async ({ mail, minutesDueAfter }) => {
+  scenario(`oldestDueMs counts ${kind} from when it is added`, async ({ mail, minutesDueAfter }) => {
     await mail.add(0, options);
     assert.equal(await minutesDueAfter(3), 3);
   });
 
-  scenario(`${kind} with a delay waits from its due time`, async ({ mail, minutesDueAfter }) => {
+  scenario(`oldestDueMs counts ${kind} with a delay from its due time`, async ({ mail, minutesDueAfter }) => {
     await mail.add(0, { ...options, delayMs: 5 * MINUTE_MS });
     assert.deepEqual([await minutesDueAfter(4), await minutesDueAfter(3)], [null, 2]);
   });
 
-  scenario(`${kind} that has failed waits from the end of its backoff`, async ({ mail, minutesDueAfter }) => {
-    await mail.add(0, options);
-    const worker = mail.work(assert.fail, QUIET);
-    assert.equal(await minutesDueAfter(1), null);
-    await worker.close();
-    assert.deepEqual([await minutesDueAfter(3), await minutesDueAfter(3)], [null, 2]);
-  });
+  scenario(
+    `oldestDueMs counts ${kind} that has failed from the end of its backoff`,
+    async ({ mail, minutesDueAfter }) => {
+      await mail.add(0, options);
+      const worker = mail.work(assert.fail, QUIET);
+      assert.equal(await minutesDueAfter(1), null);
+      await worker.close();
+      assert.deepEqual([await minutesDueAfter(3), await minutesDueAfter(3)], [null, 2]);
+    },
+  );
 
-  scenario(`${kind} that is handed back waits from then`, async ({ mail, minutesDueAfter }) => {
-    await mail.add(0, { ...options, delayMs: 2 * MINUTE_MS });
-    const worker = mail.work(hang, QUIET);
-    assert.equal(await minutesDueAfter(4), null);
-    await worker.close({ timeoutMs: 1 });
-    assert.equal(await minutesDueAfter(1), 1);
-  });
+  scenario(
+    `oldestDueMs counts ${kind} that a closing worker returned from the time of its return`,
+    async ({ mail, minutesDueAfter }) => {
+      await mail.add(0, { ...options, delayMs: 2 * MINUTE_MS });
+      const worker = mail.work(hang, QUIET);
+      assert.equal(await minutesDueAfter(4), null);
+      await worker.close({ timeoutMs: 1 });
+      assert.equal(await minutesDueAfter(1), 1);
+    },
+  );
 }
 
-scenario('a due job keeps its wait when a worker moves it to the waiting jobs', async ({ mail, minutesDueAfter }) => {
+scenario('oldestDueMs is not reset when a due job moves from delayed to waiting', async ({ mail, minutesDueAfter }) => {
   await mail.add('first', { delayMs: MINUTE_MS });
   await mail.add('second', { delayMs: 2 * MINUTE_MS });
   assert.equal(await minutesDueAfter(5), 4);
@@ -69,14 +75,14 @@ scenario('a due job keeps its wait when a worker moves it to the waiting jobs', 
   assert.equal(await minutesDueAfter(1), 5, 'the job that is handed back hides no other');
 });
 
-scenario('the oldest job is found behind jobs of higher priorities', async ({ mail, minutesDueAfter }) => {
+scenario('oldestDueMs finds the oldest job behind jobs of higher priorities', async ({ mail, minutesDueAfter }) => {
   await mail.add(0, { priority: -3 });
   await minutesDueAfter(2);
   await mail.addMany(Array.from({ length: 300 }, (_, at) => ({ value: 0, priority: (at % 5) - 2 })));
   assert.equal(await minutesDueAfter(1), 3);
 });
 
-scenario('a job is not due before its turn in its group', async ({ mail, minutesDueAfter }) => {
+scenario('oldestDueMs ignores a job until its turn in its group', async ({ mail, minutesDueAfter }) => {
   await mail.add('first', { group: 'a', delayMs: 5 * MINUTE_MS });
   await mail.add('second', { group: 'a' });
   assert.equal(await minutesDueAfter(1), null);
@@ -87,26 +93,29 @@ scenario('a job is not due before its turn in its group', async ({ mail, minutes
   assert.deepEqual([await minutesDueAfter(1), await minutesDueAfter(4)], [null, 2]);
 });
 
-scenario("a debounced job's successor is due once the job has ended", async ({ mail, minutesDueAfter }) => {
-  const { promise, resolve } = Promise.withResolvers();
-  const worker = mail.work(() => promise);
-  await mail.add('first', { debounceKey: 'a' });
-  await minutesDueAfter(1);
-  await mail.add('second', { debounceKey: 'a' });
-  assert.equal(await minutesDueAfter(1), null);
-  const closed = worker.close();
-  resolve();
-  await closed;
-  assert.equal(await minutesDueAfter(1), 2);
-});
+scenario(
+  "oldestDueMs counts a debounced job's successor once its predecessor has finished",
+  async ({ mail, minutesDueAfter }) => {
+    const { promise, resolve } = Promise.withResolvers();
+    const worker = mail.work(() => promise);
+    await mail.add('first', { debounceKey: 'a' });
+    await minutesDueAfter(1);
+    await mail.add('second', { debounceKey: 'a' });
+    assert.equal(await minutesDueAfter(1), null);
+    const closed = worker.close();
+    resolve();
+    await closed;
+    assert.equal(await minutesDueAfter(1), 2);
+  },
+);
 
-scenario('a due group is found behind many that are not due', async ({ mail, minutesDueAfter }) => {
+scenario('oldestDueMs finds a due group behind many groups that are not due', async ({ mail, minutesDueAfter }) => {
   await mail.addMany(Array.from({ length: 100 }, (_, at) => ({ value: 0, group: `a${at}`, delayMs: 60 * MINUTE_MS })));
   await mail.add(0, { group: 'z' });
   assert.equal(await minutesDueAfter(2), 2);
 });
 
-scenario('an active job is due once the last worker is lost', async ({ store, mail, minutesDueAfter }) => {
+scenario('oldestDueMs counts an active job once no worker is alive', async ({ store, mail, minutesDueAfter }) => {
   await mail.add(0, { delayMs: MINUTE_MS });
   const worker = mail.work(hang, QUIET);
   assert.equal(await minutesDueAfter(2), null);
@@ -118,13 +127,16 @@ scenario('an active job is due once the last worker is lost', async ({ store, ma
   assert.equal(await minutesDueAfter(2), 3);
 });
 
-scenario('damaged and foreign keys hide no due job', async ({ store, mail, minutesDueAfter }) => {
-  await mail.add(0, { group: 'a' });
-  const [blocked] = await Array.fromAsync(store.range({ prefix: 'queue/mail/x/blocked/' }));
-  const foreign = ['x/groups/%zz/1', 'waiting/0_never/1', 'delayed/never/1', 'active/nobody/1'];
-  for (const key of [blocked.key, ...foreign.map((each) => `queue/mail/${each}`)]) await store.put(key, 'damaged');
-  assert.equal(await minutesDueAfter(2), 2);
-});
+scenario(
+  'damaged and unrelated keys do not hide a due job from oldestDueMs',
+  async ({ store, mail, minutesDueAfter }) => {
+    await mail.add(0, { group: 'a' });
+    const [blocked] = await Array.fromAsync(store.range({ prefix: 'queue/mail/x/blocked/' }));
+    const foreign = ['x/groups/%zz/1', 'waiting/0_never/1', 'delayed/never/1', 'active/nobody/1'];
+    for (const key of [blocked.key, ...foreign.map((each) => `queue/mail/${each}`)]) await store.put(key, 'damaged');
+    assert.equal(await minutesDueAfter(2), 2);
+  },
+);
 
 test('oldestDueMs is null in a queue without jobs', async () => {
   await using store = await open(':memory:');

@@ -12,8 +12,9 @@ import { DEFAULT_KEEP_MS } from './records/job-outcomes.ts';
 import type { Job } from './worker/job.ts';
 
 /**
- * A job carries the options that its producer was given. An option of `add` wins, then the worker's, then the producer's.
- * For `keepResultsMs` and `deadLetter`, the producer's wins.
+ * Options of a queue. Each job stores the options of the queue object that added it. An option of `add` takes
+ * precedence, then the worker's, then the producer's. For `keepResultsMs` and `deadLetter`, the producer's takes
+ * precedence.
  */
 export interface QueueOptions {
   /**
@@ -29,8 +30,8 @@ export interface QueueOptions {
   /** Maximum delay between attempts, in milliseconds. Default: one hour. */
   readonly backoffMaxMs?: number;
   /**
-   * Shortens each delay by a random share of at most this, from 0 to 1, so that jobs which fail together are not retried
-   * together. Default: 0.
+   * Shortens each retry delay by a random fraction of at most this value, from 0 to 1, so that jobs which fail together
+   * are not retried together. Default: 0.
    */
   readonly backoffJitter?: number;
   /**
@@ -41,8 +42,8 @@ export interface QueueOptions {
   /** All workers together start at most `limit` attempts in any period of `windowMs`. Default: no limit. */
   readonly rateLimit?: RateLimit;
   /**
-   * How long `result()` and `get()` know of a job after it has completed or been cancelled, in milliseconds. 0 stores no
-   * results. Default: one hour.
+   * Retention of a completed or cancelled job for `result()` and `get()`, in milliseconds. 0 stores no results.
+   * Default: one hour.
    */
   readonly keepResultsMs?: number;
   /** Maximum number of jobs of one `group` that run, or wait for a retry, at once across all workers. Default: 1. */
@@ -84,7 +85,7 @@ export interface WorkOptions<T = unknown> {
 /** The options of a queue, validated. */
 export interface QueueSettings {
   readonly name: string;
-  /** Undefined if none of these options was given. */
+  /** The options that control how jobs run, or undefined if none of them was given. */
   readonly run: RunOptions | undefined;
   readonly keepResultsMs: number;
   readonly deadLetter: string | undefined;

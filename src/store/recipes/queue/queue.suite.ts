@@ -30,7 +30,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       await fixture.tearDown();
     });
 
-    /** Resolves when the counts are these; the others are 0. */
+    /** Waits until the queue's job counts match `counts`. States that are not listed must be 0. */
     async function holds(queue: Queue<unknown>, counts: Partial<Awaited<ReturnType<Queue<unknown>['counts']>>>) {
       const expected = { waiting: 0, delayed: 0, active: 0, failed: 0, ...counts };
       let found = {};
@@ -41,7 +41,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       await until(isExpected, () => `the counts are ${JSON.stringify(found)}`);
     }
 
-    it('jobs are done in the order in which they were added, each with its result in one write', async () => {
+    it('jobs run in the order in which they were added, and done() commits its writes with the completion', async () => {
       const queue = store.queue<number>('order');
       const ids: string[] = [];
       for (let n = 0; n < 20; n += 1) ids.push(await queue.add(n));
@@ -58,7 +58,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       assert.deepEqual(new Set(left), new Set(['_receipts', '_totals', 'completed', 'workers']));
     });
 
-    it('leases, locks, jobs and runs of a cron have a plain JSON form, as a log takes them', async () => {
+    it('leases, locks, jobs and cron runs serialize to plain JSON, for logging', async () => {
       const asJson = (value: object): object => JSON.parse(JSON.stringify(value));
       await using lease = await store.lease(60);
       assert.deepEqual(asJson(lease), { id: String(lease.id), ttlSeconds: 60 });
@@ -74,7 +74,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       assert.deepEqual(await run, ['at', 'attempt', 'token']);
     });
 
-    it('an id adds one job, also when that is done; and a job can be a part of a transaction', async () => {
+    it('a job id deduplicates adds, even after completion, and adds() works in a transaction', async () => {
       const queue = store.queue<string>('ids');
       assert.equal(await queue.add('a', { id: 'tenants/7' }), 'tenants/7');
       await queue.add('b', { id: 'tenants/7' });
@@ -92,7 +92,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       assert.deepEqual(seen, ['a', 'd', 'f']);
     });
 
-    it('nobody begins a delayed job before its time', async () => {
+    it('a delayed job does not start before its due time', async () => {
       const queue = store.queue<number>('delayed');
       const began = new Map<number, number>();
       await using _worker = queue.work(async ({ value }) => void began.set(value, store.clock.date().getTime()));
@@ -103,7 +103,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       for (const [delayMs, atMs] of began) assert.ok(atMs >= from + delayMs);
     });
 
-    it('what throws is tried again, and then kept until somebody retries it', async () => {
+    it('a job that throws is retried, and then stays failed until retry() is called', async () => {
       const queue = store.queue<string>('errors', { attempts: 3, backoffMs: 10 });
       let isFixed = false;
       const attempts: number[] = [];
@@ -128,7 +128,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       await holds(queue, {});
     });
 
-    it('the job of a worker that died comes back, and the dead can not end it', async () => {
+    it("a dead worker's job is requeued, and the dead worker cannot complete it", async () => {
       const queue = store.queue<string>('mortal');
       const mortal = fixture.connect();
       const taken = Promise.withResolvers<Job<string>>();
@@ -141,7 +141,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       );
       const id = await queue.add('x');
       const lost = await taken.promise;
-      await mortal.close(); // its lease is not kept alive any more
+      await mortal.close(); // stops renewing its lease
       const again = Promise.withResolvers<Job<string>>();
       await using _worker = queue.work(async (job) => again.resolve(job));
       const job = await again.promise;
@@ -152,7 +152,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       assert.equal((await late.commit()).succeeded, false);
     });
 
-    it('a worker that is closed takes no more, and finishes what it has', async () => {
+    it('a closing worker takes no new jobs, and finishes its running ones', async () => {
       const queue = store.queue<number>('closing');
       const [begun, end] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       const worker = queue.work(async () => {
@@ -170,7 +170,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       await holds(queue, { waiting: 1 });
     });
 
-    it('ten workers do each job once, within their concurrency limit', async () => {
+    it('ten workers run each job once, within their concurrency limit', async () => {
       const queue = store.queue<number>('ten');
       const seen = new Map<number, number>();
       let underway = 0;
@@ -214,7 +214,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       );
     });
 
-    it('a job can be given back, or failed by what it wrote', async () => {
+    it('release() requeues a job, and invalid writes in done() fail it', async () => {
       const queue = store.queue<string>('back', { attempts: 1 });
       let times = 0;
       await using _worker = queue.work(async (job) => {
@@ -235,7 +235,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
     changesInTransactionCases(() => store);
     groupControlCases(() => store);
 
-    it('says what is wrong with a value, a name or a number', async () => {
+    it('an invalid value, name or number is rejected with a descriptive error', async () => {
       assert.throws(() => store.queue(''), { code: 'invalidArgument' });
       assert.throws(() => store.queue('q', { attempts: 0 }), { code: 'invalidArgument' });
       assert.throws(() => store.queue('q').work(async () => {}, { concurrency: 0 }), { code: 'invalidArgument' });

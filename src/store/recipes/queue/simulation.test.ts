@@ -12,7 +12,7 @@ import { Peers } from './dispatch/peers.ts';
 import { QueueReader } from './dispatch/queue-reader.ts';
 
 const SEEDS = seedCount(2, 10);
-/** The search for a planted bug ends at the first seed that catches it. */
+/** Maximum number of seeds to search for an injected bug. The search stops at the first seed that catches it. */
 const SEARCH_SEEDS = 10;
 const JOBS = 24;
 const SERVICES = ['ann', 'bob', 'cyd'];
@@ -31,7 +31,7 @@ const RATE = { limit: 3, windowMs: 2_000 };
 /** A handler may start this long after its permit. */
 const START_DELAY_MS = 500;
 
-/** Returns what is wrong: a window in which too many handlers started, or a job that never ran. */
+/** Runs one seed, and returns any violation: a window in which too many handlers started, or a job that never ran. */
 function limitRate(seed) {
   return underFaults(seed, async ({ run, store, simulation }) => {
     const jobs = Array.from({ length: JOBS }, (_, value) => ({ value, id: `job-${value}` }));
@@ -63,7 +63,10 @@ async function firstViolation(check, seeds = SEARCH_SEEDS) {
   return null;
 }
 
-/** Gives each worker its own dispatcher, and has those claim different jobs at the same time, which their turns make rare. */
+/**
+ * Gives each worker its own dispatcher, and makes the dispatchers claim different jobs at the same time, which taking
+ * turns normally makes rare.
+ */
 function raceForPermits(t) {
   const { read } = QueueReader.prototype;
   let calls = 0;

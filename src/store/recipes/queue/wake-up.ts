@@ -17,13 +17,13 @@ export class WakeUp {
     this.#clock = clock;
   }
 
-  /** Ends the current sleep, or else the next one. */
+  /** Interrupts the current sleep. If the loop is not sleeping, its next sleep returns immediately. */
   wake(): void {
     this.#isWoken = true;
     this.#resume?.();
   }
 
-  /** @param untilMs  on the monotonic clock. Without it, no timer is set. */
+  /** Sleeps until woken, or until the monotonic time `untilMs`. Without `untilMs`, no timer is set. */
   async sleep(untilMs?: number): Promise<void> {
     if (!this.#isWoken) {
       const { promise, resolve } = Promise.withResolvers<void>();

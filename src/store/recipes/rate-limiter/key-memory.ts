@@ -1,21 +1,21 @@
 /**
- * What one client remembers of its rate limiters' keys, in a bounded amount of memory.
+ * One client's memory-bounded LRU cache of the state of its rate limiters' keys.
  *
- * The store has all permits, so forgetting a key never grants too many. It only loses their age: they then return when
- * their TTL ends, which is a little later. The idle keys are in a list, least recently used first. While they exceed
- * `IDLE_BYTES_MAX`, the first is forgotten, once it has been idle for `IDLE_MS_MIN`. That protects the keys with a short
- * window, for which a TTL is too coarse.
+ * The store has all permits, so evicting a key never grants too many. It only loses their age: the permits then become
+ * free when their TTL expires, which is a little later. The idle keys are in a list, least recently used first. While
+ * they exceed `IDLE_BYTES_MAX`, the first is evicted, once it has been idle for `IDLE_MS_MIN`. That protects the keys
+ * with a short window, for which a TTL is too coarse.
  */
 
 import type { Clock } from '../../client/kv/clock.ts';
 
-/** When the store will have deleted the keys of a lease, on `clock.now()`. */
+/** The time by which the store will have deleted a lease's keys, on the monotonic clock. */
 export interface LeaseExpiry {
   readonly lease: bigint;
   readonly atMs: number;
 }
 
-/** What is kept of a key between calls. */
+/** The compact state of a rate-limited key that is cached between calls. */
 export interface PackedState {
   /** The result of `Permits.pack`. */
   readonly permits: string;
@@ -25,39 +25,42 @@ export interface PackedState {
 }
 
 export interface ActiveKey {
-  /** Whether a call is waiting. */
+  /** Whether a `take()` call for this key is pending. */
   readonly isServing: boolean;
   pack(): PackedState;
 }
 
 interface IdleKey extends PackedState {
   readonly id: string;
-  /** On `clock.now()`. */
+  /** Time at which the key became idle, on the monotonic clock. */
   readonly idleSinceMs: number;
   older: IdleKey | null;
   newer: IdleKey | null;
 }
 
-/** The budget is 32 MiB. The rest of it is for the key that stays unpacked. */
+/**
+ * Memory limit for idle keys. The total budget is 32 MiB, and the remainder is for the one idle key that stays
+ * unpacked.
+ */
 const IDLE_BYTES_MAX = 31.5 * 2 ** 20;
 const IDLE_MS_MIN = 10_000;
-/** Heap that an `IdleKey` and its slot in a map take, without the characters. `memory.test.ts` checks these sizes. */
+/** Heap size of an `IdleKey` and its map entry, excluding string contents. `memory.test.ts` checks these sizes. */
 const KEY_OVERHEAD_BYTES = 270;
 const EXPIRY_BYTES = 80;
-/** Minimum delay of the timer that forgets the excess if no further call does. */
+/** Minimum delay of the timer that evicts keys over the budget if no further call does. */
 const TRIM_DELAY_MS_MIN = 1_000;
 const SWEEP_INTERVAL_KEYS_MIN = 64;
 
 export class KeyMemory<Key extends ActiveKey> {
   readonly #clock: Clock;
-  /** The keys that have a call waiting, and that of `#lastIdleId`. */
+  /** Unpacked keys: those with a pending call, and the one named by `#lastIdleId`. */
   readonly #active = new Map<string, Key>();
   readonly #idle = new Map<string, IdleKey>();
   #oldest: IdleKey | null = null;
   #newest: IdleKey | null = null;
-  /** Size of the idle keys. */
+  /** Estimated heap size of the idle keys. */
   #bytes = 0;
-  /** The key that fell idle last. It stays unpacked, because a denied caller often calls again at once. */
+  /** The key that became idle most recently. It stays unpacked, because a denied caller often retries at once. */
   #lastIdleId: string | null = null;
   /** Number of new keys until the next sweep. */
   #keysUntilSweep = SWEEP_INTERVAL_KEYS_MIN;
@@ -68,16 +71,17 @@ export class KeyMemory<Key extends ActiveKey> {
     this.#clock = clock;
   }
 
-  /** Returns a prefix for ids, which keeps the keys of one namespace apart from those of the others. */
+  /** Returns a new id prefix, which separates the keys of one namespace from those of the others. */
   newScope(): string {
     this.#scopeCount += 1;
     return `${this.#scopeCount}/`;
   }
 
   /**
-   * Returns the key for a call. Call `onIdle` when it has served its calls.
+   * Returns the active state of a key, restoring or creating it if needed. Call `onIdle` when the key has no pending
+   * call.
    * @param id  only ASCII, so that each character takes one byte
-   * @param create  gets null if the key is new or forgotten
+   * @param create  gets null if the key is new or was evicted
    */
   activate(id: string, create: (packed: PackedState | null) => Key): Key {
     const active = this.#active.get(id);
@@ -118,7 +122,9 @@ export class KeyMemory<Key extends ActiveKey> {
     });
   }
 
-  /** Drops the keys whose buckets are gone, so that they do not displace keys with a longer window. */
+  /**
+   * Periodically evicts the keys whose buckets have expired, so that they do not displace keys with a longer window.
+   */
   #sweepIfDue(): void {
     this.#keysUntilSweep -= 1;
     if (this.#keysUntilSweep > 0) return;

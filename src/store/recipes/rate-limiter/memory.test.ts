@@ -68,7 +68,7 @@ const SCANS = {
 };
 
 for (const [name, { count, keyOf }] of Object.entries(SCANS)) {
-  test(`a scan with ${name} through many limiters leaves between 24 and 32 MiB`, async (t) => {
+  test(`a flood of keys with ${name} across many limiters retains between 24 and 32 MiB`, async (t) => {
     const held = [fakeClient()];
     const limiters = Array.from({ length: BATCH }, () => held[0].limiter());
     for (let first = 0; first < count; first += BATCH) {
@@ -83,7 +83,7 @@ for (const [name, { count, keyOf }] of Object.entries(SCANS)) {
   });
 }
 
-test('a burst keeps its keys for ten seconds, and then frees the excess without another call', async () => {
+test('a burst of keys is cached for ten seconds, and the excess is then evicted without another call', async () => {
   const client = fakeClient();
   const limiter = client.limiter();
   const baseline = await heapBytes();

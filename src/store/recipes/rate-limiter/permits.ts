@@ -39,7 +39,7 @@ export interface RateLimit {
 export interface Reservation {
   /** At least 1. */
   readonly count: number;
-  /** Fails if anyone has taken permits since the last `read`, `observe` or `committed`. */
+  /** Fails if another client has taken permits since the last `read`, `observe` or `committed`. */
   readonly compare: Compare;
   /** One put, and at most one delete. */
   readonly operations: readonly Operation[];
@@ -51,19 +51,19 @@ interface Bucket {
   readonly key: string;
   readonly count: number;
   readonly modRevision: number;
-  /** 0 for a bucket whose write this client has just made. */
+  /** The bucket's lease, or 0 if this client has just written the bucket. */
   readonly lease: bigint;
-  /** Time on `clock.now()` from which the bucket no longer counts. */
+  /** Monotonic time at which the bucket's permits stop counting against the limit. */
   readonly freeAtMs: number;
 }
 
 interface OwnBucket {
   readonly key: string;
-  /** Time on `clock.now()` from which the client starts a new bucket. */
+  /** Monotonic time after which the client starts a new bucket instead of adding to this one. */
   readonly untilMs: number;
 }
 
-/** A key without the client's own prefix, or the whole key if it has another. */
+/** A bucket key in packed form: relative to the client's own prefix, or whole if it has a different prefix. */
 type PackedKey = string | { readonly whole: string };
 
 type PackedPermits = readonly [
@@ -72,7 +72,10 @@ type PackedPermits = readonly [
 ];
 
 const OPTIONS: OptionTypes<RateLimit> = { limit: 'number', windowMs: 'number' };
-/** Up to this limit, each write gets its own bucket. Above it, a client adds to its bucket for a share of the window. */
+/**
+ * Up to this `limit`, each write gets its own bucket. Above it, a client reuses its bucket for `BUCKET_SHARE` of the
+ * window.
+ */
 const EXACT_LIMIT_MAX = 32;
 const BUCKET_SHARE = 1 / 16;
 const REVISION_DIGITS = 16;
@@ -85,12 +88,15 @@ export function validRateLimit(call: string, rate: RateLimit): RateLimit {
   return { limit: positive(rate.limit, 'limit'), windowMs: validTtl(rate.windowMs, 'windowMs') };
 }
 
-/** Returns the folder for the buckets of a window. */
+/** Returns the key prefix that separates the buckets of this window length from others. */
 export function windowFolder({ windowMs }: RateLimit): string {
   return `.window-${windowMs}/`;
 }
 
-/** One client's view of a rate limit. Keep it for as long as the limit is in use: it knows how old the buckets are. */
+/**
+ * One client's view of a rate limit. Retain it for as long as the limit is in use, because it tracks the age of each
+ * bucket.
+ */
 export class Permits {
   readonly rate: RateLimit;
   /** Reads the buckets as part of a transaction. Pass the keys to `observe`. */
@@ -101,11 +107,14 @@ export class Permits {
   readonly #prefix: string;
   /** Prefix of the buckets that this client writes and may delete. */
   readonly #ownPrefix: string;
-  /** In key order. */
+  /** The known buckets, in key order. */
   #buckets: readonly Bucket[] = [];
   /** The bucket that this client may add to. */
   #own: OwnBucket | null = null;
-  /** The last argument of `unpack`, and what it gave. A denied call usually changes nothing, and need not pack again. */
+  /**
+   * The last argument of `unpack`, and its result. A denied call usually changes nothing, so `pack` can reuse the
+   * string.
+   */
   #unpacked: { readonly packed: string; readonly buckets: readonly Bucket[]; readonly own: OwnBucket | null } | null =
     null;
 
@@ -122,7 +131,7 @@ export class Permits {
     this.driftMarginMs = rate.windowMs * DEFAULT_TIMING.driftMax;
   }
 
-  /** Number of free permits, as far as this client has seen. */
+  /** Number of free permits, based on this client's latest view. */
   get available(): number {
     return Math.max(0, this.rate.limit - total(this.#live()));
   }
@@ -138,7 +147,7 @@ export class Permits {
     return this.#nextToFree()?.lease ?? 0n;
   }
 
-  /** Returns what this object has learned as one string, which takes much less memory. */
+  /** Serializes this object's state into one string, which takes much less memory. */
   pack(): string {
     if (this.#unpacked?.buckets === this.#buckets && this.#unpacked.own === this.#own) return this.#unpacked.packed;
     const packKey = (key: string): PackedKey =>
@@ -151,7 +160,7 @@ export class Permits {
     return JSON.stringify(packed);
   }
 
-  /** Takes the result of `pack`, from an object with the same arguments. */
+  /** Restores the state serialized by `pack`, from an object with the same constructor arguments. */
   unpack(packed: string): void {
     const unpackKey = (key: PackedKey): string => (typeof key === 'string' ? this.#ownPrefix + key : key.whole);
     const [buckets, own]: PackedPermits = JSON.parse(packed);
@@ -171,7 +180,7 @@ export class Permits {
     this.observe(keysRead(results[0]));
   }
 
-  /** Takes the result of `query`. */
+  /** Updates the known buckets from the result of `query`. */
   observe(kvs: readonly KeyValue[]): void {
     if (kvs.length === this.#buckets.length && kvs.every((kv, at) => isSameWrite(this.#buckets[at], kv))) return;
     const known = new Map(this.#buckets.map((bucket) => [bucket.key, bucket]));
@@ -221,17 +230,18 @@ export class Permits {
   }
 
   /**
-   * Takes up to `wanted` permits without a compare, so that it cannot lose to faster clients. It records the permits
-   * first, and keeps those that fit beside all earlier ones. The excess counts too, until its window ends. No other
-   * write of this object may be in flight. Resolves with the number granted.
+   * Takes up to `wanted` permits without a compare, so that faster clients cannot starve it. It writes the permits
+   * first, and grants those that fit within the limit after all earlier ones. The excess counts too, until its window
+   * ends. No other write of this object may be in flight. Resolves with the number granted.
    */
   async takeUnconditionally(wanted: number): Promise<number> {
     const count = Math.min(wanted, this.available);
     if (count <= 0) return 0;
     const bucket = this.#bucketToWrite(this.#store.clock.now());
-    // After an unknown outcome, the write could still arrive and overwrite a later count. So give up the bucket.
+    // Drop the bucket until the write succeeds. After an unknown outcome, the write could still arrive and overwrite a
+    // later count.
     this.#own = null;
-    // Ages must be judged before the write: a bucket that expires while the response is on its way still counted.
+    // Determine the live buckets before the write: a bucket that expires while the response is in flight still counted.
     const live = new Set(this.#live());
     const expired = new Set(this.#buckets.filter((each) => !live.has(each)));
     const { results } = await this.#store.commit({
@@ -295,7 +305,7 @@ function total(buckets: readonly Bucket[]): number {
   return buckets.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** A key that is not a bucket holds no permits. */
+/** Parses a bucket's permit count. Any other value counts as 0. */
 function countIn(text: string): number {
   return /^\d{1,16}$/.test(text) ? Number(text) : 0;
 }

@@ -5,7 +5,7 @@ import { KeyMemory } from './key-memory.ts';
 import { Permits } from './permits.ts';
 import { RateLimiters } from './rate-limiter.ts';
 
-test('an idle key remembers how old its permits are, however many other keys there are', () =>
+test('an idle key retains the age of its permits, however many other keys there are', () =>
   calm(async ({ store }) => {
     const limiter = store.rateLimiter('api', { limit: 1, windowMs: 60_000 });
     assert.equal((await limiter.take('ada')).allowed, true);
@@ -17,7 +17,7 @@ test('an idle key remembers how old its permits are, however many other keys the
     assert.equal((await limiter.take('ada')).allowed, true);
   }));
 
-test('an idle key goes on adding to its own bucket', () =>
+test('a key that was idle keeps adding permits to its own bucket', () =>
   calm(async ({ store }) => {
     const limiter = store.rateLimiter('api', { limit: 100, windowMs: 60_000 });
     for (const remaining of [99, 98, 97])
@@ -25,7 +25,7 @@ test('an idle key goes on adding to its own bucket', () =>
     assert.equal(await store.count({ prefix: '' }), 2);
   }));
 
-test('an idle key remembers when the lease that blocks it expires', () =>
+test('an idle key retains the expiry time of the bucket lease that blocks it', () =>
   calm(async ({ store }) => {
     const rate = { limit: 1, windowMs: 60_000 };
     await store.rateLimiter('api', rate).take();
@@ -42,7 +42,7 @@ test('an idle key remembers when the lease that blocks it expires', () =>
     assert.equal(questions, 1);
   }));
 
-test('a key that is in use again is not packed when another key falls idle', () =>
+test('a reactivated key is not packed away when another key becomes idle', () =>
   calm(async ({ store }) => {
     let commits = 0;
     let held = null;
@@ -79,7 +79,7 @@ test('an idle key notices that another client has added to a bucket', () =>
     assert.equal((await limiter.take('ada')).allowed, false);
   }));
 
-test('a read forgets the last bucket once the store has deleted it', () =>
+test('a read frees the permits of the last bucket once the store has deleted it', () =>
   calm(async ({ store }) => {
     const permits = new Permits(store, 'limit/', { limit: 1, windowMs: 60_000 });
     await permits.takeUnconditionally(1);
@@ -89,7 +89,7 @@ test('a read forgets the last bucket once the store has deleted it', () =>
     assert.equal(permits.available, 1);
   }));
 
-test('packing again keeps what was read since, and that a bucket was given up after a failed write', () =>
+test("repacking a key's state preserves newer reads, and drops a bucket whose write failed", () =>
   calm(async ({ store }) => {
     const rate = { limit: 100, windowMs: 60_000 };
     const resume = (from: Permits, through = store): Permits => {
@@ -110,7 +110,10 @@ test('packing again keeps what was read since, and that a bucket was given up af
     assert.equal(await store.count({ prefix: 'limit/' }), 3);
   }));
 
-/** Returns a function that calls with a new key of 1 MiB. Its limiter shares `memory`, and its store keeps nothing. */
+/**
+ * Returns a function that takes a permit for a new 1 MiB key. Its limiter shares `memory`, and its store retains
+ * nothing.
+ */
 function scanner(clock, memory) {
   const store = { clock, commit: async () => ({ succeeded: true, revision: 1 }) };
   const limiter = new RateLimiters(store, async () => 0, memory).named('scan', { limit: 1, windowMs: 3_600_000 });
@@ -118,7 +121,7 @@ function scanner(clock, memory) {
   return () => limiter.take(String(count++).padEnd(2 ** 20, 'x'));
 }
 
-test('a caller with a window of a second loses no permit during a scan', () =>
+test('a caller with a one-second window loses no permit while other keys flood the cache', () =>
   calm(async ({ store }) => {
     const memory = new KeyMemory(store.clock);
     const scan = scanner(store.clock, memory);
@@ -130,7 +133,7 @@ test('a caller with a window of a second loses no permit during a scan', () =>
     }
   }));
 
-test('a key with a call waiting is not forgotten', () =>
+test('a key with a pending call is not evicted', () =>
   calm(async ({ store }) => {
     const memory = new KeyMemory(store.clock);
     const scan = scanner(store.clock, memory);
@@ -150,7 +153,7 @@ test('a key with a call waiting is not forgotten', () =>
     assert.deepEqual([(await first).remaining, (await second).remaining], [4, 3]);
   }));
 
-test('a scan through other namespaces forgets the key that was called longest ago, whose permit returns by TTL', () =>
+test('a flood of keys in other namespaces evicts the least recently used key, whose permit then expires by TTL', () =>
   calm(async ({ store }) => {
     const rate = { limit: 1, windowMs: 60_000 };
     const limiter = store.rateLimiter('api', rate);

@@ -1,4 +1,4 @@
-/** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
+/** The rate limiter's API and request batching. `permits.ts` has the algorithm. */
 
 import { describe } from '../../../kernel/text/describe-value.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
@@ -32,21 +32,21 @@ export interface RateLimiter {
   take(key?: string, options?: CallOptions): Promise<RateLimitResult>;
 }
 
-/** Resolves with the whole seconds that a lease has left. */
+/** Resolves with a lease's remaining TTL in whole seconds. */
 type SecondsLeft = (lease: bigint) => Promise<number>;
 
 interface Waiter extends PromiseWithResolvers<RateLimitResult> {
   readonly signal: AbortSignal | undefined;
 }
 
-/** After this many failed compares, a client takes its permits without one. */
+/** After this many failed compares, a client takes its permits unconditionally. */
 const CONFLICTS_MAX = 2;
 /** A call waits out the margin for clock drift, instead of being denied, if the margin is no longer than this. */
 const MARGIN_WAIT_MS_MAX = 1_000;
-/** Covers the rounding of a lease's remaining time, and the store's delay in deleting its keys. */
+/** Margin added to a lease's remaining TTL. Covers rounding, and the store's delay in deleting the lease's keys. */
 const EXPIRY_DELAY_MS = 2_000;
 
-/** What the limiters of a client and of all its namespaces share. */
+/** The cache of key states that all rate limiters of a client and its namespaces share. */
 export type LimiterMemory = KeyMemory<LimitedKey>;
 
 /** The limits that one store or namespace uses. Limiters with the same name and options share their state. */
@@ -89,8 +89,8 @@ export class RateLimiters {
 }
 
 /**
- * Serves the calls for one key in arrival order. Calls that arrive during a request share the next one. Between calls,
- * its `PackedState` can take its place.
+ * Serves the calls for one rate-limited key in arrival order. Calls that arrive during a request are batched into the
+ * next one. While idle, it can be replaced by its `PackedState`.
  */
 class LimitedKey implements ActiveKey {
   readonly #store: KeyValueStore;
@@ -100,7 +100,7 @@ class LimitedKey implements ActiveKey {
   readonly #onIdle: () => void;
   #waiters: Waiter[] = [];
   #isServing = false;
-  /** Of the lease that was last asked about. */
+  /** Cached expiry time of the most recently queried lease, or null. */
   #expiry: LeaseExpiry | null = null;
 
   constructor(store: KeyValueStore, prefix: string, rate: RateLimit, secondsLeft: SecondsLeft, onIdle: () => void) {
@@ -194,14 +194,15 @@ class LimitedKey implements ActiveKey {
   async #retryAfterMs(): Promise<number> {
     const { clock } = this.#store;
     const { blockingLease: lease, retryAfterMs: observedMs } = this.#permits;
-    // This client may have seen the bucket long after it was written. The bucket's lease then gives an earlier time.
+    // This client may have first seen the bucket long after it was written. The TTL of the bucket's lease then gives an
+    // earlier retry time.
     if (lease !== 0n && observedMs > 2 * EXPIRY_DELAY_MS && this.#expiry?.lease !== lease) {
       const seconds = await this.#secondsLeft(lease).catch(() => null);
       if (seconds !== null) this.#expiry = { lease, atMs: clock.now() + seconds * 1_000 + EXPIRY_DELAY_MS };
     }
     const expiryMs = this.#expiry?.lease === lease ? this.#expiry.atMs - clock.now() : 0;
     const waitMs = Math.min(this.#permits.retryAfterMs, expiryMs > 0 ? expiryMs : Number.POSITIVE_INFINITY);
-    // The next call waits out the margin itself.
+    // Exclude the clock-drift margin, because the next call waits for it instead of being denied.
     return Math.max(1, Math.ceil(this.#marginWaitMs() > 0 ? Math.min(waitMs, this.#rate.windowMs) : waitMs));
   }
 }

@@ -10,7 +10,7 @@ import { sortableTimestamp } from '../names.ts';
 const numbers = (count) => Array.from({ length: count }, (_, index) => index);
 const valuesOf = (messages) => messages.map(({ value }) => value);
 
-/** The time in the key of each message. */
+/** Publisher clocks to test. Each gives the timestamp in the key of each message. */
 const CLOCKS = {
   'one clock': (index) => index,
   'five clocks that disagree': (index) => index + (index % 5) * 1_500,
@@ -48,7 +48,7 @@ for (const [name, microsOf] of Object.entries(CLOCKS)) {
   });
 }
 
-test('a catch-up goes on through further compactions, and reports a message that has expired meanwhile', async () => {
+test('a catch-up continues through further compactions, and reports a message that expired meanwhile', async () => {
   await using store = await open(':memory:');
   const after = await fill(store, 5_000);
   const [values, gaps] = [[], []];

@@ -31,7 +31,7 @@ export interface BacklogPage {
 interface Segment {
   readonly from: Uint8Array;
   to: Uint8Array;
-  /** Lowest revision that no run has taken from this segment, or Infinity. */
+  /** Lowest revision in this segment that has not been merged into a run yet, or Infinity. */
   nextRevision: number;
 }
 
@@ -42,16 +42,19 @@ const RUN_KEYS = 4_096;
 const PAGE_KEYS = 128;
 
 export class Backlog {
-  /** Revision of the topic's oldest remaining message, or Infinity. Known from the first page on. */
+  /** Revision of the topic's oldest remaining message, or Infinity. Valid once the first page has been read. */
   oldestMessage: number = Number.POSITIVE_INFINITY;
-  /** Whether `through` has been compacted too. Later reads then find only the messages that remain in the latest state. */
+  /**
+   * Whether the revision `through` was compacted during the read. Later reads then find only the messages that remain
+   * at the latest revision.
+   */
   isOvertaken = false;
   readonly #store: KeyValueStore;
   readonly #prefix: string;
   readonly #through: number;
   readonly #signal: AbortSignal;
 
-  /** @param through  the last revision whose messages it returns, and the one at which it reads */
+  /** @param through  the revision at which to read, and the last one whose messages are returned */
   constructor(store: KeyValueStore, prefix: string, through: number, signal: AbortSignal) {
     this.#store = store;
     this.#prefix = prefix;
@@ -97,10 +100,10 @@ export class Backlog {
     return segments;
   }
 
-  /** Returns the next keys in the order of revisions, and moves the segments past them. */
+  /** Returns the next batch of keys in revision order, and advances the segments past them. */
   async #takeRun(segments: readonly Segment[]): Promise<KeyValue[]> {
     const taken: { readonly segment: Segment; readonly kv: KeyValue; readonly createRevision: number }[] = [];
-    /** No key of a later revision fits into the run. */
+    /** Highest revision that can still be included in this run. */
     let lastRevision = this.#through;
     for (const segment of segments.toSorted((a, b) => a.nextRevision - b.nextRevision)) {
       if (segment.nextRevision > lastRevision) break;
@@ -141,7 +144,7 @@ export class Backlog {
   }
 }
 
-/** Returns the first `count` of the sorted items, and the rest of the last one's transaction. */
+/** Returns the first `count` sorted items, plus any further items that share the last one's revision. */
 function firstRevisions<Item extends Revised>(sorted: readonly Item[], count: number): Item[] {
   let end = count;
   while (end < sorted.length && sorted[end]?.createRevision === sorted[count - 1]?.createRevision) end += 1;

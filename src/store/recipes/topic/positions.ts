@@ -22,7 +22,7 @@ export function positionOf(kv: KeyValue): number {
   return kv.modRevision - 1 + Math.min(number, steps - 1) / steps;
 }
 
-/** Whether a subscriber that resumes after `position` may not have received the message. */
+/** Whether a message must be delivered to a subscriber that resumes after `position`. */
 export function isAfter(kv: KeyValue, position: number): boolean {
   return (numberOf(kv) < stepsBelow(kv.modRevision) ? positionOf(kv) : kv.modRevision) > position;
 }

@@ -56,7 +56,8 @@ export class Subscription {
   async *messages(after: number | WatchStart): AsyncGenerator<KeyValue | WatchProgress, never> {
     const start = typeof after === 'number' ? after : (await after(this.#signal)) - 1;
     this.#next = Math.floor(start) + 1;
-    // The messages delivered of the latest revision. A compaction can end the watch within a very large one.
+    // Deduplicates the messages of the latest revision, because a compaction can end the watch partway through a very
+    // large revision.
     const delivered = new Set<string>();
     const isWanted = (kv: KeyValue): boolean => !isWaiter(kv) && isAfter(kv, start) && !delivered.has(kv.keyText);
     for (;;) {
@@ -82,7 +83,10 @@ export class Subscription {
     }
   }
 
-  /** Without `after`, and behind a gap, the subscriber does not know where the watch starts, and so cannot resume there. */
+  /**
+   * Opens the watch, and has it report its start revision. Without `after`, or after a gap, the subscriber could not
+   * otherwise resume from there.
+   */
   #watch(): AsyncIterable<Change | WatchProgress> {
     const options = {
       revision: this.#next,
@@ -93,7 +97,7 @@ export class Subscription {
     return this.#store.watch(this.#keys, options);
   }
 
-  /** Yields the messages that remained at `oldest`. */
+  /** Catches up after a compaction: yields the messages that still existed at revision `oldest`. */
   async *#catchUp(oldest: number, start: number): AsyncGenerator<KeyValue> {
     const backlog = new Backlog(this.#store, this.#keys.prefix, oldest, this.#signal);
     let isReported = false;

@@ -22,7 +22,7 @@ export function topicTests(current: () => Store): void {
     return revision;
   };
 
-  it('a subscriber learns of messages that are gone, even if an older one remains', async () => {
+  it('a subscriber is notified of expired messages, even if an older message remains', async () => {
     const store = current();
     const topic = store.topic<string>('gaps');
     const after = await topic.publish('seen');
@@ -59,7 +59,7 @@ export function topicTests(current: () => Store): void {
     assert.deepEqual(values(await first(1, topic, { after })), ['new']);
   });
 
-  it('a subscriber gets messages that expired after the compaction', async () => {
+  it('a subscriber still receives messages that expired after the compacted revision', async () => {
     const store = current();
     const topic = store.topic<number>('late');
     const after = await topic.publish(1);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { open } from '../../../exports/coterie.ts';
 import { WatchCompactedError } from '../../client/kv/watch-position.ts';
 
-test('no gap is reported if the compacted revisions leave no room for a lost message', async () => {
+test('no gap is reported if too few compacted revisions are unaccounted for to hide a lost message', async () => {
   await using store = await open(':memory:');
   const topic = store.topic<number>('news');
   const after = await topic.publish(1);
@@ -15,7 +15,7 @@ test('no gap is reported if the compacted revisions leave no room for a lost mes
   }
 });
 
-test('a gap is reported if the compacted revisions leave just enough room for a lost message', async () => {
+test('a gap is reported if just enough compacted revisions are unaccounted for to hide a lost message', async () => {
   await using store = await open(':memory:');
   const topic = store.topic<number>('news');
   const after = await topic.publish(1);
@@ -57,7 +57,7 @@ test('progress reports where a subscription without "after" has started, also on
   assert.deepEqual(await firstItem(topic.subscribe({ progressIntervalMs: 1 })), { type: 'progress', revision });
 });
 
-test('progress reports the position behind a gap, from which the gap is not reported again', async () => {
+test('progress reports the position after a gap, and resuming there does not report the gap again', async () => {
   await using store = await open(':memory:');
   const topic = store.topic('news');
   const after = await topic.publish('seen');

@@ -66,7 +66,7 @@ export interface Message<T> {
 export interface Topic<T> {
   /** Publishes a JSON value, and resolves with the message's revision. */
   publish(value: T, options?: CallOptions): Promise<number>;
-  /** Like `subscribe` without `progressIntervalMs`, but also yields positions while the topic is quiet. */
+  /** Like `subscribe` without `progressIntervalMs`, but also yields resume positions while no message is published. */
   subscribe(
     options: SubscribeProgressOptions,
   ): AsyncIterable<(Message<T> & { readonly type?: undefined }) | TopicProgress>;

@@ -29,7 +29,7 @@ const observed = (onRequest) =>
     },
   });
 
-test('collections are listed without reading their rows', async () => {
+test('collections are listed without reading their index rows', async () => {
   for (const prefix of ['u/', 'u/é/', 'v:']) await create(prefix);
   await create('inner/', store.namespace('t/'));
   const users = store.collection('u/', User, { indexes });
@@ -44,7 +44,7 @@ test('collections are listed without reading their rows', async () => {
   assert.deepEqual(names(await listCollections(store.namespace('t/'))), ['|inner/']);
 });
 
-test('the collections of a key or a range are found, also in a namespace', async () => {
+test('findCollections finds the collections that contain a key or range, also in a namespace', async () => {
   const long = `${'x'.repeat(100)}/`;
   for (const prefix of ['u/', 'u/é/', 'v/', 'dropped/', long]) await create(prefix);
   await store.collection('dropped/', User, { indexes }).dropIndex('email');
@@ -63,7 +63,7 @@ test('the collections of a key or a range are found, also in a namespace', async
     assert.deepEqual(names(await findCollections(store, keys)), expected);
 });
 
-test('a user who may read only the definitions of one collection finds that one', async () => {
+test("a user who may read only one collection's index definitions finds that collection", async () => {
   await create('u/');
   const restricted = observed((request) => {
     for (const { key } of request.success ?? [request]) {
@@ -73,7 +73,7 @@ test('a user who may read only the definitions of one collection finds that one'
   assert.deepEqual(names(await findCollections(restricted, 'u/a')), ['|u/']);
 });
 
-test('a collection without a schema maintains the stored indexes, and adds or finishes none', async () => {
+test('a collection opened without its schema maintains stored indexes, but never adds or builds one', async () => {
   await create('u/');
   await store.collection('u/', User, { indexes: { later: { fields: ['email'] } } }).put('b', { email: 'b' });
   const users = openWithoutSchema(store, await readCollection(store, 'u/'));
@@ -87,7 +87,7 @@ test('a collection without a schema maintains the stored indexes, and adds or fi
   assert.equal(await store.count({ prefix: '_' }), 0);
 });
 
-test('a repair without the schema does not index a lock as an entry whose fields are missing', async () => {
+test('a schemaless index repair does not index a lock key as an entry with missing fields', async () => {
   const users = store.collection('u/', User, { indexes: { email: { fields: ['email'], includeMissing: true } } });
   await users.put('a', { email: 'a' });
   await using _ = await store.lock('u/a');

@@ -21,9 +21,9 @@ import { IndexLayout, metadataPrefix } from './layout.ts';
 import type { IndexDefinition } from './types.ts';
 
 export interface IndexedCollection {
-  /** The namespace that has the collection, relative to the store that was searched. Empty for that store itself. */
+  /** The collection's namespace, relative to the store that was searched. Empty if it is in that store directly. */
   readonly namespace: string;
-  /** Relative to `namespace`, like the keys of `indexes`. */
+  /** The collection's key prefix. Relative to `namespace`, like the keys of `indexes`. */
   readonly prefix: string;
   /** Includes the dropped indexes. Each has its stored `definition`, with its name and state. */
   readonly indexes: readonly IndexLayout[];
@@ -42,9 +42,12 @@ export const ANY_JSON: StandardSchema<unknown, unknown> = {
   '~standard': { version: 1, vendor: 'coterie', validate: (value) => ({ value }) },
 };
 
-/** Prefixes of a key up to this length are looked up one by one. Longer ones are listed. */
+/**
+ * Key prefixes up to this length are checked for a collection with point reads. Longer prefixes are found with a range
+ * read.
+ */
 const PROBED_LENGTH_MAX = 60;
-/** Bounds the requests for a key with many slashes. */
+/** Maximum namespace depth to search. Limits the number of requests for a key with many slashes. */
 const NAMESPACE_DEPTH_MAX = 8;
 
 /** Lists the collections of `store` itself, not those of its namespaces, with one request for each. */
@@ -60,7 +63,7 @@ export async function readCollection(
   { signal }: CallOptions = {},
 ): Promise<IndexedCollection> {
   const kvs = await store.getMany(definitionKeys(prefix), { signal });
-  // Messages name the view's namespace, but the field is relative to the view.
+  // Error messages include the namespace of `store`, but the `namespace` field is relative to `store`.
   return { ...described(toText(prefixOf(store)), prefix, kvs), namespace: '' };
 }
 
@@ -163,7 +166,10 @@ async function firstKeys(reader: Reader, keys: Selection, limit: number): Promis
   return kvs;
 }
 
-/** Returns null for a key that no collection has written. */
+/**
+ * Extracts the collection prefix from an index metadata key. Returns null if the key is not one that a collection
+ * writes.
+ */
 export function prefixOfMetadata(key: string): string | null {
   const [encoded = ''] = key.slice(INDEXES_PREFIX.length).split('/');
   try {
@@ -191,7 +197,7 @@ function described(namespace: string, prefix: string, kvs: readonly (RawKeyValue
   }
 }
 
-/** Returns text with which all keys of the span start. */
+/** Returns a text prefix that all keys of the span share. */
 function sharedPrefix({ from, to }: Span): string {
   let length = 0;
   while (length < from.length && from[length] === to[length]) length += 1;
@@ -199,7 +205,7 @@ function sharedPrefix({ from, to }: Span): string {
   return text;
 }
 
-/** From the empty string to `text` itself. */
+/** Returns every prefix of `text`, from the empty string to `text` itself. */
 function prefixesOf(text: string): string[] {
   const prefixes = [''];
   for (const character of text) prefixes.push(prefixes.at(-1) + character);

@@ -30,10 +30,10 @@ export interface CheckOptions extends CallOptions {
 
 export interface CheckResult {
   state: 'building' | 'ready';
-  /** Numbers of the rows and the entries that were read. */
+  /** Numbers of index rows and of entries read. */
   rows: number;
   entries: number;
-  /** Includes those that are `repaired`. */
+  /** Number of faults found, including the repaired ones. */
   faults: number;
   repaired: number;
 }
@@ -75,7 +75,8 @@ function faultsOf(
   pass: 'rows' | 'entries',
   isRepaired: boolean,
 ): IndexFault[] {
-  // Both passes find a wrong lease. And until an index is ready, its build has yet to write the missing rows.
+  // Both passes detect a wrong lease, so report it only in the rows pass. A missing row is a fault only once the index
+  // is ready.
   const wrongRows = fixes.filter(({ type }) => pass === 'rows' || (type === 'missingRow' && state === 'ready'));
   return [
     ...wrongRows.map(({ type, key, message }) => ({ type, key, message, isRepaired })),

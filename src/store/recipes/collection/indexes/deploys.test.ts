@@ -42,7 +42,7 @@ test('an index uses the output of the schema', async () => {
   assert.equal((await collection.index('a').get('new')).key, 'k');
 });
 
-test('a computed field is stored for an index, also by a collection that does not declare it', async () => {
+test('an indexed computed field is stored, even by a collection that does not declare the index', async () => {
   const schema = z.object({ name: z.string() }).transform((value) => ({ ...value, a: value.name.toLowerCase() }));
   await open(schema, uniqueA).put('declared', { name: 'Ada' });
   await open(schema).put('undeclared', { name: 'Bob' });
@@ -51,12 +51,12 @@ test('a computed field is stored for an index, also by a collection that does no
   assert.deepEqual(await keysOf(open(schema, uniqueA).index('a').list()), ['declared', 'undeclared']);
 });
 
-test('an instance that declares an index refuses a value that it could not look up', async () => {
+test("a put is rejected if the schema's conversion would make an indexed value unfindable", async () => {
   const schema = z.object({ a: z.string().transform(Number) });
   await assert.rejects(open(schema, onA).put('k', { a: '5' }), { code: 'invalidValue', message: /a: the schema/ });
 });
 
-test('every instance refuses a new value that an index cannot hold, but keeps an old one', async () => {
+test('every instance rejects a new unindexable value, but preserves an existing one', async () => {
   const schema = z.object({ a: z.unknown(), views: z.number() });
   await open(schema).put('older', { a: {}, views: 0 });
   await open(schema, onA).put('canary', { a: 1, views: 0 });
@@ -67,7 +67,7 @@ test('every instance refuses a new value that an index cannot hold, but keeps an
   assert.deepEqual(await stored('older'), { a: {}, views: 2 });
 });
 
-test('a transaction that is too large with the rows of an undeclared index is refused', async () => {
+test('a transaction is rejected if the rows of an undeclared index make it too large', async () => {
   const schema = z.object({ a: z.array(z.string()) });
   await open(schema, { a: { fields: ['a'], arrayField: 'a' } })
     .index('a')
@@ -77,7 +77,7 @@ test('a transaction that is too large with the rows of an undeclared index is re
   await assert.rejects(store.transact(putAll), { code: 'requestTooLarge' });
 });
 
-test('an output is stored even if it is a fallback, a limit or nothing', async () => {
+test("an indexed field stores the schema's output, even a fallback, a clamped value or undefined", async () => {
   for (const [field, given, expected] of [
     [z.enum(['x']).catch('x'), 'y', { a: 'x' }],
     [z.number().transform((a) => Math.min(a, 9)), 50, { a: 9 }],
@@ -90,7 +90,7 @@ test('an output is stored even if it is a fallback, a limit or nothing', async (
 
 const OldStatus = z.enum(['due', 'paid']).catch('due');
 
-test('an update keeps an indexed value for which its schema has only a fallback', async () => {
+test('an update preserves an indexed value that its schema replaces with a fallback', async () => {
   const schema = z.object({ a: OldStatus, in: z.object({ tags: z.array(OldStatus) }), views: z.number() });
   const indexes = { ...uniqueA, tag: { fields: ['in.tags', 'views'], arrayField: 'in.tags' } };
   const [old, current] = [open(schema, indexes), open(z.any(), indexes)];
@@ -113,7 +113,7 @@ test('an update keeps an indexed value for which its schema has only a fallback'
   assert.deepEqual(await stored('k'), { a: 'paid', in: { tags: ['new'] }, views: 1 });
 });
 
-test('both versions can write and look up while a unique field of more than 1,000 entries is renamed', async () => {
+test("old and new schemas can write and look up during a unique field's rename, with over 1,000 entries", async () => {
   await store.transact((tx) => {
     for (let at = 0; at <= 1_000; at += 1) tx.put(`c/${at}`, JSON.stringify({ a: `v${at}` }));
   });

@@ -8,7 +8,7 @@ import { retryOnConflict } from '../../../client/kv/transact/transact.ts';
 import { lastKeyRead } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
 
-/** Other writes wait for a delete. */
+/** Limits the size of each range delete, because it blocks other writes. */
 const ROWS_PER_DELETE = 1_000;
 
 /** Marks an index as dropped, which stops its writers and builders, and then deletes its rows and markers. */

@@ -29,13 +29,13 @@ test('the first write builds the index of 1,000 entries, once for all concurrent
   assert.equal(await usersOf().index('email').count(), 1_003);
 });
 
-test('the first writes of several clients admit no duplicate', async () => {
+test('concurrent first writes from several clients cannot create a duplicate unique value', async () => {
   await fill(5);
   const puts = await Promise.allSettled(['a', 'b', 'c'].map((key) => usersOf().put(key, { email: 'x' })));
   assert.deepEqual(puts.map(({ reason }) => reason?.code).sort(), ['uniqueViolation', 'uniqueViolation', undefined]);
 });
 
-test('with more entries, only new values are refused until a build, and only where the index is declared', async () => {
+test('above 1,000 entries, an unbuilt unique index rejects only new values, and only where declared', async () => {
   await fill(1_001, (at) => `E${at}`);
   const users = usersOf();
   for (const key of ['new', '0'])
@@ -48,7 +48,7 @@ test('with more entries, only new values are refused until a build, and only whe
   await users.put('new', { email: 'x' });
 });
 
-test('if duplicates fail the first build, new entries are refused, and either duplicate can be corrected', async () => {
+test('if duplicates fail the first build, new entries are rejected, but either duplicate can be fixed', async () => {
   for (const key of ['0', '1']) {
     await root.delete({ all: true });
     await fill(3, (at) => (at < 2 ? 'same' : 'other'));
@@ -83,7 +83,7 @@ test('a transaction can look up by the index that its own write has built', asyn
   }
 });
 
-test('the first write builds an index on a default that the entries lack, and leaves them as they are', async () => {
+test('the first write builds an index on a defaulted field without rewriting the entries that lack it', async () => {
   await fill(3);
   const users = connect().collection('u/', User.extend({ team: z.string().default('t') }), {
     indexes: { email: { fields: ['team', 'email'], unique: true } },
@@ -94,7 +94,7 @@ test('the first write builds an index on a default that the entries lack, and le
   assert.deepEqual((await root.get('u/1')).json(), { email: '1' });
 });
 
-test('a write that stores the definitions refuses only the lookups without tx that would find its entry', async () => {
+test("when a transaction's write stores index definitions, only lookups outside tx that match its entry are rejected", async () => {
   const store = connect();
   const users = usersOf(store, User.partial());
   const byEmail = users.index('email');

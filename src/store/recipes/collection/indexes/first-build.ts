@@ -14,10 +14,10 @@ import type { IndexLayout } from './layout.ts';
 
 const ENTRIES_MAX = 1_000;
 
-/** An error lists the problems for which the build has failed. */
+/** Result of a build that a write triggered. An `IndexError` lists the problems that failed the build. */
 export type FirstBuildOutcome = 'built' | 'tooLarge' | IndexError;
 
-/** Concurrent writes of one store share a build. */
+/** Builds the index unless the collection is too large. Concurrent writes through one store share a single build. */
 export function buildIfSmall(
   store: KeyValueStore,
   codec: EntryCodec<unknown, unknown>,
@@ -39,7 +39,7 @@ async function build(
   definitions: IndexDefinitions,
   index: IndexLayout,
 ): Promise<FirstBuildOutcome> {
-  // The caller's snapshot may be older than the end of another build.
+  // Another build may have finished since the caller's snapshot.
   if (definitions.stateOf(index, await store.getMany(definitions.keys)) === 'ready') return 'built';
   const shape = { keysOnly: true, limit: ENTRIES_MAX + 1, pageSize: ENTRIES_MAX + 1 };
   let count = 0;

@@ -11,7 +11,7 @@ export function indexTests(current: () => Store): void {
   const usersAt = (name: string) => current().collection(`${name}/`, User, { indexes });
   const rowsAt = (name: string) => Array.fromAsync(current().range({ prefix: `_coterie/index/${name}%2F/v1/` }));
 
-  it('one of several concurrent writers gets a unique value, until its entry changes', async () => {
+  it('only one concurrent writer gets a unique value, which is freed when its entry changes', async () => {
     const users = usersAt('unique');
     assert.equal(await users.index('email').get('x'), null);
     const puts = await Promise.allSettled(['a', 'b', 'c'].map((key) => users.put(key, { email: 'x' })));
@@ -73,7 +73,7 @@ export function indexTests(current: () => Store): void {
     assert.deepEqual([await articles.dropIndex('tag'), await rowCount()], [true, 0]);
   });
 
-  it('an index with includeMissing has missing and null values as null, before all others', async () => {
+  it('includeMissing indexes missing and null fields as null, which sorts first', async () => {
     const users = current().collection('missing/', User, {
       indexes: { email: { fields: ['team', 'email'], includeMissing: true } },
     });
@@ -87,7 +87,7 @@ export function indexTests(current: () => Store): void {
     assert.equal(await current().count({ prefix: '_coterie/index/missing%2F/v2/' }), 3);
   });
 
-  it('lookups in a transaction see its writes, and a caught duplicate changes nothing', async () => {
+  it('lookups in a transaction see its writes, and a caught uniqueViolation changes nothing', async () => {
     const users = usersAt('joined');
     await users.put('a', { email: 'x', team: 't', age: 1 });
     await current().transact(async (tx) => {
@@ -118,7 +118,7 @@ export function indexTests(current: () => Store): void {
     assert.equal(await users.index('team').count(), 2);
   });
 
-  it('a transaction can have over 1,024 writes for entries and rows', async () => {
+  it('a transaction can have over 1,024 writes for entries and index rows', async () => {
     const users = usersAt('full');
     const putAll = (count: number, domain: string) =>
       current().transact((tx) => {
@@ -130,7 +130,7 @@ export function indexTests(current: () => Store): void {
     assert.equal((await rowsAt('full')).length, 342);
   });
 
-  it('rows share the lease of their entry, also when it changes', async () => {
+  it("index rows share their entry's lease, also when the lease changes", async () => {
     const users = usersAt('leased');
     const value = { email: 'x', team: 't', age: 1 };
     await using lease = await current().lease(60);
@@ -147,7 +147,7 @@ export function indexTests(current: () => Store): void {
     await Promise.all([users.index('email').build(), users.index('team').build()]).then(check);
   });
 
-  it('every kind of write maintains the indexes without the option, also when one is added meanwhile', async () => {
+  it('a collection that declares no indexes maintains the stored ones, even one added later', async () => {
     const [plain, users] = [current().collection('undeclared/', User), usersAt('undeclared')];
     await plain.put('a', { email: 'a' });
     await users.index('email').build();
@@ -164,7 +164,7 @@ export function indexTests(current: () => Store): void {
     );
   });
 
-  it('a conditional write without indexes tells its own condition from a new index', async () => {
+  it('a conditional write distinguishes its own failed condition from a newly added index', async () => {
     const plain = current().collection('conditional/', User);
     await plain.put('a', { email: 'a' });
     assert.equal(await plain.put('a', { email: 'b' }, { ifAbsent: true }), false);
@@ -173,7 +173,7 @@ export function indexTests(current: () => Store): void {
     assert.equal((await rowsAt('conditional')).length, 2);
   });
 
-  it('lookups find what an old instance has written without a default, and a build stores it', async () => {
+  it('lookups find entries that an old instance wrote without a default, and a build stores the default', async () => {
     const old = current().collection('defaulted/', z.object({ email: z.string() }));
     const users = current().collection('defaulted/', User.extend({ team: z.string().default('t') }), {
       indexes: { login: { fields: ['team', 'email'], unique: true } },
@@ -198,7 +198,7 @@ export function indexTests(current: () => Store): void {
     assert.equal(keysOf(await users.index('email').page()), 'a,bb');
   });
 
-  it('raw writes never cause a wrong result, and a build repairs the index', async () => {
+  it('writes that bypass the indexes never cause a wrong result, and a build repairs the index', async () => {
     const users = usersAt('raw');
     const email = users.index('email');
     for (const key of ['a', 'b', 'c']) await users.put(key, { email: key });
@@ -219,7 +219,7 @@ export function indexTests(current: () => Store): void {
     );
   });
 
-  it('an index is added to existing entries, maintained by older code, and stays dropped', async () => {
+  it('an index is built on existing entries, is maintained by older code, and stays dropped once dropped', async () => {
     const old = current().collection('added/', User);
     await Promise.all(Array.from({ length: 130 }, (_, at) => old.put(`${at}`, { email: `${at}` })));
     const users = usersAt('added');

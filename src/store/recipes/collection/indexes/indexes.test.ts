@@ -1,4 +1,4 @@
-/** What does not depend on the backend. `indexes.suite.ts` has the rest. */
+/** Backend-independent tests of indexes. `indexes.suite.ts` has the rest. */
 import assert from 'node:assert/strict';
 import { AsyncResource } from 'node:async_hooks';
 import { after, beforeEach, test } from 'node:test';
@@ -92,7 +92,7 @@ test('concurrent first writes do not all try to store the definitions', async ()
   assert.equal(await users.index('email').count(), 50);
 });
 
-test('a page never makes the store count its range, and outlasts a compaction', async () => {
+test('a page never makes the store count its range, and survives a compaction', async () => {
   await fill(60);
   await users.index('email').build();
   for (const ordered of [users, users.index('email')]) {
@@ -108,7 +108,7 @@ test('a page never makes the store count its range, and outlasts a compaction', 
   }
 });
 
-test('a forged cursor cannot leave the range, and a damaged or foreign one is refused', async () => {
+test("a forged cursor cannot leave the range, and a damaged cursor or another query's is rejected", async () => {
   for (const key of ['a', 'b', 'c']) await users.put(key, { email: key, age: 1 });
   for (const [order, key] of [
     ['ascend', 'u/'],
@@ -127,7 +127,7 @@ test('a forged cursor cannot leave the range, and a damaged or foreign one is re
     await assert.rejects(users.index('age').page({ where: { age }, cursor: bad }), { code: 'invalidArgument' });
 });
 
-test('a query or declaration that would be misread is refused', async () => {
+test('malformed index queries and index declarations are rejected', async () => {
   const wheres = [{ email: 'a' }, { age: undefined }, { age: null }, { age: { gt: 1 } }, [1], null];
   const queries = [{ age: 1 }, { reverse: true }, { order: 'desc' }, { limit: 0 }, { limit: '5' }, 'a', null];
   for (const query of [...queries, ...wheres.map((where) => ({ where })), { where: { age: 1, email: 'a' }, to: 'b' }])
@@ -140,7 +140,7 @@ test('a query or declaration that would be misread is refused', async () => {
   assert.throws(() => store.collection('', User, { indexes }), /overlap/);
 });
 
-test('a changed definition under an old name is an error', async () => {
+test("changing an index's definition without renaming it is an error", async () => {
   await users.put('a', { email: 'a' });
   const changed = store.collection('u/', User, { indexes: { email: { fields: ['email'] } } });
   await assert.rejects(changed.put('b', { email: 'a' }), { code: 'indexMismatch' });
@@ -170,7 +170,7 @@ test('a build reports each problem, and finishes once they are corrected', async
   await assert.rejects(lower.put('f', { email: 'E' }), { code: 'uniqueViolation' });
 });
 
-test('an interrupted build resumes, but never past a problem', async () => {
+test('an interrupted build resumes, but never skips an entry that had a problem', async () => {
   await fill(400);
   await plain.put('1130', { email: '0' });
   let commits = 0;
@@ -180,7 +180,7 @@ test('an interrupted build resumes, but never past a problem', async () => {
   assert.ok(!requests.some(({ key, keysOnly }) => keysOnly === false && String(Buffer.from(key)) === 'u/'));
 });
 
-test('a build leaves no row of an entry that got a lease behind its back, and expires during the build', async () => {
+test('a build leaves no row for an entry that a raw write gave a lease, which expires mid-build', async () => {
   await users.put('a', { email: 'a' });
   const lease = await other.lease(60);
   await plain.put('a', { email: 'a' }, { lease });
@@ -189,7 +189,7 @@ test('a build leaves no row of an entry that got a lease behind its back, and ex
   assert.deepEqual([await plain.get('a'), await other.count({ prefix: '_coterie/index/u%2F/v1/' })], [null, 0]);
 });
 
-test('a build ends although every request meets a changed entry and a new one', async () => {
+test('a build terminates even if an entry is changed and one added before every request', async () => {
   await fill(130);
   let serial = 0;
   onRequest = async () => {
@@ -202,7 +202,7 @@ test('a build ends although every request meets a changed entry and a new one', 
   assert.equal(await other.count({ prefix: '_coterie/index/u%2F/v1/' }), 130 + serial);
 });
 
-test('a write does not take over a stale row that becomes current before the commit', async () => {
+test('a write does not overwrite a stale unique row that becomes valid before the commit', async () => {
   await users.put('a', { email: 'x' });
   await plain.delete('a');
   onRequest = (request) => writes(request) && plain.put('a', { email: 'x' });
@@ -215,7 +215,7 @@ test('a write maintains an index that is built between its read and its commit',
   assert.equal((await users.index('email').get('x')).key, 'a');
 });
 
-test('a build that meets a drop leaves no row', async () => {
+test('a build leaves no rows if its index is dropped concurrently', async () => {
   await fill(3);
   await users.put('1000', { email: '0' });
   onRequest = (request) => writes(request) && otherUsers.dropIndex('email');
@@ -224,7 +224,7 @@ test('a build that meets a drop leaves no row', async () => {
   assert.equal(await other.count({ prefix: '_coterie/index/u%2F/progress' }), 0);
 });
 
-test('a query in a transaction misses no entry that the transaction moves meanwhile', async () => {
+test('a query in a transaction misses no entry that the transaction moves during the query', async () => {
   await fill(130);
   await users.index('email').build();
   await store.transact(async (tx) => {
@@ -236,21 +236,21 @@ test('a query in a transaction misses no entry that the transaction moves meanwh
   });
 });
 
-test('a transaction that stores the definitions gets its turn on a busy key', async () => {
+test('a transaction that stores index definitions is not starved on a hot key', async () => {
   const rivals = [];
   const rival = AsyncResource.bind(() => store.transact((tx) => tx.increment('busy')));
   await store.transact(async (tx) => {
     assert.ok(rivals.length < 10, 'the transaction starves');
     await tx.increment('busy');
     rivals.push(rival());
-    // A rival that has to wait for its turn outlasts these requests.
+    // A competing transaction that has to queue for the key is still waiting after these requests.
     for (let step = 0; step < 5; step += 1) await other.put('step', '');
     await users.in(tx).put('a', { email: 'a' });
   });
   await Promise.all(rivals);
 });
 
-test('a delete stores no definitions, so it works on a full store', async () => {
+test('a delete stores no index definitions, so it works on a full store', async () => {
   await fill(2);
   assert.ok(!(await requestsOf(() => users.delete('1000'))).some(writes));
   assert.equal(await users.count(), 1);
@@ -262,7 +262,7 @@ test('an index that is dropped before the first write stays dropped', async () =
   await assert.rejects(users.index('email').get('x'), { code: 'indexDropped' });
 });
 
-test('a resumed build covers what was written behind it without the index', async () => {
+test('a resumed build indexes entries that raw writes changed in the part already scanned', async () => {
   for (const definition of [{ fields: ['email'] }, { fields: ['email'], includeMissing: true }]) {
     onRequest = () => {};
     await other.delete({ all: true });
@@ -281,7 +281,7 @@ const Post = z.object({ tags: z.unknown().optional(), at: z.number().optional() 
 const tag = { fields: ['tags', 'at'], arrayField: 'tags' };
 const postsWith = (indexes) => store.collection('p/', Post, { indexes });
 
-test('indexes on arrays and missing values keep their format, apart from the keys that 0.5 reads', async () => {
+test('array and includeMissing indexes keep their stored format, separate from the keys that 0.5 reads', async () => {
   await postsWith({ tag: { ...tag, includeMissing: true } }).put('k', { tags: ['a', null, true] });
   const stored = await Array.fromAsync(store.range({ prefix: '_' }), (kv) => [kv.keyText, kv.valueText]);
   const definition = { name: 'tag', fields: tag.fields, unique: false, arrayField: 'tags', includeMissing: true };
@@ -297,7 +297,7 @@ test('indexes on arrays and missing values keep their format, apart from the key
   assert.equal(withoutIndexedValues(stored[3][0]), '_coterie/index/p%2F/v2/tag/…');
 });
 
-test('an array that does not fit, a query without an element, and a unique index of a new kind are refused', async () => {
+test('rejects an unindexable array, an array query without an element, and a unique array or includeMissing index', async () => {
   const posts = postsWith({ tag });
   for (const tags of [Array.from({ length: 101 }, (_, at) => at), [{}], [['a']]])
     await assert.rejects(posts.put('a', { tags, at: 1 }), { code: 'invalidValue', message: /at most 100/ });
@@ -308,7 +308,7 @@ test('an array that does not fit, a query without an element, and a unique index
   assert.throws(() => postsWith({ at: { fields: ['at'], unique: true, includeMissing: true } }), /cannot be unique/);
 });
 
-test('a name belongs to one kind of index, and a second one that 0.5 adds is maintained and dropped too', async () => {
+test('an index name cannot change kind, and a same-named index added by 0.5 is maintained and dropped too', async () => {
   const at = { fields: ['at'] };
   await postsWith({ tag, at }).put('a', { tags: ['x'], at: 1 });
   for (const changed of [{ tag: at }, { at: { ...at, includeMissing: true } }])

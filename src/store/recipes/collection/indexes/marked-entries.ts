@@ -1,10 +1,11 @@
 /**
- * Finds the entries in which this instance's schema fills in an indexed field, such as those that an older instance has
- * written. Their rows cannot have that value, because rows encode what is stored.
+ * Finds the entries for which this instance's schema fills in an indexed field, such as those written by an older
+ * instance. Their index rows cannot have that value, because rows encode only stored values.
  *
- * Every entry that lacks an indexed field has a marker, whoever wrote it, and each reader decides by its own schema what
- * the markers mean. It tries the first entries of each shape. If the schema fills in none of them, the field is merely
- * optional, and the reader never reads the markers of that shape again. So optional fields cost a lookup nothing.
+ * Every writer adds a marker for an entry that lacks an indexed field, and each reader interprets the markers with its
+ * own schema. The reader samples the first entries of each shape (set of field names). If the schema fills in none of
+ * them, the field is merely optional, and the reader never reads the markers of that shape again. So optional fields
+ * add no cost to a lookup.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { RawKeyValue } from '../../../client/kv/direct-reads.ts';
@@ -14,20 +15,23 @@ import { fieldOf } from './field-paths.ts';
 import { type IndexLayout, REWRITE } from './layout.ts';
 import { withCanonicalTimes } from './times.ts';
 
-/** Each lookup reads all of these entries. */
+/**
+ * Maximum number of entries that get an indexed field only from a schema default. Every lookup must read all of them.
+ */
 const FILLED_ENTRIES_MAX = 1_000;
 const SAMPLE_SIZE = 32;
 
 export interface FilledEntry {
   readonly entry: RawKeyValue;
-  /** The rows that the entry would have if it were stored as it reads. */
+  /** The index rows that the entry would have if its schema defaults were stored. */
   readonly rowKeys: readonly Uint8Array[];
 }
 
 /**
- * @param index  with its stored definition
- * @param unfilledShapes  the shapes in which the schema is known to fill in nothing. This adds to them
- * @throws IndexError `indexNotReady` if there are too many
+ * Reads the entries for which the schema fills in an indexed field.
+ * @param index  must carry its stored definition
+ * @param unfilledShapes  the shapes for which the schema is known to fill in nothing. This function adds to the set
+ * @throws IndexError `indexNotReady` if there are too many such entries
  */
 export async function readFilledEntries(
   reader: Reader,
@@ -69,7 +73,7 @@ export function filledRowKeys(
   const lacking = index.definition.fields.filter((field) => fieldOf(json, field) === undefined);
   const [stored, read] = [json, output].map((value) => lacking.map((field) => index.encodedValues(value, field)));
   if (isDeepStrictEqual(stored, read) || read?.some((values) => values?.length === 0)) return null;
-  // No write has checked the spelling of a time that is stored under another name.
+  // Normalize the times: no write has checked the format of a time that is stored under a field's old name.
   return index.encodedRowKeys(entryKey, withCanonicalTimes(index.definition.fields, output));
 }
 

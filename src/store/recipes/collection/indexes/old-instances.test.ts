@@ -36,7 +36,7 @@ const RENAMED = {
 const BeforeRename = Old.extend({ old: z.string().optional() });
 
 for (const library of ['zod', 'valibot', 'arktype']) {
-  test(`${library}: every kind of lookup finds an entry without its default, in order`, async () => {
+  test(`${library}: every kind of lookup finds an entry stored without its default, in index order`, async () => {
     const store = connect();
     const current = open(DEFAULTED[library], onA, store);
     for (const [key, a] of Object.entries({ first: 'a', k2: 'm', last: 'z' })) await current.put(key, { n: 0, a });
@@ -61,7 +61,7 @@ for (const library of ['zod', 'valibot', 'arktype']) {
     assert.deepEqual([await index.deleteMany({ where }), await markerCount()], [3, 0]);
   });
 
-  test(`${library}: a unique index with a default admits no duplicate from either instance`, async () => {
+  test(`${library}: a unique index on a defaulted field rejects duplicates from old and new instances`, async () => {
     const [old, current] = [open(Old), open(DEFAULTED[library], uniqueAN)];
     await current.put('new', { n: 1 });
     await old.put('old', { n: 2 });
@@ -88,7 +88,7 @@ for (const library of ['zod', 'valibot', 'arktype']) {
   });
 }
 
-test('generated defaults refuse no old write, and their entries are found', async () => {
+test('with generated defaults in a unique index, old instances can write, and their entries are found', async () => {
   for (const generate of [Date.now, () => new Date().toISOString(), () => crypto.randomUUID()]) {
     await root.delete({ all: true });
     const current = open(Old.extend({ a: z.any().default(generate) }), uniqueAN);
@@ -99,7 +99,7 @@ test('generated defaults refuse no old write, and their entries are found', asyn
   }
 });
 
-test('a cursor at an entry that moves with each read is refused, until its default is stored', async () => {
+test('a cursor at an entry with a generated default is rejected until that default is stored', async () => {
   let time = 0;
   const current = open(Old.extend({ a: z.number().default(() => ++time) }), onA);
   await current.put('new', { n: 0 });
@@ -125,7 +125,7 @@ test('a nested default applies where the schema fills it in, and not to null or 
   assert.deepEqual(await keysOf(current.index('a').list()), ['new', 'old']);
 });
 
-test('the default of a whole object is found and stays unique', async () => {
+test("a field that comes from a whole object's default is found by lookups, and stays unique", async () => {
   const schema = Old.extend({ in: z.object({ city: z.string() }).default({ city: 'x' }) });
   const current = open(schema, { a: { fields: ['in.city', 'n'], unique: true } });
   await current.put('new', { n: 1 });
@@ -134,7 +134,7 @@ test('the default of a whole object is found and stays unique', async () => {
   assert.deepEqual(await keysOf(current.index('a').list()), ['new', 'old']);
 });
 
-test('a default that comes after the index applies to earlier entries, before any write of the new schema', async () => {
+test('a default added after the index applies to existing entries, before the new schema writes', async () => {
   for (const includeMissing of [false, true]) {
     await root.delete({ all: true });
     const indexes = { a: { fields: ['a'], includeMissing } };
@@ -164,7 +164,7 @@ test('if a new default makes two entries equal, their lookup is refused, and a b
   assert.equal((await current.index('a').get({ a: 'm', n: 0 })).key, 'k1');
 });
 
-test('an old write is refused if only the new schema can compute its unique value', async () => {
+test("an old instance's write is rejected if only the new schema can compute its unique value", async () => {
   const slugged = z
     .object({ title: z.string(), a: z.string().optional() })
     .transform((value) => ({ ...value, a: value.a ?? value.title.toLowerCase() }));
@@ -191,14 +191,14 @@ test('a migration stores the generated defaults of more than 1,000 entries of a 
   assert.deepEqual([await current.index('a').count(), await markerCount()], [1_002, 0]);
 });
 
-test('a build forgets a default that the schema no longer has', async () => {
+test('a build removes a recorded default that the schema no longer has', async () => {
   await open(New, uniqueAN).put('first', { n: 0 });
   const current = open(Old.extend({ a: z.string().optional() }), uniqueAN);
   await current.index('a').build();
   for (const key of ['k1', 'k2']) await current.put(key, { n: 0 });
 });
 
-test('any number of entries may lack an optional field, which costs a lookup no request', async () => {
+test('any number of entries may lack an optional indexed field, at no extra cost to lookups', async () => {
   let requests = 0;
   const store = connect(() => (requests += 1));
   const schema = Old.extend({ a: z.string().optional() });
@@ -211,7 +211,7 @@ test('any number of entries may lack an optional field, which costs a lookup no 
   assert.equal(requests, 2);
 });
 
-test('lookups are refused above 1,000 entries without their default, until a build or a write stores it', async () => {
+test('lookups are rejected if over 1,000 entries lack a stored default, until a build or write stores it', async () => {
   const current = open(New, uniqueAN);
   const index = current.index('a');
   await current.put('first', { n: -1 });
@@ -223,7 +223,7 @@ test('lookups are refused above 1,000 entries without their default, until a bui
   assert.deepEqual([await index.count(), await markerCount(), (await definition()).shapes], [1_002, 0, undefined]);
 });
 
-test('the definition lists a bounded number of shapes, and entries of further ones are found too', async () => {
+test('an index definition lists a bounded number of entry shapes, and entries of other shapes are still found', async () => {
   await open(New, onA).put('first', { n: 0 });
   const loose = open(z.any());
   for (let n = 0; n < 140; n += 1) await loose.put(`k${n}`, { n, [`field${n}`]: 0 });
@@ -232,7 +232,7 @@ test('the definition lists a bounded number of shapes, and entries of further on
   assert.equal(await markerCount(), 0);
 });
 
-test('a marker expires with its entry, a stale one is ignored, and a build or a drop deletes it', async () => {
+test('a missing-field marker expires with its entry, is ignored if stale, and is deleted by a build or drop', async () => {
   const [old, current] = [open(Old), open(New, onA)];
   await current.put('first', { n: 0 });
   const lease = await root.lease(60);
@@ -250,7 +250,7 @@ test('a marker expires with its entry, a stale one is ignored, and a build or a 
   assert.equal(await markerCount(), 0);
 });
 
-test('a build stores the default of an entry that is older than the index, or marks the entry if there is none', async () => {
+test("a build stores a pre-existing entry's default, or marks the field as missing if there is no default", async () => {
   for (const [schema, stored] of [
     [New, { n: 0, a: 'm' }],
     [Old.extend({ a: z.string().optional() }), { n: 0 }],
@@ -262,14 +262,14 @@ test('a build stores the default of an entry that is older than the index, or ma
   }
 });
 
-test('a count of rows leaves out a row that is reserved for the default of another schema', async () => {
+test("an index row count excludes a unique row reserved for another schema's default", async () => {
   const old = open(Old.extend({ a: z.string().optional() }), uniqueAN);
   await open(New, uniqueAN).put('new', { n: 0 });
   await old.put('old', { n: 1 });
   assert.equal(await old.index('a').count({ verify: false }), 1);
 });
 
-test('no value that a schema derives from an entry is recorded as its default', async () => {
+test('a value that the schema derives from an entry is never recorded as a default', async () => {
   const Contact = z.object({ contact: z.object({ email: z.email() }), a: z.string().optional() });
   for (const derive of [({ a, contact }) => a ?? contact.email, ({ contact }) => contact.email.split('@')[1]]) {
     await root.delete({ all: true });
@@ -292,7 +292,7 @@ test('an entry is found by its stored value, and not by a fallback, until a migr
   assert.deepEqual([await countOf('other'), await countOf('m')], [0, 1]);
 });
 
-test('a field that the schema fills in for only some values of one shape is found after a build', async () => {
+test('a field that the schema fills in only for some values of other fields is found after a build', async () => {
   const schema = Old.extend({ a: z.string().optional() }).transform((old) => (old.n > 0 ? { a: 'm', ...old } : old));
   const index = open(schema, onA).index('a');
   await index.build();

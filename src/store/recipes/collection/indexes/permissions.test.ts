@@ -1,4 +1,4 @@
-/** Writes of a role that has only the prefix of its collection. */
+/** Writes by a role that has access only to its collection's prefix. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { z } from 'zod';
@@ -41,19 +41,19 @@ const writesOf = (items) => [
   () => items.delete('k'),
 ];
 
-test('a role that may not read the definitions is told both remedies', async () => {
+test('a role that cannot read the index definitions gets an error that names both remedies', async () => {
   await store.put('narrow/k', '{"n":0}');
   const message = /permission denied.*'_coterie\/index\/narrow%2F\/': grant [^.]*\{ indexes: false \}$/;
   for (const write of writesOf(store.collection('narrow/', Item)))
     await assert.rejects(write, { code: 'permissionDenied', message });
 });
 
-test('either remedy lets it write', async () => {
+test('a prefix-only role can write once granted the index keys, or with indexes: false', async () => {
   for (const items of [store.collection('narrow/', Item, { indexes: false }), store.collection('full/', Item)])
     for (const write of writesOf(items)) await write();
 });
 
-test('a collection whose prefix cannot have indexes never looks for them', async () => {
+test('a collection whose prefix cannot have indexes never reads index definitions', async () => {
   await store.collection('', Item).put('narrow/k', { n: 1 });
   await store.collection('', Item).update('narrow/k', () => ({ n: 2 }));
 });

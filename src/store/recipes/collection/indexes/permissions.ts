@@ -4,10 +4,13 @@ import { RefusedError } from '../../../client/kv/errors.ts';
 import { prefixOf } from '../../../client/kv/scope.ts';
 import { metadataPrefix } from './layout.ts';
 
-/** The errors that have the advice already. */
+/** Errors whose message already includes the advice on index permissions. */
 const explained = new WeakSet<RefusedError>();
 
-/** A role that has only the collection's prefix is denied because of keys that its user has never named. */
+/**
+ * Adds advice to a `permissionDenied` error. A role limited to the collection's prefix is denied because of index keys
+ * that the user has never named.
+ */
 export function explainDenial(error: RefusedError, store: object, collection: string): RefusedError {
   if (error.code !== 'permissionDenied' || explained.has(error)) return error;
   const namespace = toText(prefixOf(store));

@@ -1,21 +1,24 @@
 /**
- * Groups the markers of an index by the names of the fields that their entries have. A schema fills in a field because of
- * what else an entry has or lacks, so a few entries show what it does with all entries of their shape.
+ * Groups the markers of an index by shape: the set of field names that an entry has. Whether a schema fills in a field
+ * depends on which other fields are present, so a few samples show what it does with all entries of a shape.
  *
- * A shape is part of the stored format: the first hexadecimal digits of the SHA-256 of the sorted names.
+ * A shape's id is part of the stored format: the first hexadecimal digits of the SHA-256 of the sorted names.
  */
 import { createHash } from 'node:crypto';
 import { getOrAdd } from '../bounded-cache.ts';
 import { fieldOf, objectsAround } from './field-paths.ts';
 import type { StoredIndex } from './stored-index.ts';
 
-/** Names can come from data, and every call reads the definitions. */
+/**
+ * Maximum number of shapes per index. Field names can come from user data, and every call reads the definitions that
+ * list the shapes.
+ */
 const SHAPES_MAX = 128;
-/** Stands for all shapes that did not fit. */
+/** Catch-all shape for entries beyond `SHAPES_MAX` distinct shapes. */
 const OTHER_SHAPES = 'other';
 const DIGITS = 10;
 
-/** A write needs the shape of its entry several times. */
+/** Cache of shape hashes, because a write needs the shape of its entry several times. */
 const hashes = new Map<string, string>();
 
 /** Returns null if the entry has every indexed field, and so needs no marker. */
@@ -23,7 +26,7 @@ export function shapeOf({ fields, shapes = [] }: StoredIndex, json: unknown): st
   if (fields.every((field) => fieldOf(json, field) !== undefined)) return null;
   const names = new Set<string>();
   for (const field of fields) {
-    // A default replaces a missing field, but not null.
+    // Distinguish null fields, because a schema default replaces a missing field but not null.
     for (const { start, object } of objectsAround(json, field))
       for (const name of Object.keys(object)) names.add(`${object[name] === null ? '-' : '+'}${start}${name}`);
   }

@@ -83,20 +83,20 @@ for (const [kind, schema] of Object.entries({
   });
 }
 
-test('a later field is checked even if no entry has the earlier values', async () => {
+test("a compound index's later field is type-checked even if no entry matches the earlier fields", async () => {
   const collection = open(schemaOf(z.number()));
   await collection.put('k', { a: 1, in: { b: '7' } });
   await assert.rejects(collection.index('ab').page({ where: { a: 2, 'in.b': 7 } }), refusal(/must be a string/));
 });
 
-test('an index without values in a field refuses no type', async () => {
+test('a query of any type is accepted if the indexed field has no values', async () => {
   const collection = open(schemaOf(z.number()));
   for (const value of [1, 'x', true]) await assertCount(collection, 'a', { to: value }, 0);
   await collection.put('k', { a: 1 });
   for (const value of [1, 'x', true]) await assertCount(collection, 'ab', { where: { a: 1 }, to: value }, 0);
 });
 
-test('in an index of several types, a bound selects only its own', async () => {
+test('in an index with mixed types, a bound selects only values of its own type', async () => {
   const collection = open(z.any());
   for (const a of [true, 1, 2, 'x']) await collection.put(`${a}`, { a, in: { b: a } });
   for (const [query, expected] of [
@@ -118,7 +118,7 @@ test('a type that the schema declares is accepted before an entry has it', async
   await assert.rejects(collection.index('a').get(true), refusal(/must be a number/));
 });
 
-test('stale rows neither cause nor prevent a refusal', async () => {
+test('stale index rows neither cause nor prevent a type error', async () => {
   const fill = async () => {
     await store.transact((tx) => {
       for (let at = 0; at < 300; at += 1)
@@ -136,7 +136,7 @@ test('stale rows neither cause nor prevent a refusal', async () => {
   assert.equal(await open(z.any()).index('a').get('y'), null);
 });
 
-test('the check sees the writes of its transaction', async () => {
+test("the type check sees its transaction's own writes", async () => {
   const collection = open(z.any(), store.namespace('tenant/'));
   await store.namespace('tenant/').transact(async (tx) => {
     const joined = collection.in(tx);
@@ -147,7 +147,7 @@ test('the check sees the writes of its transaction', async () => {
   });
 });
 
-test('the check adds no conflict to a transaction', async () => {
+test('the type check adds no conflict to a transaction', async () => {
   const collection = open(z.any(), store.namespace('tenant/'));
   const concurrent = open(z.any(), other.namespace('tenant/'));
   await concurrent.put('sample', { a: 5 });
@@ -162,7 +162,7 @@ test('the check adds no conflict to a transaction', async () => {
   assert.equal(runs, 1);
 });
 
-test('a lookup that finds nothing takes one request once its type has proved right', async () => {
+test("an empty lookup takes one request once its value's type is known to be valid", async () => {
   const schema = schemaOf(z.number());
   await open(schema).put('k', { a: 1 });
   await open(schema).index('a').get(2);
@@ -171,7 +171,7 @@ test('a lookup that finds nothing takes one request once its type has proved rig
   assert.equal(call.mock.callCount(), 1);
 });
 
-test('a lookup does not fail because the check may not read an entry', async () => {
+test('a lookup succeeds even if the type check is denied access to a sample entry', async () => {
   const collection = open(z.any());
   await collection.put('k', { a: 1 });
   const deny = () => Promise.reject(new RefusedError('permissionDenied', 'denied'));

@@ -7,7 +7,7 @@ import { BackedStore } from '../../../facade/backed-store.ts';
 import { readCollection } from './catalog.ts';
 import { checkIndex } from './check.ts';
 
-// A time without a zone must not be read in this one.
+// Set a non-UTC local zone, to check that a time without a zone is not parsed as local time.
 process.env.TZ = 'Asia/Tokyo';
 const store = new BackedStore(await EmbeddedBackend.start(null, 'a'));
 after(() => store.close());
@@ -38,13 +38,13 @@ const OTHER_SPELLINGS_OF_NOON = [
   '2030-01-01T13:00:00+01:00[Europe/Paris]',
 ];
 
-/** Stores entries and their rows as release 0.10 did, in any spelling. */
+/** Stores entries and their index rows as release 0.10 did, with times in any format. */
 async function putOld(entries) {
   for (const [key, value] of Object.entries(entries)) await store.put(`b/${key}`, JSON.stringify(value));
   for (const index of [at, slot, reminder]) await index.build();
 }
 
-test('a new indexed time in another spelling is refused, also in an array or a nested field', async () => {
+test('a new indexed time not in toISOString() format is rejected, also in an array or nested field', async () => {
   for (const time of OTHER_SPELLINGS_OF_NOON) {
     for (const value of [{ at: time }, { slot: { at: time }, room: 1 }, { reminders: [NOON, time] }]) {
       const message = /such as '2030-01-01T12:00:00.000Z'.*z\.coerce\.date/;
@@ -56,7 +56,7 @@ test('a new indexed time in another spelling is refused, also in an array or a n
   assert.equal(await bookings.count(), 0);
 });
 
-test('dates, other strings and fields without an index are stored and found as they are', async () => {
+test('plain dates, other strings and unindexed fields are stored and found unchanged', async () => {
   const texts = ['2030-01-01', '2030-02-30T12:00Z', '2030-01-01T25:00Z', '2030-01-01T12:00Z#7', '2030-01-01 12:00'];
   for (const text of texts) {
     await bookings.put(text, { at: text, note: '2030-01-01T12:00Z' });
@@ -64,7 +64,7 @@ test('dates, other strings and fields without an index are stored and found as t
   }
 });
 
-test('an entry keeps its older spellings through updates, but gains none', async () => {
+test("an update may keep an entry's times in legacy formats, but cannot add one", async () => {
   const [old, other] = OTHER_SPELLINGS_OF_NOON;
   await putOld({ k: { at: old, reminders: [old] } });
   await bookings.update('k', (value) => ({ ...value, reminders: [NOON, old] }));
@@ -76,7 +76,7 @@ test('an entry keeps its older spellings through updates, but gains none', async
     );
 });
 
-test('a lookup and a bound take a time in any spelling', async () => {
+test('lookups and bounds accept a time in any ISO format', async () => {
   for (const [key, offsetMs] of Object.entries({ before: -1, noon: 0, after: 1 })) {
     const time = new Date(Date.parse(NOON) + offsetMs);
     await bookings.put(key, { at: time, slot: { at: time }, room: 1 });
@@ -94,7 +94,7 @@ test('a lookup and a bound take a time in any spelling', async () => {
   assert.deepEqual(await keysOf(at, { prefix: '2030-01-01T12:00' }), ['noon', 'after']);
 });
 
-test('a lookup finds an older entry by its own spelling, beside the converted ones', async () => {
+test('a lookup by a time in a legacy format finds both legacy and canonical entries', async () => {
   for (const time of OTHER_SPELLINGS_OF_NOON) {
     await store.delete({ all: true });
     await putOld({ old: { at: time, slot: { at: time }, room: 1 }, both: { reminders: [time, NOON] } });
@@ -113,7 +113,7 @@ test('a lookup finds an older entry by its own spelling, beside the converted on
   }
 });
 
-test('a range includes an older time in UTC that equals its start', async () => {
+test('a range includes a legacy-format UTC time that equals its lower bound', async () => {
   for (const time of [
     '2030-01-01T12:00:00+00:00',
     '2030-01-01T12:00:00.000123Z',
@@ -125,7 +125,7 @@ test('a range includes an older time in UTC that equals its start', async () => 
   }
 });
 
-test('deleteMany leaves a future time whose older spelling sorts before the bound', async () => {
+test('deleteMany spares a time after the bound even if its legacy format sorts before it', async () => {
   await putOld({
     past: { at: '2030-01-01T03:00:00-08:00' },
     future: { at: '2030-01-01T09:00:00-08:00' },
@@ -137,7 +137,7 @@ test('deleteMany leaves a future time whose older spelling sorts before the boun
   assert.deepEqual(await keysOf(bookings), ['never', 'tomorrow']);
 });
 
-test('a range has every canonical time within its bounds, and no time outside them', async () => {
+test('a range returns every canonical time within its bounds, and no time outside them', async () => {
   const noon = Temporal.Instant.from(NOON);
   const instants = [-3_600e6, -1e6, -1_000, -500, 0, 500, 1_000, 1_500, 100_000, 1e6, 60e6, 3_600e6].map(
     (microseconds) => noon.add({ microseconds }),
@@ -160,7 +160,7 @@ test('a range has every canonical time within its bounds, and no time outside th
   await fc.assert(property, { numRuns: 150 });
 });
 
-test('verify reports each older spelling with its remedy', async () => {
+test('index verification reports each time in a legacy format, with advice', async () => {
   await putOld({ old: { at: OTHER_SPELLINGS_OF_NOON[0] }, new: { at: NOON }, date: { at: '2030-01-01' } });
   const faults = [];
   const options = { repair: false, onFault: (fault) => faults.push(fault), onProgress() {} };
@@ -172,7 +172,7 @@ test('verify reports each older spelling with its remedy', async () => {
   assert.match(faults[0].message, /^at: .*toISOString.*migrate/);
 });
 
-test('the recommended schema sorts, reads back as a Date and refuses null', async () => {
+test('the recommended time schema sorts correctly, reads back as a Date and rejects null', async () => {
   const Time = z.union([z.date(), z.iso.datetime({ offset: true })]).pipe(z.coerce.date());
   const typed = store.collection('t/', z.object({ at: Time }), { indexes: { at: indexes.at } });
   await typed.put('later', { at: '2030-01-01T09:00:00-08:00' });
@@ -184,7 +184,7 @@ test('the recommended schema sorts, reads back as a Date and refuses null', asyn
     await assert.rejects(typed.put('k', { at: wrong }), { code: 'invalidValue' });
 });
 
-test('a unique index refuses a time that an older entry has without milliseconds', async () => {
+test('a unique index rejects a time that an older entry stores without milliseconds', async () => {
   const bookingAt = (time) => ({ slot: { at: time }, room: 1 });
   await putOld({ old: bookingAt('2030-01-01T12:00:00Z') });
   await assert.rejects(bookings.put('twin', bookingAt(NOON)), { code: 'uniqueViolation', otherKey: 'old' });
@@ -192,7 +192,7 @@ test('a unique index refuses a time that an older entry has without milliseconds
   assert.equal(await slot.count({ verify: false }), 1);
 });
 
-test('a time that an old instance writes under its former name is sorted and unique in any spelling', async () => {
+test("a time written under a field's old name is sorted and unique in any format", async () => {
   const Renamed = z.any().transform(({ when, at = when }) => ({ at }));
   const current = store.collection('r/', Renamed, { indexes: { at: { fields: ['at'], unique: true } } });
   const [old, index] = [store.collection('r/', z.any()), current.index('at')];
@@ -204,7 +204,7 @@ test('a time that an old instance writes under its former name is sorted and uni
   assert.deepEqual([await keysOf(index, { to: NOON }), await index.deleteMany({ to: NOON })], [[], 0]);
 });
 
-test('a bound that is not an ISO time is refused among times, and allowed among other strings', async () => {
+test('a non-ISO bound is rejected if the field holds times, and allowed if it holds other strings', async () => {
   await bookings.put('noon', { at: NOON });
   const past = new Date('2020-06-01');
   for (const to of [String(past), past.toUTCString(), '6/1/2020', 'undefined', '2030-01-01 23:00:00', `${+past}`]) {

@@ -1,6 +1,6 @@
 /**
- * Stores the computed fields that an index uses. The codec stores those that it knows of, but a collection that does not
- * declare the index may learn of it only after a value has been encoded.
+ * Adds indexed computed fields to the stored value. The codec already stores those that it knows are indexed, but a
+ * collection that does not declare an index may discover it only after a value has been encoded.
  */
 import { LOSSLESS_JSON } from '../../../client/kv/json-value.ts';
 import type { EncodedValue } from '../entry-codec.ts';
@@ -8,7 +8,10 @@ import { type Parse, tryRead } from '../values/schema-trial.ts';
 import { fieldOf, withField } from './field-paths.ts';
 import type { IndexLayout } from './layout.ts';
 
-/** Returns the indexed fields that only the output has. One that the entry already lacked may have a fallback, and stays out. */
+/**
+ * Returns the indexed fields that are in the schema's output but not in the value to store. Omits a field that the
+ * stored entry already lacked, because its value may be a fallback.
+ */
 export function unstoredFields(indexes: readonly IndexLayout[], before: unknown, put: EncodedValue): string[] {
   const unstored: string[] = [];
   for (const { definition } of indexes) {
@@ -20,7 +23,10 @@ export function unstoredFields(indexes: readonly IndexLayout[], before: unknown,
   return unstored;
 }
 
-/** Returns `put` with the output of the fields, or `put` itself if the schema could not read that. */
+/**
+ * Returns `put` with `fields` copied from the schema's output into the stored value, or `put` itself if the schema
+ * would reject the result.
+ */
 export async function withOutputOf<Put extends EncodedValue>(
   parse: Parse,
   put: Put,

@@ -28,7 +28,7 @@ test('a put takes one request without a live index and two with one, also throug
   assert.equal(await later.count({ where: { n: 3 } }), 1);
 });
 
-test('unawaited writes of a key keep their order when they discover an index, or a dropped one', async () => {
+test('unawaited writes of a key keep their order when they discover a new or dropped index', async () => {
   for (const prepare of [() => declared.index('n').build(), () => declared.dropIndex('n')]) {
     await prepare();
     let requests = 0;
@@ -47,7 +47,7 @@ test('unawaited writes of a key keep their order when they discover an index, or
   }
 });
 
-test('a put in a transaction has no conflict with another put, but with a new index', async () => {
+test('a put in a transaction conflicts with a new index, but not with another put', async () => {
   const store = connect();
   const runsWith = async (rival) => {
     let runs = 0;

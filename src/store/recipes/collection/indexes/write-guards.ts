@@ -1,6 +1,7 @@
 /**
- * Remembers whether a collection that declares no index has any in the store. The store's caches hold that, so it outlives a
- * collection object. It is only a guess: a guard that is out of date fails, and the write then reads the definitions.
+ * Caches whether a collection that declares no index has any in the store. The result lives in the store's caches, so
+ * it outlives a collection object. It is only a hint: a stale guard fails its compare, and the write then reads the
+ * definitions.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { setBounded } from '../bounded-cache.ts';
@@ -20,7 +21,9 @@ export class WriteGuards {
     this.#definitions = definitions;
   }
 
-  /** Returns null if the collection has indexes. */
+  /**
+   * Returns the compares that let a write skip reading the index definitions, or null if the collection has indexes.
+   */
   current(): WriteGuard | null {
     const known = this.#guards.get(this.#definitions.id);
     if (known !== undefined) return known;
@@ -35,7 +38,7 @@ export class WriteGuards {
       return;
     }
     const guard = hasLiveIndex ? null : this.#guardOf(stored);
-    // Writes are pipelined only under the same object.
+    // Keep the cached guard if it is equal, because writes are pipelined only if they share the same guard object.
     if (!isDeepStrictEqual(this.#guards.get(id), guard)) setBounded(this.#guards, id, guard);
   }
 

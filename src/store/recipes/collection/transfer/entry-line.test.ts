@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { formatEntryLine, isSameJson, parseEntryLine, toLineText } from './entry-line.ts';
 
-test('any key and any JSON text survive a line', async () => {
+test('any key and any JSON text round-trip through an export line', async () => {
   const keys = fc.oneof(fc.string({ unit: 'binary' }), fc.uint8Array());
   const texts = fc.oneof(
     fc.json({ stringUnit: 'binary' }),
@@ -45,12 +45,12 @@ test('a line that is not an entry is refused with the reason', () => {
     assert.throws(() => parseEntryLine(line), { name: 'EntryLineError', message });
 });
 
-test('a stored value loses only its line breaks, and has no text unless it is JSON in UTF-8', () => {
+test('exporting a value strips only its line breaks, and gives null unless it is UTF-8 JSON', () => {
   assert.equal(toLineText(Buffer.from('\ufeff{\r\n  "a": "x\\n y"\n}\n')), '{"a": "x\\n y"}');
   for (const value of ['', 'text', '1\n2', '"caf\xe9"']) assert.equal(toLineText(Buffer.from(value, 'latin1')), null);
 });
 
-test('two values are the same only if they differ in nothing but the space between tokens', () => {
+test('two JSON texts are equal only if they differ in nothing but whitespace between tokens', () => {
   assert.equal(isSameJson('{ "a" : [1, "\\" "] }', '{"a":[1,"\\" "]}'), true);
   assert.equal(isSameJson('"a b"', '"ab"'), false);
   assert.equal(isSameJson('9007199254740993', '9007199254740992'), false);

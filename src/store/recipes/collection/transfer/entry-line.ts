@@ -18,7 +18,7 @@ import {
 } from './json-text.ts';
 
 export interface EntryLine {
-  /** Without the collection's prefix. */
+  /** The entry's key, without the collection's prefix. */
   readonly key: Bytes;
   /** The value as JSON text without line breaks. */
   readonly text: string;
@@ -31,17 +31,20 @@ export interface ParsedEntryLine extends EntryLine {
   readonly json: unknown;
 }
 
-/** A line is not an entry. The caller adds the number of the line. */
+/** A line cannot be parsed as an entry. The caller adds the line number. */
 export class EntryLineError extends Error {
   override readonly name = 'EntryLineError';
 }
 
-/** A line is an object with other fields than an entry has, so it may be a plain document. */
+/** A line is an object whose fields are not those of an entry, so it may be a plain document. */
 export class EntryFieldsError extends EntryLineError {}
 
 const LISTED_FIELDS_MAX = 5;
 const EXAMPLE = '{"key":"u1","value":{"name":"Ada"}}';
-/** `revision` is ignored. It is there in a file that a program has written from `collection.list()`. */
+/**
+ * Allowed fields of a line. `revision` is accepted but ignored, because files written from `collection.list()` contain
+ * it.
+ */
 const FIELDS: readonly string[] = ['key', 'keyBase64', 'value', 'expiresAt', 'revision'];
 const TIME_WITH_ZONE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/i;
 
@@ -108,7 +111,7 @@ export function parseJson(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch (cause) {
-    // V8 counts the lines of its input, which are not those of the file.
+    // Remove V8's line and column, which refer to the parsed text and not to the file.
     const reason = errorMessage(cause).replace(/ \(line \d+ column \d+\)$/, '');
     throw new EntryLineError(`not valid JSON: ${reason}`, { cause });
   }
@@ -134,7 +137,8 @@ function parseBase64Key(encoded: unknown): Uint8Array {
 /** Returns milliseconds since 1970, or NaN. */
 export function parseTimeWithZone(time: unknown): number {
   if (typeof time !== 'string' || !TIME_WITH_ZONE.test(time)) return Number.NaN;
-  // `Date.parse` alone takes February 30 for a day in March, and the year 0001 for 2001 if a space precedes the time.
+  // Validate the day and insert a `T`: `Date.parse` accepts February 30 as a day in March, and reads the year 0001 as
+  // 2001 if a space precedes the time.
   const [day = ''] = time.split(/[T ]/i);
   const isRealDay = new Date(day).getUTCDate() === Number(day.slice(-2));
   return isRealDay ? Date.parse(time.replace(' ', 'T')) : Number.NaN;

@@ -15,18 +15,21 @@ import { reservedFor } from './reserved-keys.ts';
 const PAGE_KEYS_MAX = 128;
 const CHUNK_BYTES = 1 << 20;
 const CHUNK_KEYS_MAX = 512;
-/** As many as a store can have. A long export may see more, one after another. */
+/**
+ * Maximum number of cached lease expiry times, equal to a store's lease limit. A long export may see more leases over
+ * time.
+ */
 const REMEMBERED_LEASES_MAX = 100_000;
 
 export interface ExportSource extends Pick<KeyValueStore, 'range' | 'clock'> {
-  /** Resolves with the whole seconds that a lease has left, or a negative number if it no longer exists. */
+  /** Resolves with a lease's remaining TTL in whole seconds, or a negative number if the lease no longer exists. */
   secondsLeft(lease: bigint): Promise<number>;
-  /** Resolves with null if the store has no deadlines. */
+  /** Reads the store's clock for per-key TTL deadlines. Resolves with null if the store does not support deadlines. */
   readClock(): Promise<DeadlineClock | null>;
 }
 
 export interface ExportOptions extends CallOptions {
-  /** Receives whole lines. The export waits for it, and so holds only one chunk. */
+  /** Receives a chunk of whole lines. The export awaits it for backpressure, and so buffers only one chunk. */
   write(lines: string, soFar: ExportResult): Promise<void>;
   /** Called for each key that is left out because its value is not JSON. */
   onNotJson(key: string): void;
@@ -40,7 +43,9 @@ export interface ExportResult {
   notJson: number;
   /** Number of keys that are left out because they belong to locks, queues and the like. */
   reserved: number;
-  /** False if a compaction has made the export continue at a later revision. */
+  /**
+   * Whether all entries were read at one revision. False if a compaction forced the export to continue at a later one.
+   */
   isSnapshot: boolean;
 }
 
@@ -102,9 +107,9 @@ class ExpiryTimes {
 
   constructor(store: ExportSource) {
     this.#store = store;
-    // Before the first key is read, because `shards grow` ends the clock.
+    // Read the clock before the first key, because `shards grow` disables it.
     this.#clockQuery = store.readClock().then((clock) => clock && store.clock.date().getTime() - clock.timeMs);
-    this.#clockQuery.catch(() => {}); // only an export of deadlines needs it
+    this.#clockQuery.catch(() => {}); // a failure matters only if a key has a deadline
   }
 
   async fetch(kvs: readonly KeyValue[]): Promise<void> {
@@ -113,14 +118,14 @@ class ExpiryTimes {
     const unknown = new Set(kvs.flatMap((kv) => (kv.lease !== 0n && this.of(kv) === null ? kv.lease : [])));
     await Promise.all(
       Array.from(unknown, async (id) => {
-        // The store rounds down. For a lease that has ended, this gives the present time.
+        // Add a second, because the store rounds down. For an expired lease, the expiry time becomes now.
         const seconds = (await this.#store.secondsLeft(id)) + 1;
         this.#leaseEndsMs.set(id, this.#store.clock.date().getTime() + seconds * 1_000);
       }),
     );
   }
 
-  /** Returns null for a key without a lease. */
+  /** Returns the wall-clock time at which a key expires, or null for a key without a lease. */
   of({ lease }: KeyValue): number | null {
     const deadlineMs = deadlineOf(lease);
     if (deadlineMs !== null && this.#clockOffsetMs !== null) return deadlineMs + this.#clockOffsetMs;

@@ -29,7 +29,9 @@ const INTEGER_WRAPPER: Wrapper = {
   convert: (content) => (matches(content, INTEGER) ? content : null),
 };
 
-/** The other wrappers, such as `$timestamp`, have no usual form in JSON, and are kept. */
+/**
+ * The type wrappers that are converted. Others, such as `$timestamp`, have no common JSON form, and are left unchanged.
+ */
 const WRAPPERS: ReadonlyMap<string, Wrapper> = new Map([
   ['$oid', STRING_WRAPPER],
   ['$uuid', STRING_WRAPPER],

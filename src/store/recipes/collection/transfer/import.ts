@@ -27,7 +27,7 @@ import { SeenKeys } from './seen-keys.ts';
 
 const TOO_LARGE = 'the entry and its index rows must fit one request, by default 1.5 MiB';
 
-/** A line, or a document that starts on that line. */
+/** One input record: a line, or a multi-line document that starts on line `number`. */
 export interface ImportLine {
   readonly number: number;
   /** Position of a document in its array, from 1. */
@@ -36,7 +36,7 @@ export interface ImportLine {
   readonly text: string | null;
 }
 
-/** Why a line is refused. */
+/** Why an input line was rejected. */
 export interface ImportProblem {
   readonly line: number;
   readonly element?: number | undefined;
@@ -65,7 +65,7 @@ export interface ImportProblem {
 
 /** The number of lines with each outcome. */
 export interface ImportCounts {
-  /** Includes those that are `overwritten`. */
+  /** Number of entries written, including the `overwritten` ones. */
   imported: number;
   overwritten: number;
   unchanged: number;
@@ -75,7 +75,10 @@ export interface ImportCounts {
 
 export interface ImportOptions extends ThrottleOptions {
   readonly overwrite: boolean;
-  /** Goes on without indexes if the user may not read their definitions. Otherwise `start` then rejects. */
+  /**
+   * Whether to import without maintaining indexes if the user may not read their definitions. If false, `start` rejects
+   * in that case.
+   */
   readonly assumeUnindexed: boolean;
   /** @throws EntryLineError */
   parse(text: string): ParsedEntryLine;
@@ -98,7 +101,7 @@ interface ImportedBatch extends BatchResult {
 
 export class EntryImport {
   readonly counts: ImportCounts = { imported: 0, overwritten: 0, unchanged: 0, expired: 0, refused: 0 };
-  /** Number of the last line whose outcome is known, as are those of all earlier lines. */
+  /** Highest line number up to which every line's outcome is known. */
   lastLine = 0;
   /** Whether any line so far was well-formed. */
   hasSeenEntry = false;
@@ -109,7 +112,7 @@ export class EntryImport {
   readonly #overlapping: readonly IndexedCollection[];
   readonly #options: ImportOptions;
   readonly #seenKeys = new SeenKeys();
-  /** The size of the largest batch of the latest call, from which the next call starts. */
+  /** Initial batch size for the next `add`: the largest batch of the previous call. */
   #batchSize: number | undefined;
 
   static async start(store: KeyValueStore, prefix: string, options: ImportOptions): Promise<EntryImport> {
@@ -187,7 +190,7 @@ export class EntryImport {
 
   async #writeBatch(transaction: OpenTransaction, batch: readonly Item[]): Promise<ImportedBatch> {
     const nowMs = this.#store.clock.date().getTime();
-    // These reads are sent together, and the writes find their results in the transaction.
+    // Prefetch: these reads are batched, and the writes below find the results in the transaction's cache.
     const sizes = await Promise.all(
       batch.map(async (item) => {
         if ('code' in item) return 0;
@@ -242,7 +245,7 @@ async function writerFor(store: KeyValueStore, prefix: string, options: ImportOp
     if (!canHaveIndexes(prefix)) return plainWriter(prefix);
     const { indexes, error } = await readCollection(store, prefix, { signal: options.signal });
     if (error !== null) throw error;
-    // Also without indexes, because one may be added during the import.
+    // Use an indexed writer even if there is no index yet, because one may be added during the import.
     const codec = new EntryCodec(prefix, ANY_JSON);
     return new IndexedWriter(store, codec, new IndexDefinitions(codec, new AdoptedIndexes(indexes), store));
   } catch (error) {

@@ -30,12 +30,18 @@ export function withoutWhiteSpace(json: string): string {
   return compact + json.slice(at).replace(/\s/g, '');
 }
 
-/** JSON allows Unicode's line separators in a string, but editors and many readers of lines end a line at them. */
+/**
+ * Escapes Unicode line separators. JSON allows them in strings, but editors and many line readers treat them as line
+ * breaks.
+ */
 export function escapeLineSeparators(json: string): string {
   return json.replace(/[\u0085\u2028\u2029]/g, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** Writes them as `JSON.stringify` does, so that an import restores the bytes that a collection has stored. */
+/**
+ * Unescapes Unicode line separators, to match `JSON.stringify`, so that an import restores the bytes that a collection
+ * stored.
+ */
 export function unescapeLineSeparators(json: string): string {
   return json.replace(/\\\\|\\u(?:0085|2028|2029)/g, (found) => (found === '\\\\' ? found : JSON.parse(`"${found}"`)));
 }

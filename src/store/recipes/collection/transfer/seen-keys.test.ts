@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeenKeys } from './seen-keys.ts';
 
-test('a key keeps its first line, as text or as bytes, and a full table remembers no further keys', () => {
+test('a repeated text or binary key returns its first line number, and a full table adds no keys', () => {
   const seen = new SeenKeys(100);
   const lines = Array.from({ length: 200 }, (_, at) => at + 1);
   for (const line of lines) assert.equal(seen.add(`é${line}`, line), null);

@@ -1,18 +1,20 @@
 /** Finds the keys that occur twice in an import, with a hash table of a fixed size. */
 import { hash } from 'node:crypto';
 
-/** The table then takes 26 MB. */
+/** Maximum number of keys tracked for duplicate detection. At this size the table takes 26 MB. */
 const KEYS_MAX = 2_000_000;
 const SLOTS_PER_KEY = 1.1;
 
-/** Keeps 64 bits of each key's SHA-256, in a slot that further bits choose. Collisions use linear probing. */
+/**
+ * Stores 64 bits of each key's SHA-256 as a fingerprint. Other bits of the hash choose the slot, with linear probing.
+ */
 export class SeenKeys {
   readonly #fingerprints: BigUint64Array;
-  /** 0 for a free slot. */
+  /** Line number of the key in each slot, or 0 for a free slot. */
   readonly #lines: Uint32Array;
   #keysLeft: number;
 
-  /** @param keysMax  later keys are compared with these, but are not remembered */
+  /** @param keysMax  capacity. Once it is reached, new keys are still checked for duplicates, but not added */
   constructor(keysMax: number = KEYS_MAX) {
     const slots = Math.ceil(keysMax * SLOTS_PER_KEY);
     this.#fingerprints = new BigUint64Array(slots);

@@ -1,8 +1,10 @@
 /**
- * Finds the fields that a schema computes: it fills them in, and ignores any value that it is given for them. A default
- * is filled in too, but gives way to a given value. A fallback ignores most values, but is the same for every entry.
+ * Detects the fields that a schema computes: it fills them in, and ignores any input value for them. A default is
+ * filled in too, but an input value overrides it. A fallback ignores most input values, but is the same for every
+ * entry.
  *
- * Each field costs a few trial runs, so the answer is remembered for each object's place and set of field names.
+ * Each field costs a few trial runs of the schema, so the result is cached by each object's position and set of field
+ * names.
  */
 
 import {
@@ -22,23 +24,23 @@ import { sourcesOf } from './element-matching.ts';
 import type { SchemaSteps } from './schema-steps.ts';
 import { anotherValue, MEANINGLESS, reading, readingNames, TRIALS_MAX, type Trial } from './schema-trial.ts';
 
-/** Bounds what is remembered of a schema, because the names of fields can come from data. */
+/** Maximum number of object shapes cached per schema, because field names can come from user data. */
 const SHAPES_MAX = 1_024;
-/** A number from here on may be a time, in seconds or milliseconds. */
+/** Numbers at or above this value may be Unix timestamps, in seconds or milliseconds. */
 const EPOCH_TIME_MIN = 1e9;
 
 /** An object in a schema's output. */
 interface OutputObject {
   readonly path: Path;
-  /** The path without what comes from data: the positions in arrays, and the keys of records. */
+  /** The path without its data-dependent steps: array indexes and record keys. */
   readonly place: string;
-  /** What the schema was given in this place. */
+  /** The schema's input at this path. */
   readonly input: unknown;
   readonly output: Fields;
 }
 
 interface Shape {
-  /** Whether the names of the fields come from data. */
+  /** Whether the object is a record (a map), whose field names come from user data. */
   readonly isRecord: boolean;
   readonly computed: readonly string[];
 }
@@ -46,15 +48,16 @@ interface Shape {
 const RECORD: Shape = { isRecord: true, computed: [] };
 const UNEXAMINED: Shape = { isRecord: false, computed: [] };
 
-/** What trial runs have shown about one schema. It holds names of fields, and no values. */
+/** Caches which fields one schema computes, as found by trial runs. Holds field names only, never values. */
 export class ComputedFields {
   readonly #shapes = new Map<string, Shape>();
-  /** The shape that was last examined in each place. */
+  /** The most recently examined shape at each position in the value. */
   readonly #latest = new Map<string, Shape>();
 
   /**
-   * Returns the paths of the computed fields of `output`, by `keyOf`.
-   * @param trialValue  returns a valid value that reads as `output`, and has its shape as far as possible. Default: `json`
+   * Returns the paths of the computed fields of `output`, encoded with `keyOf`.
+   * @param trialValue  returns a valid input that the schema parses to `output`, with the same shape as far as
+   * possible. Default: `json`
    */
   *find(json: unknown, output: unknown, trialValue?: () => SchemaSteps<unknown>): SchemaSteps<Set<string>> {
     const computed = new Set<string>();
@@ -107,7 +110,10 @@ function addObjects(objects: OutputObject[], input: unknown, output: unknown, pa
   }
 }
 
-/** An empty field makes another shape, because a schema may compute nothing from it, as in `sealed && decrypt(sealed)`. */
+/**
+ * Returns the cache key of an object's shape. Null and empty fields give a different key, because a schema may compute
+ * nothing from them, as in `sealed && decrypt(sealed)`.
+ */
 function nameOf({ place, input, output }: OutputObject): string {
   let name = place;
   for (const field of Object.keys(output)) {
@@ -123,7 +129,7 @@ function nameOf({ place, input, output }: OutputObject): string {
 class ObjectTrials {
   readonly #base: unknown;
   readonly #object: OutputObject;
-  /** The object as `#base` has it. */
+  /** The object's fields in `#base`. */
   readonly #fields: Fields;
 
   constructor(base: unknown, object: OutputObject) {
@@ -156,7 +162,7 @@ class ObjectTrials {
 
     const isLookedFor = (yield* this.#namesRead(others)).has(name);
     const complete = { ...others, [name]: output[name] };
-    // A strict schema refuses its computed fields.
+    // A strict schema rejects an input that contains its computed fields.
     if ((yield* read(complete)) === undefined) return !isLookedFor;
     const [leaf = []] = leavesOf(output[name], [name]);
     const changed = Object(withPart(complete, leaf, anotherValue(partAt(complete, leaf))));
@@ -167,14 +173,17 @@ class ObjectTrials {
       if (!isSame(before, yield* read(others)) && isSame(before, yield* read(fields))) return false;
     }
 
-    // The schema ignores the value, which it also does for a fallback.
+    // The schema ignores the input value, so the field is computed or has a fallback. Distinguish the two.
     if (!isLookedFor && ownField(input, name) === undefined) return true;
     if (!(yield* this.#namesRead(changed)).has(name)) return true;
     const canBeFallback = isLookedFor && (yield* read({ ...others, [name]: MEANINGLESS })) !== undefined;
     return yield* this.#followsOthers(name, others, !canBeFallback);
   }
 
-  /** Finds `updatedAt: Date.now()`. The other trials would take it for a constant until the clock happens to tick. */
+  /**
+   * Detects a timestamp that the schema overwrites, such as `updatedAt: Date.now()`. The other trials would mistake it
+   * for a constant unless the clock ticked.
+   */
   *#isOverwrittenTime(name: string, others: Fields): SchemaSteps<boolean> {
     const times = timesAround(snapshot(this.#object.output[name]));
     if (times === null) return false;
@@ -188,8 +197,8 @@ class ObjectTrials {
   }
 
   /**
-   * Whether a change of another field overrides the given value of this one.
-   * @param countsThrow  whether it is enough that the schema then throws, as a decryption does
+   * Whether changing another field changes this field's output, overriding its input value.
+   * @param countsThrow  whether an exception from the schema also counts, as when a decryption fails
    */
   *#followsOthers(name: string, others: Fields, countsThrow: boolean): SchemaSteps<boolean> {
     const shown = this.#object.output[name];
@@ -206,7 +215,7 @@ class ObjectTrials {
     return ownField((yield* this.#run(fields)).output, name);
   }
 
-  /** The output of an accepted trial is that for the object alone. */
+  /** Runs the schema with the object replaced by `fields`. If accepted, the trial's output covers only that object. */
   *#run(fields: unknown): SchemaSteps<Trial> {
     const { path } = this.#object;
     const trial = yield* reading(withPart(this.#base, path, fields));

@@ -16,12 +16,15 @@ export function sourcesOf(input: readonly unknown[], output: readonly unknown[])
   const unused = (): number[] => [...new Set(input.keys()).difference(new Set(sources))].reverse();
   const bySignature = Map.groupBy(unused(), (at) => given[at]);
   for (const [at, signature] of shown.entries()) sources[at] ??= bySignature.get(signature)?.pop();
-  // The schema has converted the other elements.
+  // The schema transformed the unmatched elements. If the lengths are equal, pair them in order.
   const converted = isSameLength ? unused() : [];
   return sources.map((source) => source ?? converted.pop());
 }
 
-/** Returns a function that describes an element by the primitive fields that both of these examples have. */
+/**
+ * Returns a function that computes an element's signature from the primitive fields that the sample input and output
+ * share.
+ */
 function signatures(input: unknown, output: unknown): (element: unknown) => string {
   const names = Object.keys(isFields(input) ? input : {}).filter((name) => {
     const [given, shown] = [ownField(input, name), ownField(output, name)];

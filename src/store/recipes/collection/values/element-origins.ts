@@ -1,13 +1,14 @@
-/** Finds the stored objects from which the array elements and the new objects of an update's result come. */
+/** Matches the array elements and new objects in an update's result to the stored objects that they derive from. */
 import { type Fields, isFields, ownField, snapshot } from '../json-parts.ts';
 import { hasHiddenParts, hidesValues, type StoredPart } from './stored-parts.ts';
 
 type Origins = (StoredPart | undefined)[];
 
 /**
- * An element comes from the one that it is or spreads, or else whose `id` it has, or else that it equals. Any other is new.
- * Returns null if that leaves open where a value belongs that the function cannot see.
- * @param followed  the origins that are certain
+ * Finds the stored origin of each array element after an update: by identity or spread, else by `id`, else by equality.
+ * Other elements are new. Returns null if the match is ambiguous for an element with stored values that the update
+ * callback cannot see.
+ * @param followed  the origins already known by identity or spread
  */
 export function originsOf(stored: readonly StoredPart[], after: readonly unknown[], followed: Origins): Origins | null {
   const byId = Map.groupBy(stored, ({ seen }) => idOf(seen));
@@ -19,13 +20,15 @@ export function originsOf(stored: readonly StoredPart[], after: readonly unknown
   const origins = withEqualElements(stored, after, certain);
   if (origins === null) return null;
 
-  // The function may have rebuilt and changed an element that seems gone. It could then also equal another one by chance.
+  // The callback may have copied and changed an element that seems removed. The copy could also equal another element
+  // by chance.
   const gone = [...new Set(stored).difference(new Set(origins))].filter(({ seen }) => isFields(seen));
   const hasNew = origins.some((origin, at) => origin === undefined && isFields(after[at]) && !hasOwnId(after[at]));
   const moved = origins.filter((origin, at) => origin !== certain[at] && origin !== stored[at]);
   if (!hasNew || gone.length === 0) return origins;
   if ([...gone, ...moved].some(hidesValues)) return null;
-  // Such an element hides nothing, but shows which fields are computed or decoded.
+  // Match a new element to the removed one at its position. That one has no hidden values, but shows which fields are
+  // computed or decoded.
   const unused = new Set<StoredPart | undefined>(gone);
   return origins.map((origin, at) => origin ?? (unused.has(stored[at]) ? stored[at] : undefined));
 }
@@ -38,7 +41,7 @@ function withEqualElements(stored: readonly StoredPart[], after: readonly unknow
     const equal = new Set<StoredPart | undefined>(candidates.get(contents));
     const haveStayed = stored.length === after.length && positions.every((at) => equal.has(stored[at]));
     const chosen = haveStayed ? positions.map((at) => stored[at]) : [...equal];
-    // Nothing shows which of the elements that look alike have been removed.
+    // Ambiguous: some of these equal-looking elements were removed, and their hidden stored values differ.
     if (chosen.length > positions.length && chosen.some(hidesValues) && differ(chosen)) return null;
     for (const [nth, at] of positions.entries()) origins[at] = chosen[nth];
   }
@@ -49,13 +52,19 @@ function differ(parts: Origins): boolean {
   return new Set(parts.map((part) => JSON.stringify(part?.stored))).size > 1;
 }
 
-/** Whether an object has another `id` than the stored one in its place, whose hidden values it must not get. */
+/**
+ * Whether an object has a different `id` than the stored object at its position, and so must not inherit that object's
+ * hidden values.
+ */
 export function isReplaced(stored: StoredPart | undefined, after: unknown): boolean {
   const [old, id] = [idOf(stored?.seen), idOf(after)];
   return old !== undefined && id !== undefined && old !== id && hidesValues(stored);
 }
 
-/** Returns a removed object that has hidden parts, and of which one of the `added` objects may be a deep copy. */
+/**
+ * Returns a removed object that has fields hidden by the schema, if one of the `added` objects may be a deep copy of
+ * it.
+ */
 export function findCopied(removed: readonly StoredPart[], added: readonly Fields[]): StoredPart | undefined {
   const hiding = removed.filter((part) => isFields(part.seen) && hasHiddenParts(part));
   if (hiding.length === 0) return undefined;

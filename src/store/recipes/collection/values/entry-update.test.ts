@@ -23,7 +23,7 @@ const tea = { sku: 'tea', count: 1, gift: true };
 const jam = { sku: 'jam', count: 1, gift: false };
 const stored = { note: 'ring', coupon: 'X', to: { city: 'Oslo', zip: '1' }, items: [tea, jam] };
 
-test('update keeps unknown fields at any depth, and removes what the change removes', async () => {
+test('an update preserves unknown fields at any depth, and removes what the callback removes', async () => {
   const change = ({ items }) => ({ to: { city: 'Bergen' }, items: [{ ...items[1], sku: 'honey' }] });
   assert.deepEqual(await updated('a/', order, stored, change), {
     coupon: 'X',
@@ -32,7 +32,7 @@ test('update keeps unknown fields at any depth, and removes what the change remo
   });
 });
 
-test('a new element gets no unknown fields, and one that may be a rebuilt element is refused', async () => {
+test('a new array element inherits no unknown fields, and an ambiguous copy is rejected', async () => {
   const oat = { sku: 'oat', count: 1 };
   const withItems = (change) => updated('b/', order, stored, (old) => ({ ...old, items: change(old.items) }));
   assert.deepEqual((await withItems((all) => [oat, ...structuredClone(all)])).items, [oat, tea, jam]);
@@ -43,7 +43,7 @@ test('a new element gets no unknown fields, and one that may be a rebuilt elemen
   );
 });
 
-test('a rebuilt element keeps the unknown fields of the one whose id it has', async () => {
+test('a rebuilt array element keeps the unknown fields of the stored element with the same id', async () => {
   const lines = (all) => all.map(({ id, count }) => ({ id, count }));
   const before = [1, 2].map((id) => ({ id, count: 1, note: `note ${id}` }));
   const after = [2, 3].map((id) => ({ id, count: 5 }));
@@ -65,12 +65,12 @@ test('an update that changes nothing leaves the entry as it is stored', async ()
   assert.deepEqual(await updated('b/', parse, { email: 'Ada' }, (same) => ({ ...same })), { email: 'Ada' });
 });
 
-test('a field under an old name does not bring back a removed value', async () => {
+test("a field's old name does not resurrect a value that the update removed", async () => {
   const renamed = ({ nick, alias = nick }) => (alias === undefined ? {} : { alias });
   assert.deepEqual(await updated('c/', renamed, { nick: 'ada' }, () => ({})), {});
 });
 
-test('a part that would not read back is kept if the function leaves it alone, and refused otherwise', async () => {
+test('a field that would not round-trip is preserved if unchanged, and rejected if changed', async () => {
   const sell = (old) => Object.assign(old, { sold: true });
   const cents = (value) => ({ ...value, price: value.price * 100 });
   assert.deepEqual(await updated('d/', cents, { price: 5 }, sell), { price: 5, sold: true });
@@ -84,7 +84,7 @@ test('a part that would not read back is kept if the function leaves it alone, a
   assert.deepEqual(await updated('e/', salted, { pin: '1' }, sell), { pin: '1', sold: true });
 });
 
-test('a decoded part is kept, and a mutation of it is not missed', async () => {
+test('a field that the schema decodes is preserved, and an in-place mutation of it is detected', async () => {
   const set = z.array(z.string()).transform((all) => new Set(all));
   const { parse } = z.object({ set, big: z.coerce.bigint(), flag: z.stringbool().default(false), n: z.number() });
   const before = { set: ['a'], big: '7', n: 1 };
@@ -94,13 +94,13 @@ test('a decoded part is kept, and a mutation of it is not missed', async () => {
   await assert.rejects(updated('e/', parse, before, add), { name: 'ZodError' });
 });
 
-test('a field that the schema computes again in place gets its new value', async () => {
+test('a field that the schema recomputes in place gets its new value', async () => {
   const { parse } = z.object({ n: z.number(), total: z.number() }).transform(({ n }) => ({ n, total: 10 * n }));
   for (const total of [10, 0])
     assert.deepEqual(await updated('e/', parse, { n: 1, total }, (old) => ({ ...old, n: 2 })), { n: 2, total: 20 });
 });
 
-test('a field that the schema has renamed is replaced, at any depth', async () => {
+test('a field that the schema renames is stored under its new name, at any depth', async () => {
   const person = ({ name, fullName = name, age }) => ({ fullName, age });
   const team = ({ lead, members }) => ({ lead: person(lead), members: members.map(person) });
   const [old, renamed] = [
@@ -110,11 +110,11 @@ test('a field that the schema has renamed is replaced, at any depth', async () =
   const erase = (value) => ({ ...value, lead: { ...value.lead, fullName: 'erased' } });
   const expected = { lead: { ...renamed, fullName: 'erased' }, members: [renamed] };
   assert.deepEqual(await updated('r/', team, { lead: old, members: [old] }, erase), expected);
-  // An old name that was left beside the new one goes when the value changes.
+  // An old field name stored beside the new one is removed when the value changes.
   assert.deepEqual(await updated('r/', team, { lead: { ...old, ...renamed }, members: [old] }, erase), expected);
 });
 
-test('an empty array revokes a role that has an old name', async () => {
+test('setting roles to an empty array also removes a role stored under the old field name', async () => {
   const user = ({ role, roles = [], n }) => ({ roles: [...new Set([...roles, ...(role ? [role] : [])])], n });
   for (const roles of [undefined, ['guest'], ['admin']]) {
     const before = { role: 'admin', roles, n: 1 };
@@ -124,7 +124,7 @@ test('an empty array revokes a role that has an old name', async () => {
   }
 });
 
-test('a renamed object that has unknown fields keeps its old name, and a change of it is refused', async () => {
+test('a renamed object with unknown fields keeps its old name, and changing it is rejected', async () => {
   const user = ({ address, home = address, n }) => ({ home: { city: home.city }, n });
   const before = { address: { city: 'Oslo', zip: '1' }, n: 1 };
   assert.deepEqual(await updated('r/', user, before, (old) => ({ ...old, n: 2 })), { ...before, n: 2 });
@@ -144,7 +144,7 @@ test('an element that moves to another array or field takes its own unknown fiel
   assert.deepEqual(result, { todo: [], done: [c, a], current: b });
 });
 
-test('the right element is removed from an array that the schema sorts', async () => {
+test('removing an element from an array that the schema sorts removes the right stored element', async () => {
   const remove = (old) => ({ ...old, tags: old.tags.filter((tag) => tag !== 'b') });
   for (const factor of [1, 100]) {
     const sorted = ({ price, tags }) => ({ price: price * factor, tags: tags.toSorted() });
@@ -153,18 +153,18 @@ test('the right element is removed from an array that the schema sorts', async (
   }
 });
 
-test('a field whose new name the schema cannot read is kept if the change leaves it alone', async () => {
+test('an unchanged field keeps its old name if the schema cannot read the new one', async () => {
   const renamed = ({ nick, count }) => ({ alias: nick, count });
   const result = await updated('h/', renamed, { nick: 'ada', count: 1 }, (old) => ({ ...old, count: 2 }));
   assert.deepEqual(result, { nick: 'ada', count: 2 });
 });
 
-test('removing a value that has an old name keeps the other unknown fields', async () => {
+test('removing a value stored under an old field name preserves the other unknown fields', async () => {
   const renamed = ({ nick, alias = nick }) => (alias === undefined ? {} : { alias });
   assert.deepEqual(await updated('i/', renamed, { nick: 'ada', coupon: 'X' }, () => ({})), { coupon: 'X' });
 });
 
-test('an element that has only gained defaults equals a literal', async () => {
+test('the callback gets array elements with defaults that deep-equal plain object literals', async () => {
   const withCounts = (list) => list.map(({ sku, count = 1 }) => ({ sku, count }));
   await updated('j/', withCounts, [{ sku: 'tea' }], (old) => {
     assert.deepEqual(old, [{ sku: 'tea', count: 1 }]);
@@ -172,7 +172,7 @@ test('an element that has only gained defaults equals a literal', async () => {
   });
 });
 
-test('an update of another field keeps the spelling of a time', async () => {
+test('updating another field preserves the stored format of a time', async () => {
   const at = '2024-01-31T13:00:00.123456+01:00';
   for (const time of [z.coerce.date(), z.iso.datetime({ offset: true })]) {
     const { parse } = z.object({ at: time, n: z.number() });
@@ -214,7 +214,7 @@ test('an update of an entry that expires must keep, remove or renew the expiry',
 
 const lists = ({ current, done }) => ({ current: current && { n: current.n }, done: done.map(({ n }) => ({ n })) });
 
-test('an object that moves takes its unknown fields along if it is spread, and is refused if it is a deep copy', async () => {
+test('a moved object keeps its unknown fields if spread, and is rejected if deep-copied', async () => {
   const before = { current: { n: 1, owner: 'Ada' }, done: [] };
   const finish = (copy) => (old) => ({ current: null, done: [copy(old.current)] });
   assert.deepEqual(
@@ -240,13 +240,13 @@ test('an object keeps its unknown fields if another one is spread into it', asyn
   assert.deepEqual(await updated('k/', parse, before, publish), { ...before, n: 2, live: { n: 2, views: 9 } });
 });
 
-test('an object with another id gets no unknown fields of the one that it replaces', async () => {
+test('an object with a different id inherits no unknown fields from the one it replaces', async () => {
   const { parse } = z.object({ owner: z.object({ id: z.string() }) });
   const before = { owner: { id: 'ada', email: 'ada@example.com' } };
   assert.deepEqual(await updated('k/', parse, before, () => ({ owner: { id: 'bob' } })), { owner: { id: 'bob' } });
 });
 
-test('an old name whose value equals the default does not outlast a change', async () => {
+test('an old field name is removed when the value changes, even if it equalled the default', async () => {
   const renamed = z
     .object({ tier: z.string().optional(), plan: z.string().optional() })
     .transform(({ tier, plan = tier ?? 'free' }) => ({ plan })).parse;
@@ -254,7 +254,7 @@ test('an old name whose value equals the default does not outlast a change', asy
     assert.deepEqual(await updated('l/', renamed, { ...before, x: 1 }, () => ({ plan: 'pro' })), { plan: 'pro', x: 1 });
 });
 
-test('a renamed object keeps an unknown field that is empty, or equals another, and gains no field under its new name', async () => {
+test('a renamed object preserves an empty or duplicate-valued unknown field, and adding a field to it is rejected', async () => {
   const user = ({ address, home = address, n }) => ({ home: { city: home.city, floor: home.floor }, n });
   for (const unknown of [[], 'Oslo']) {
     const before = { address: { city: 'Oslo', unknown }, n: 1 };
@@ -284,7 +284,7 @@ test('an entry that the schema upgrades by its version number is stored in the n
   }
 });
 
-test('an array whose duplicates and blanks the schema removes is kept as it is stored, and can be changed', async () => {
+test('an array that the schema deduplicates and strips of blanks is preserved, and can be changed', async () => {
   const tags = z.array(z.string().trim().toLowerCase()).transform((all) => [...new Set(all.filter(Boolean))]);
   const { parse } = z.object({ tags, n: z.number() });
   const before = { tags: ['A', 'a ', '', 'B'], n: 1 };
@@ -293,19 +293,19 @@ test('an array whose duplicates and blanks the schema removes is kept as it is s
   assert.deepEqual((await updated('n/', parse, before, add)).tags, ['a', 'b', 'c']);
 });
 
-test('a strict element that has a computed field can be spread', async () => {
+test('an array element with a strict schema and a computed field can be spread in an update', async () => {
   const { parse } = z.array(z.strictObject({ n: z.number() }).transform(({ n }) => ({ n, twice: 2 * n })));
   assert.deepEqual(await updated('o/', parse, [{ n: 1 }], ([line]) => [{ ...line, n: 2 }]), [{ n: 2 }]);
 });
 
-test('a computed field that 0.10 has stored is removed when its value changes', async () => {
+test('a computed field stored by release 0.10 is removed when its value changes', async () => {
   const opened = ({ hex }) => ({ hex, plain: Buffer.from(hex, 'hex').toString() });
   assert.deepEqual(await updated('p/', opened, { hex: '61', plain: 'a' }, (old) => ({ ...old, hex: '62' })), {
     hex: '62',
   });
 });
 
-test('a renamed array that the schema hides stays as it is stored, and cannot be replaced', async () => {
+test('a renamed array masked by a fallback is preserved, and cannot be replaced', async () => {
   const roles = z.array(z.enum(['user'])).catch([]);
   const renaming = z.preprocess(
     ({ groups, ...rest }) => ({ roles: groups, ...rest }),
@@ -331,7 +331,7 @@ test('a renamed array that the schema hides stays as it is stored, and cannot be
   }
 });
 
-test('an array with a default can be changed beside a renamed one that is stored under both names', async () => {
+test('a defaulted array can be changed while another array is stored under both old and new names', async () => {
   const list = z.array(z.string());
   const { parse } = z
     .object({ groups: list.optional(), roles: list.optional(), tags: list.default([]) })
@@ -340,7 +340,7 @@ test('an array with a default can be changed beside a renamed one that is stored
   assert.deepEqual((await updated('q/', parse, before, (old) => ({ ...old, tags: ['c'] }))).tags, ['c']);
 });
 
-test('an object with unknown fields cannot be replaced if the schema shows it as an instance with private state', async () => {
+test('an object with unknown fields cannot be replaced if the schema outputs a class instance with private state', async () => {
   class Money {
     readonly #cents;
     constructor(cents) {

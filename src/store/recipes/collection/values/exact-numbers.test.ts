@@ -37,7 +37,7 @@ test('every kind of update keeps the digits of the numbers that it does not touc
   }
 });
 
-test('digits survive a repair, a default and the output of an indexed field', async () => {
+test('long numbers keep their digits through a repair, a default and a stored indexed field', async () => {
   const schema = z.object({ name: z.string().toLowerCase(), id: z.number(), role: z.string().default('user') });
   const options = { indexes: { byName: { fields: ['name'] } } };
   const call = (collection, change) => collection.update('k', change, { repair: (old) => ({ ...old, name: '' }) });
@@ -54,13 +54,13 @@ test('a 64-bit integer that the schema converts keeps its digits', async () => {
   }
 });
 
-test('a number that the function sets is stored as it is', async () => {
+test('a number that the update callback sets is stored as given', async () => {
   const text = await updated(`{"a":${A},"b":0.10000000000000001}`, z.any(), () => ({ a: 1, c: 0.1 }));
   assert.equal(text, '{"a":1,"c":0.1}');
   assert.equal(await updated(A, z.number(), (same) => same), A);
 });
 
-test('array elements with neighbouring ids each keep their own', async () => {
+test('array elements whose ids round to the same number each keep their own digits', async () => {
   const list = (...elements) => `[${elements.map(([n, id]) => `{"n":${n},"id":${id}}`)}]`;
   const stored = list([1, A], [2, B], [3, C]);
   const next = (element) => ({ ...element, n: element.n + 1 });
@@ -81,7 +81,7 @@ test('array elements with neighbouring ids each keep their own', async () => {
   assert.equal(await updated(stored, sorted, (all) => all.slice(1)), list([2, B], [1, A]));
 });
 
-test('an element with a fallback is not taken for a neighbour that has this value', async () => {
+test('an element with a fallback is not confused with an equal-looking one whose id rounds the same', async () => {
   const stored = `[{"id":${A},"status":"refunded"},{"id":${B},"status":"due"}]`;
   const schema = z.array(z.object({ id: z.number(), status: z.enum(['due']).catch('due') }));
   assert.equal(await updated(stored, schema, (same) => same), stored);
@@ -93,13 +93,13 @@ test('numbers keep their digits when their array shifts, or their object moves',
   assert.equal(text, `{"ids":[0,${A},${B}],"from":{"id":${B}},"to":{"id":${A}}}`);
 });
 
-test('a long number that moves to another field keeps its digits, unless a neighbour rounds to the same', async () => {
+test('a long number moved to another field keeps its digits, and is rejected if another rounds the same', async () => {
   const rename = ({ id, ...rest }) => ({ ...rest, userId: id });
   assert.equal(await updated(`{"id":${A}}`, z.any(), rename), `{"userId":${A}}`);
   await assert.rejects(updated(`{"id":${A},"next":${B}}`, z.any(), rename), { code: 'invalidValue' });
 });
 
-test('a result that contains itself is refused', async () => {
+test('an update whose result is circular is rejected', async () => {
   await assert.rejects(
     updated(`{"id":${A}}`, z.any(), (self) => Object.assign(self, { self })),
     { code: 'invalidArgument' },

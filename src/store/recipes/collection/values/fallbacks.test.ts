@@ -29,18 +29,18 @@ async function assertKept(field, a, index?) {
   }
 }
 
-test('an update keeps an element whose fallback equals another element', async () => {
+test('an update preserves an array element whose schema fallback equals another element', async () => {
   await assertKept(z.array(Status.catch('due')), ['due', 'refunded'], { fields: ['a'], arrayField: 'a' });
 });
 
-test('an update keeps an object without an id whose fallback equals the text of another element', async () => {
+test("an update preserves an object without an id whose fallback field equals another element's", async () => {
   await assertKept(z.array(z.object({ status: Status.catch('due'), cents: z.number() })), [
     { status: 'refunded', cents: 1, reason: 'late' },
     { status: 'due', cents: 2 },
   ]);
 });
 
-test('an update keeps an array or an object for which its schema has only a fallback', async () => {
+test('an update preserves an array or object that its schema replaces with a fallback', async () => {
   for (const fallback of [[], ['due'], ['due', 'paid'], ['due', 'due', 'due']])
     await assertKept(z.array(Status).catch(fallback), ['paid', 'refunded'], { fields: ['a'], arrayField: 'a' });
   await assertKept(Card, WALLET, { fields: ['a.last4'] });
@@ -48,7 +48,7 @@ test('an update keeps an array or an object for which its schema has only a fall
   await assertKept(z.array(Card), [WALLET, { kind: 'card', last4: '1234' }, { kind: 'cash' }]);
 });
 
-test('what a fallback hides moves with its element, and an addition to the fallback is refused', async () => {
+test('a value masked by a fallback moves with its element, and appending to the fallback is rejected', async () => {
   const lines = z.array(z.object({ id: z.number(), tags: z.array(Status).catch(() => []) }));
   const stored = [1, 2].map((id) => ({ id, tags: [`new ${id}`] }));
   const reverse = update((value) => ({ ...value, a: value.a.toReversed() }));
@@ -60,7 +60,7 @@ test('what a fallback hides moves with its element, and an addition to the fallb
   await assert.rejects(afterCall(z.array(Status).catch([]), ['refunded'], push), UNCLEAR);
 });
 
-test('an update keeps a value whose fallback differs with each read, or with the time', async () => {
+test('an update preserves a value whose fallback is random or depends on the time', async () => {
   for (const readsPerTick of [1, 2, 3, 4, 5, 7]) {
     let reads = 0;
     const now = () => Math.floor(reads++ / readsPerTick);
@@ -68,20 +68,20 @@ test('an update keeps a value whose fallback differs with each read, or with the
   }
 });
 
-test('removing a value that has an old name does not store the fallback of another field', async () => {
+test("removing a value stored under an old name does not store another field's fallback", async () => {
   const user = z.object({ alias: z.string().optional(), status: Status.catch('due') });
   const renamed = z.preprocess(({ nick, ...rest }) => ({ ...(nick && { alias: nick }), ...rest }), user);
   const remove = update((value) => ({ ...value, a: { status: value.a.status } }));
   assert.deepEqual(await afterCall(renamed, { nick: 'ada', status: 'refunded' }, remove), { status: 'refunded' });
 });
 
-test('a value that the schema caps does not come back when the cap is raised', async () => {
+test('a stored value that the schema clamps does not reappear when an update raises the limit', async () => {
   const capped = z.object({ n: z.number(), max: z.number() }).transform(({ n, max }) => ({ n: Math.min(n, max), max }));
   const raise = update((value) => ({ ...value, a: { ...value.a, max: 20 } }));
   assert.deepEqual(await afterCall(capped, { n: 12, max: 9, unit: 'kg' }, raise), { n: 9, max: 20, unit: 'kg' });
 });
 
-test('updateMany and migrate keep what a fallback hides, unless the function of migrate replaces it', async () => {
+test('updateMany and migrate preserve a value masked by a fallback, unless the migration replaces it', async () => {
   const updateAll = (collection) => collection.updateMany({ all: true }, (same) => same);
   const migrate = (collection) => collection.migrate(viewed);
   for (const [field, a] of [
@@ -108,7 +108,7 @@ test('an update stores defaults and keeps converted values, also in a part that 
   assert.deepEqual(await afterCall(sized, { size: 0 }, update(viewed)), { size: 0, unit: 'cm' });
 });
 
-test('the right element is removed from an array that the schema converts and sorts', async () => {
+test('removing an element from an array that the schema converts and sorts removes the right one', async () => {
   const days = z
     .array(z.iso.date().transform((day) => new Date(day)))
     .transform((all) => all.toSorted((a, b) => a - b));
@@ -130,7 +130,7 @@ async function assertChanges(field, stored, cases) {
   }
 }
 
-test('a hidden value does not move to an equal element', async () => {
+test('a value masked by a fallback does not move to an equal-looking element', async () => {
   const stored = ['refunded', 'due'];
   await assertChanges(z.array(Status.catch('due')), stored, [
     [(all) => all.with(0, 'paid'), ['paid', 'due']],
@@ -141,7 +141,7 @@ test('a hidden value does not move to an equal element', async () => {
   ]);
 });
 
-test('a hidden value does not move to an object that shows the same strings', async () => {
+test('a value masked by a fallback does not move to an object with the same visible strings', async () => {
   const lines = z.array(z.object({ status: Status.catch('due'), cents: z.number() }));
   const [refunded, due] = ['refunded', 'due'].map((status) => (cents) => ({ status, cents }));
   for (const cents of [1, 2]) {
@@ -156,7 +156,7 @@ test('a hidden value does not move to an object that shows the same strings', as
   await assertChanges(lines, [refunded(1)], [[([{ status }]) => [{ status, cents: 9 }], UNCLEAR]]);
 });
 
-test('an asynchronous step may throw for a trial value, and fallbacks are still found', async () => {
+test('fallbacks are detected even if an asynchronous schema step throws for a trial value', async () => {
   const named = z.preprocess(async (all) => all.map((name) => name.name ?? name), z.array(z.string()));
   const constant = { kind: 'card', last4: '' }; // Zod copies a fallback unless it comes from a function
   const field = z.object({ named, card: Card.unwrap().catch(() => constant) });
@@ -165,7 +165,7 @@ test('an asynchronous step may throw for a trial value, and fallbacks are still 
   await new Promise(setImmediate); // An unhandled rejection fails the test.
 });
 
-test('a change of a fallback is refused, and a new element beside one is not', async () => {
+test('modifying a fallback value is rejected, but adding an element beside it is allowed', async () => {
   const field = z.object({ status: Status.catch('due'), id: z.coerce.string(), cards: z.array(Card), card: Card });
   const card = { kind: 'card', last4: '1234' };
   for (const hidden of [WALLET, { ...WALLET, last4: '9' }]) {
@@ -178,13 +178,13 @@ test('a change of a fallback is refused, and a new element beside one is not', a
   }
 });
 
-test('a valid object that only looks like its fallback is merged', async () => {
+test("a valid object that happens to equal its schema's fallback is updated normally", async () => {
   const field = z.object({ status: Status.catch('due'), n: z.number().default(0) }).catch({ status: 'due', n: 0 });
   for (const status of ['due', 'refunded'])
     await assertChanges(field, { status, note: 'x' }, [[(old) => ({ ...old, n: 1 }), { status, n: 1, note: 'x' }]]);
 });
 
-test('a new array replaces what a fallback hides, and one that may be a copy of the fallback is refused', async () => {
+test('a new array replaces a value masked by a fallback, unless it may be a copy of the fallback', async () => {
   for (const roles of [[], ['guest'], ['guest', 'guest']]) {
     const revoke = (value) => ({ ...value, a: [...roles] });
     for (const fallback of [roles, () => [...roles]]) {
@@ -203,7 +203,7 @@ test('a new array replaces what a fallback hides, and one that may be a copy of 
   await assert.rejects(afterCall(z.array(Status).catch([]), ['refunded'], update(structuredClone)), UNCLEAR);
 });
 
-test('the function gets a copy of a constant fallback', async () => {
+test('the update callback gets a copy of a constant fallback object', async () => {
   const unknown = { kind: 'unknown' };
   const text = '[{"kind":"wallet","id":9007199254740993},{"kind":"cash"}]';
   await store.put('constants/k', text);
@@ -215,7 +215,7 @@ test('the function gets a copy of a constant fallback', async () => {
   assert.equal((await store.get('constants/k')).valueText, text);
 });
 
-test('the constant fallback of one member of a union is found after another member', async () => {
+test('a constant fallback in one union member is detected after an element of another member', async () => {
   const member = (type, list) => z.object({ type: z.literal(type), list });
   const union = z.union([member('ids', z.array(z.coerce.string())), member('states', z.array(Status).catch([]))]);
   const states = { type: 'states', list: ['refunded'] };
@@ -223,7 +223,7 @@ test('the constant fallback of one member of a union is found after another memb
   assert.deepEqual(result, [{ type: 'ids', list: [1] }, states]);
 });
 
-test('many converted parts do not use up the trials that a later fallback needs', async () => {
+test('many converted fields do not exhaust the schema trial runs needed to detect a later fallback', async () => {
   const numbers = Array.from({ length: 100 }, (_, at) => at);
   const line = z.object({ name: z.string().toLowerCase() });
   const lines = numbers.map((at) => ({ name: `Line ${at}`, hidden: at }));
@@ -238,7 +238,7 @@ test('many converted parts do not use up the trials that a later fallback needs'
   }
 });
 
-test('a fallback that a trial has found is still known after the last trial', async () => {
+test('a detected fallback still applies to later elements once the trial-run limit is reached', async () => {
   const member = (type, list) => z.object({ type: z.literal(type), list });
   const union = z.union([member('ids', z.array(z.coerce.string())), member('states', z.array(Status).catch([]))]);
   const states = { type: 'states', list: ['refunded'] };

@@ -1,12 +1,12 @@
 /**
- * Work that runs a schema, written once for callers that can wait and callers that cannot. It is a generator that yields
- * each value to validate, and gets the schema's result or error in return.
+ * Code that runs a schema, written once for both synchronous and asynchronous callers. It is a generator that yields
+ * each value to validate, and receives the schema's result or error.
  */
 import type { SchemaResult } from '../../standard-schema.ts';
 
 export interface SchemaRun {
   readonly value: unknown;
-  /** False only for the run that decides whether the value of a write is valid. */
+  /** Whether this run only probes the schema. False only for the run that validates the value of a write. */
   readonly isTrial: boolean;
 }
 
@@ -14,7 +14,7 @@ export type SchemaSteps<Result> = Generator<SchemaRun, Result, SchemaResult<unkn
 
 type Validate = (run: SchemaRun) => SchemaResult<unknown> | PromiseLike<SchemaResult<unknown>>;
 
-/** Returns a promise only if `validate` does. */
+/** Drives the generator to completion. Returns a promise only if `validate` does. */
 export function runSteps<Result>(steps: SchemaSteps<Result>, validate: Validate): Result | Promise<Result> {
   const continueFrom = (first: IteratorResult<SchemaRun, Result>): Result | Promise<Result> => {
     let next = first;

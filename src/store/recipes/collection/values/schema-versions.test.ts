@@ -41,7 +41,10 @@ const entry = record({
 const NEW_LINE = { sku: 'oat', count: 1, status: 'paid' };
 const withLines = (change) => (old) => ({ ...old, lines: change(old.lines) });
 const more = (each) => ({ ...each, count: each.count + 1 });
-/** Each gets the old value, a random entry, and the name of the renamed field. These must never be refused. */
+/**
+ * Update callbacks that must never be rejected as ambiguous. Each gets the old value, a random entry, and the name of
+ * the renamed field.
+ */
 const CLEAR_CHANGES = {
   same: (old) => old,
   visit: (old) => ({ ...old, visits: old.visits + 1 }),
@@ -74,7 +77,7 @@ const step = record({
   other: entry,
 });
 
-/** What the old instance can put. */
+/** Converts an entry to the form that the old instance can put. */
 function asOld({ fullName, sealed, visits, address, lines, history }) {
   const oldLines = lines.map(({ sku, count }) => ({ sku, count, status: 'due' }));
   const rest = { status: 'due', history: history.filter((each) => OLD_STATUSES.includes(each)), lines: oldLines };

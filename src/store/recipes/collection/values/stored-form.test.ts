@@ -23,7 +23,7 @@ async function assertRefused(schema, value, message = /would reject that output 
   assert.equal(await store.get('c/k'), null);
 }
 
-test("every kind of write stores the schema's output, and leaves the caller's value alone", async () => {
+test("every kind of write stores the schema's output, and does not mutate the caller's value", async () => {
   const at = z.coerce.date().default(() => new Date(Math.random() * 1e12));
   const Order = z.object({ id, at, name: z.string().trim(), items: z.array(z.object({ id })) });
   const orders = store.collection('orders/', Order);
@@ -64,7 +64,7 @@ test('a password that the schema hashes is stored as its hash, or is refused', a
   await assertRefused(Twice, { password: 'pw' }, /^c\/k: password: .*before the write/);
 });
 
-test('a conversion that would apply again on each read is refused', async () => {
+test('a schema conversion that would apply again on each read is rejected', async () => {
   await assertRefused(z.object({ cents: z.number().transform((dollars) => dollars * 100) }), { cents: 5 });
   await assertRefused(z.object({ at: z.date().default(() => new Date()) }), {});
   await assertRefused(
@@ -73,7 +73,7 @@ test('a conversion that would apply again on each read is refused', async () => 
   );
 });
 
-test('each decoded part is stored as given only if its own output would not read back', async () => {
+test('a decoded field is stored in input form only if its output would not round-trip', async () => {
   const schema = z.object({
     flag: z.stringbool(),
     big: z.coerce.bigint(),
@@ -99,7 +99,7 @@ test('each decoded part is stored as given only if its own output would not read
   });
 });
 
-test('the decoded parts of a sorted array stay with their elements', async () => {
+test('decoded fields stay with their elements when the schema sorts an array', async () => {
   const Line = z.object({ sku: z.string(), isGift: z.stringbool() });
   const sorted = z.array(Line).transform((all) => all.toSorted((a, b) => a.sku.localeCompare(b.sku)));
   const lines = [
@@ -132,7 +132,7 @@ for (const [name, create] of Object.entries({
   'an ArkType object': () => type({ sealed: 'string', uses: 'number = 0' }).pipe(opened),
   'an ArkType object that strips': () => type({ '+': 'delete', sealed: 'string', uses: 'number = 0' }).pipe(opened),
 })) {
-  test(`no write stores the computed fields of ${name}, also if it is given them`, async () => {
+  test(`no write stores the computed fields of ${name}, even if they are in the input`, async () => {
     const [sealed, other] = [encrypt('secret'), encrypt('other')];
     for (const given of [{ sealed }, { sealed, plain: 'secret', uses: 0 }, { sealed, plain: 'forged' }]) {
       const schema = create();
@@ -150,7 +150,7 @@ test('a strict schema can have computed fields', async () => {
   assert.deepEqual((await store.get('c/k')).json(), { sealed, uses: 1 });
 });
 
-test('a computed field is not stored if it is declared, changes with each read, or lies in a record', async () => {
+test('a computed field is not stored, even if declared, random on each read, or inside a record', async () => {
   const Declared = z
     .object({ a: z.number(), twice: z.number().optional() })
     .transform(({ a }) => ({ a, twice: 2 * a }));
@@ -161,7 +161,7 @@ test('a computed field is not stored if it is declared, changes with each read, 
   assert.deepEqual(await stored(z.record(z.string(), Declared), many({ a: 1, twice: 2 })), many({ a: 1 }));
 });
 
-test('a fallback is stored, also if the schema copies its input first', async () => {
+test('a fallback is stored, even if the schema copies its input first', async () => {
   const Invoice = z.object({ n: z.number(), status: z.enum(['due', 'paid']).catch('due') });
   for (const schema of [Invoice, z.preprocess((invoice) => ({ ...invoice }), Invoice)])
     for (const [status, expected] of [
@@ -192,7 +192,7 @@ test('a computed field is stored if it is indexed, and each update computes it a
   }
 });
 
-test('a default is stored also if it replaces invalid values, or comes from a spread', async () => {
+test('a default is stored even if it is a catch() fallback, or comes from a spread', async () => {
   let now = '2026-01-01T00:00:00Z';
   const source = z.preprocess((given) => ({ id: randomUUID(), ...given }), z.object({ id: z.string() }));
   const events = store.collection('events/', z.object({ source, at: z.iso.datetime().catch(() => now) }));
@@ -211,14 +211,14 @@ test('a write does not run the schema once for each key of a record', async () =
   assert.equal((await store.get('scores/a')).json()['player 7'], 7);
 });
 
-test('a computed field is not stored because another object has an optional field of its name', async () => {
+test('a computed field is not stored, even if a nested object has an optional field of that name', async () => {
   const proxies = z.array(z.object({ password: z.string().optional(), port: z.number().default(80) }));
   const Login = z.object({ cipher: z.string(), proxies }).transform((login) => ({ ...login, password: 'plain' }));
   await store.collection('logins/', Login).put('a', { cipher: 'x', proxies: [{}] });
   assert.deepEqual((await store.get('logins/a')).json(), { cipher: 'x', proxies: [{ port: 80 }] });
 });
 
-test('a computed field is not stored because another element has an optional field of its name', async () => {
+test('a computed field is not stored, even if another element has an optional field of that name', async () => {
   const Encrypted = z.object({ cipher: z.string() }).transform((login) => ({ ...login, password: 'plain' }));
   const Logins = z.array(z.union([Encrypted, z.object({ password: z.string().optional() })]));
   await store.collection('lists/', Logins).put('a', [{}, { cipher: 'x' }]);
@@ -232,7 +232,7 @@ test('the defaults of a large record are stored, also if the schema copies each 
   assert.deepEqual(await carts.get('a'), await carts.get('a'));
 });
 
-test('a computed field is not stored after an entry in which it was empty', async () => {
+test('a computed field is not stored, even if it was empty in an earlier write', async () => {
   const sealed = encrypt('secret');
   for (const empty of [undefined, null, '']) {
     const fields = { sealed: z.string().nullish(), plain: z.string().nullish() };
@@ -246,7 +246,7 @@ test('a computed field is not stored after an entry in which it was empty', asyn
   }
 });
 
-test('a computed field is not stored if the schema also declares its type', async () => {
+test('a computed field is not stored, even if the schema also declares its type', async () => {
   const sealed = encrypt('ada@example.com');
   for (const [declared, wrap] of [
     [z.string(), (text) => text],
@@ -285,7 +285,7 @@ test('an update does not run the schema once for each key of a record', async ()
   }
 });
 
-test('a time that the schema always overwrites counts as computed, whenever the clock ticks', async () => {
+test('a timestamp that the schema always overwrites is treated as computed, regardless of clock ticks', async () => {
   for (const [declared, spell] of [
     [z.number(), (ms) => ms],
     [z.iso.datetime(), (ms) => new Date(ms).toISOString()],
@@ -307,7 +307,7 @@ test('a time that the schema always overwrites counts as computed, whenever the 
   }
 });
 
-test('text that the schema decodes into bytes is stored as given, in each common spelling', async () => {
+test('text that the schema decodes into bytes is stored as given, in each common encoding', async () => {
   for (const [text, bytes] of [
     ['0xabcd', [0xab, 0xcd]],
     ['abcd-ef01', [0xab, 0xcd, 0xef, 0x01]],
@@ -320,7 +320,7 @@ test('text that the schema decodes into bytes is stored as given, in each common
   }
 });
 
-test('a put stores its value as it was at the call, also in a part that is stored as given', async () => {
+test('a put stores its value as of the call, even if the caller later mutates a decoded field', async () => {
   const lists = store.collection(
     'lists/',
     z.object({ set: z.array(z.number()).transform((all) => new Set(all)), name: z.string().trim() }),

@@ -1,6 +1,6 @@
 /**
- * Compares a stored entry with what its schema shows of it, part by part. The two differ after a change of the schema,
- * after an import, and where 0.10 or earlier has stored a schema's input.
+ * Compares a stored entry with its schema's output, part by part. The two differ after a schema change, after an
+ * import, and where release 0.10 or earlier stored the schema's input.
  */
 
 import {
@@ -35,30 +35,37 @@ import {
 
 export interface StoredPart {
   /**
-   * - `shown`: the schema shows the part, perhaps converted, or has filled it in
-   * - `computed`: the schema makes it from other fields
-   * - `fallback`: the schema shows something else in its place, or leaves out some of its elements
+   * How the schema treats this part of the stored value:
+   * - `shown`: it is in the output, perhaps converted, or the schema filled it in
+   * - `computed`: the schema derives it from other fields
+   * - `fallback`: the schema outputs something else in its place, or drops some of its elements
    * - `unknown`: a field that the schema ignores
-   * - `renamed`: a field that the schema reads, and shows under another name
-   * - `outdated`: a converted value, such as a version number, whose stored form does not fit the output around it
-   * - `opaque`: it stands for hidden values that no changed form of it could keep
+   * - `renamed`: a field that the schema reads, and outputs under another name
+   * - `outdated`: a converted value, such as a version number, whose stored form contradicts the rest of the output
+   * - `opaque`: it contains hidden values that could not be preserved if it were changed
    */
   type: 'shown' | 'computed' | 'fallback' | 'unknown' | 'renamed' | 'outdated' | 'opaque';
-  /** Where the part is stored. */
+  /** Path of the part in the stored JSON. */
   readonly path: Path;
-  /** Undefined if the schema has added the part. */
+  /** The part's stored JSON, or undefined if the schema added the part. */
   readonly json: unknown;
   /** `json`, with raw JSON for the numbers that JavaScript rounds. */
   readonly stored: unknown;
-  /** The schema's output, which the function of an update may mutate. */
+  /** The schema's output, which an update callback may mutate. */
   readonly output: unknown;
   /** A snapshot of `output`. */
   readonly seen: unknown;
-  /** By name, or by position in `output`. Null unless `json` and `output` are both objects, or both arrays. */
+  /**
+   * Child parts, by field name or by index in `output`. Null unless `json` and `output` are both objects, or both
+   * arrays.
+   */
   readonly parts: ReadonlyMap<string | number, StoredPart> | null;
 }
 
-/** Makes no trial run, and so takes every hidden field for unknown, and finds only the arrays that lack elements. */
+/**
+ * Builds the tree of parts without trial runs of the schema. So it classifies every hidden field as `unknown`, and
+ * detects a fallback only in arrays that lose elements.
+ */
 export function storedParts(
   json: unknown,
   exact: ExactJson | null,
@@ -92,7 +99,10 @@ export function storedParts(
   return partOf([json, exact?.stored ?? json, output, snapshot(output)], [], []);
 }
 
-/** The removal of blank strings and of duplicates hides nothing, also if those differ in case or in surrounding spaces. */
+/**
+ * Whether the schema hides elements of an array. Dropped blank strings and duplicates do not count, even if they differ
+ * in case or surrounding spaces.
+ */
 function lacksElements(
   json: readonly unknown[],
   sources: readonly (number | undefined)[],
@@ -107,7 +117,7 @@ function lacksElements(
   return json.some((element) => !shown.has(fold(element)));
 }
 
-/** Lists `part` and the parts within it, outer ones first. */
+/** Lists `part` and all its descendants, parents first. */
 export function allParts(part: StoredPart): StoredPart[] {
   return [part, ...[...(part.parts?.values() ?? [])].flatMap(allParts)];
 }
@@ -126,13 +136,14 @@ export async function classify(parse: Parse, root: StoredPart): Promise<void> {
     const fallback = partAt((await tryRead(parse, withPart(root.json, path, MEANINGLESS))).output, path);
     for (const part of group.filter(({ seen }) => isSame(fallback, seen))) {
       part.type = 'fallback';
-      // Without such a field the part would read differently, but only because it would be valid.
+      // Inside a fallback, removing a field can change the output merely by making the part valid, so that is no
+      // rename.
       for (const inner of allParts(part)) if (inner.type === 'renamed') inner.type = 'unknown';
     }
   }
   for (const part of await outdatedAmong(parse, root, differing)) part.type = 'outdated';
 
-  // One trial answers for all objects in one place that have the same names.
+  // One trial run covers all objects at the same position that have the same field names.
   const objects = parts.filter(({ type, json }) => type === 'shown' && isFields(json));
   const namesIn = ({ json }: StoredPart): string => keyOf(Object.keys(Object(json)));
   const shapes = groupsOf(objects).flatMap((group) => [...Map.groupBy(group, namesIn).values()]);
@@ -147,7 +158,10 @@ export async function classify(parse: Parse, root: StoredPart): Promise<void> {
   }
 }
 
-/** An instance with private state does not show which fields the schema knows, so this notes the names that it reads. */
+/**
+ * Whether a class instance hides stored fields that the schema does not know. Its private state cannot be inspected, so
+ * this records which names the schema reads.
+ */
 async function hasUnknownFieldsInInstance(parse: Parse, root: StoredPart, object: StoredPart): Promise<boolean> {
   const { path, json, output, seen, parts } = object;
   if (parts !== null || typeof output !== 'object' || output === null) return false;
@@ -158,8 +172,8 @@ async function hasUnknownFieldsInInstance(parse: Parse, root: StoredPart, object
 }
 
 /**
- * Returns the names of the arrays that seem filled in, but may be a fallback for an array under an older name. That one seems
- * unknown, but the schema looks for it, and would show the same if it had the new name.
+ * Returns the names of the arrays that look like defaults, but may be the fallback for an array stored under an older
+ * name. The old field looks unknown, but the schema reads it, and would give the same output if it had the new name.
  */
 async function renamedFallbacksIn(parse: Parse, root: StoredPart, object: StoredPart): Promise<string[]> {
   const fields = [...(object.parts?.values() ?? [])];
@@ -178,7 +192,10 @@ async function renamedFallbacksIn(parse: Parse, root: StoredPart, object: Stored
   return names;
 }
 
-/** Returns the converted values that change other parts of the schema's output when they are put back into it. */
+/**
+ * Returns the converted values, such as a version number, whose stored form would change other fields if it were put
+ * back into the schema's output.
+ */
 async function outdatedAmong(parse: Parse, root: StoredPart, differing: readonly StoredPart[]): Promise<StoredPart[]> {
   const converted = differing.filter(({ path, seen }) => typeof seen !== 'object' && partAt(root.seen, path) === seen);
   if (converted.length === 0 || !isSame((await tryRead(parse, root.seen)).output, root.seen)) return [];
@@ -192,7 +209,10 @@ async function outdatedAmong(parse: Parse, root: StoredPart, differing: readonly
   return outdated.flat();
 }
 
-/** Returns a renamed field whose new form lacks something, such as a nested field that the schema does not know. */
+/**
+ * Returns a renamed field that would lose data if stored under its new name, such as a nested field that the schema
+ * does not know.
+ */
 export async function findLossyRename(parse: Parse, root: StoredPart): Promise<StoredPart | undefined> {
   const renamed = allParts(root).filter(({ type }) => type === 'renamed');
   if (renamed.length === 0) return undefined;
@@ -218,7 +238,7 @@ export function hasHiddenParts(part: StoredPart): boolean {
   return allParts(part).some(({ type }) => type === 'unknown' || type === 'fallback' || type === 'opaque');
 }
 
-/** Whether a part contains values or digits that the function of an update cannot see. */
+/** Whether a part contains stored values or digits that an update callback cannot see. */
 export function hidesValues(part: StoredPart | undefined): boolean {
   return part !== undefined && (!equalsJson(part.json, part.stored) || hasHiddenParts(part));
 }

@@ -1,9 +1,9 @@
 /**
- * Merges three versions of an entry: what is stored, what the function of an update has seen, and what it has returned.
- * A part that the function has left alone becomes `Kept`. The merge never runs the schema.
+ * Merges three versions of an entry: the stored JSON, the update callback's argument, and the callback's result. A part
+ * that the callback did not change becomes `Kept`. The merge never runs the schema.
  *
- * The function can move, spread and mutate objects, so the merge follows them by their identity, and by a mark: a
- * symbol, which spreading copies and JSON omits.
+ * The callback can move, spread and mutate objects, so the merge tracks them by identity, and by a mark: a symbol
+ * property, which spreading copies and JSON omits.
  */
 import { LOSSLESS_JSON } from '../../../client/kv/json-value.ts';
 import {
@@ -23,7 +23,10 @@ import type { ExactJson } from './exact-numbers.ts';
 import { Kept } from './stored-form.ts';
 import { allParts, hidesValues, type StoredPart } from './stored-parts.ts';
 
-/** The update would lose a stored value that the function cannot see, or could attach it to the wrong part. */
+/**
+ * The update is ambiguous: it would lose a stored value that the callback cannot see, or could attach that value to the
+ * wrong object.
+ */
 export class UnclearUpdate extends Error {
   readonly path: Path;
 
@@ -34,24 +37,30 @@ export class UnclearUpdate extends Error {
 }
 
 export interface MergeOptions {
-  /** Whether to store defaults, and to replace renamed fields, also where the function has left them alone. */
+  /** Whether to store defaults and apply field renames even in parts that the callback did not change. */
   readonly storesAdded: boolean;
   /** Whether a computed field must be computed again, even if it is stored. */
   isIndexed(path: Path): boolean;
 }
 
 export class ThreeWayMerge {
-  /** The function's argument: a copy of the schema's output, which can be frozen, or contain the schema's own objects. */
+  /**
+   * The value passed to the update callback. It is a copy, because the schema's output can be frozen or contain the
+   * schema's own objects.
+   */
   readonly argument: unknown;
-  /** The objects of a result that change a fallback, with that fallback. */
+  /** Maps each object of the result that modifies a schema fallback to that fallback's stored part. */
   readonly changedFallbacks: Map<unknown, StoredPart> = new Map();
   readonly #root: StoredPart;
   readonly #spellings: ExactJson['spellings'] | undefined;
-  /** By the objects and arrays of `argument`, and by their marks. */
+  /** Maps the objects and arrays of `argument`, and their marker symbols, to their stored parts. */
   readonly #origins = new Map<unknown, StoredPart>();
-  /** The arrays with hidden elements that the function has not looked at. */
+  /** Arrays with elements hidden by the schema that the callback has not read. */
   readonly #unread = new Set<StoredPart>();
-  /** The stored parts that the merge has found in the result, and the objects of the result that are new. */
+  /**
+   * The stored parts that the merge has found in the result. `#new` holds the result's objects that have no stored
+   * origin.
+   */
   readonly #found = new Set<StoredPart>();
   readonly #new: Fields[] = [];
   #options: MergeOptions = { storesAdded: true, isIndexed: () => false };
@@ -75,10 +84,13 @@ export class ThreeWayMerge {
     return merged;
   }
 
-  /** Whether the function has left a part alone. Equal is not enough, because parts that look alike can hide other values. */
+  /**
+   * Whether the callback left a part unchanged. Equality is not enough, because equal-looking parts can hide different
+   * stored values.
+   */
   isUntouched(origin: StoredPart, after: unknown): boolean {
     const isInPlace = (part: StoredPart, value: unknown): boolean => {
-      // A new array may be meant to clear what is hidden.
+      // A new array may be intended to clear the hidden elements.
       if (part.parts === null) return part.type !== 'opaque' || !Array.isArray(value) || value === part.output;
       const followed = this.#originOf(value, part);
       if (followed === undefined ? part.type === 'fallback' : followed !== part) return false;
@@ -87,7 +99,10 @@ export class ThreeWayMerge {
     return isInPlace(origin, after) && equalsJson(origin.seen, snapshot(after));
   }
 
-  /** A mark shows in `console.log` and `deepEqual`, so only the objects that need one get it. */
+  /**
+   * Copies a part for the callback. Adds a marker symbol only where needed, because it shows up in `console.log` and
+   * `deepEqual`.
+   */
   #copy(part: StoredPart, isElementOfHidingArray: boolean): unknown {
     const { type, output, seen, stored, parts } = part;
     if (parts === null) return output;
@@ -106,7 +121,10 @@ export class ThreeWayMerge {
     return copy;
   }
 
-  /** Distinguishes `roles: []` from `roles: old.roles.filter(…)`. A proxy in place of the array would break `structuredClone`. */
+  /**
+   * Tracks whether the callback reads an array, to distinguish `roles: []` from `roles: old.roles.filter(…)`. Proxies
+   * the prototype, because a proxied array would break `structuredClone`.
+   */
   #noteReads(array: object, part: StoredPart): void {
     this.#unread.add(part);
     const get = (prototype: object, name: PropertyKey): unknown => {
@@ -116,7 +134,10 @@ export class ThreeWayMerge {
     Object.setPrototypeOf(array, new Proxy(Array.prototype, { get }));
   }
 
-  /** @param isInKnownObject  whether the part is a field of an object that the function has spread or mutated */
+  /**
+   * Merges one part of the result.
+   * @param isInKnownObject  whether the part is a field of an object that the callback has spread or mutated
+   */
   #part(here: StoredPart | undefined, after: unknown, isInKnownObject: boolean): unknown {
     const followed = this.#originOf(after, here);
     const origin = followed ?? (here === this.#root || !isReplaced(here, after) ? here : undefined);
@@ -127,7 +148,7 @@ export class ThreeWayMerge {
     if (parts !== null && type === 'shown' && this.#options.storesAdded && !isRearranged(origin))
       return this.#container(origin, after);
     if (type === 'fallback' && parts !== null && followed === undefined) {
-      // A new array or object may be meant to clear what is hidden, or may be a copy.
+      // A new array or object is ambiguous: it may be intended to clear the hidden values, or may be a copy.
       if (isInKnownObject && this.#unread.has(origin)) return this.#added(after);
       if (hidesElements(origin) || equalsJson(seen, snapshot(after))) throw new UnclearUpdate(path);
     }
@@ -149,7 +170,10 @@ export class ThreeWayMerge {
     return merged;
   }
 
-  /** A new part can contain parts that come from elsewhere, and long numbers from other fields. */
+  /**
+   * Merges a part that has no stored counterpart. It can still contain parts moved from elsewhere, and long numbers
+   * copied from other fields.
+   */
   #added(after: unknown): unknown {
     if (Array.isArray(after)) return after.map((element) => this.#part(undefined, element, false));
     if (showsFields(after)) {
@@ -179,7 +203,10 @@ export class ThreeWayMerge {
     return origins.map((origin, at) => this.#part(origin?.json === undefined ? undefined : origin, after[at], false));
   }
 
-  /** An object into which several have been spread is the one that was `here`, if that is among them or is the entry. */
+  /**
+   * Returns the stored part from which a value derives. If several objects were spread into it, prefers `here`, the
+   * part at the same position. The root can derive only from itself.
+   */
   #originOf(value: unknown, here?: StoredPart): StoredPart | undefined {
     if (this.#origins.has(value) || !isFields(value)) return this.#origins.get(value);
     const marked = Object.getOwnPropertySymbols(value).flatMap((mark) => this.#origins.get(mark) ?? []);
@@ -188,7 +215,7 @@ export class ThreeWayMerge {
   }
 }
 
-/** An instance of a class is not copied, because it can have private state. */
+/** Copies an array or plain object. A class instance is returned as it is, because it can have private state. */
 function shallowCopy(output: object): object {
   if (Array.isArray(output)) return [...output];
   return isInstance(output) ? output : { ...output };

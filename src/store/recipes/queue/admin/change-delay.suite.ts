@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 
 /** The part of the queue suite for `changeDelay`. */
 export function changeDelayCases(current: () => Store): void {
-  it('changeDelay moves a delayed job, and runs it or its retry now', async () => {
+  it('changeDelay reschedules a delayed job, and with 0 runs a job or its retry immediately', async () => {
     const queue = current().queue<string>('moved', { backoffMs: HOUR_MS });
     const a = await queue.add('a', { id: 'a/1', delayMs: HOUR_MS, priority: 2 });
     const b = await queue.add('b', { delayMs: 2 * HOUR_MS });

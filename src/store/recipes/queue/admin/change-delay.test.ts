@@ -7,10 +7,10 @@ import { stableFieldsOf } from './job-status.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 
-test('a sleeping worker starts a moved job at its new time, and not at its old one', () =>
+test('an idle worker starts a rescheduled job at its new due time, not its old one', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
-    // More than an idle worker follows.
+    // Add more delayed jobs than an idle worker's watch caches.
     await queue.addMany(Array.from({ length: 250 }, () => ({ value: 'other', delayMs: HOUR_MS })));
     const [sooner, later] = await queue.addMany([
       { value: 'sooner', delayMs: 2 * HOUR_MS },
@@ -24,7 +24,7 @@ test('a sleeping worker starts a moved job at its new time, and not at its old o
     assert.deepEqual([...(await nextStart()), ...(await nextStart())], ['sooner', 5, 'later', 8]);
   }));
 
-test('in a race with a worker, a job is either moved or run, as changeDelay reports', () =>
+test('when changeDelay races with a worker, its result tells whether the job was rescheduled or ran', () =>
   calm(async (cluster) => {
     const { clock } = cluster.store;
     const queue = cluster.connect('admin').queue('q');
@@ -89,7 +89,7 @@ test('changeDelay refuses a delay that is no number, and counts a negative one a
     assert.equal((await queue.get(id)).state, 'waiting');
   }));
 
-test("changeDelay does not reach the schedule of a cron with the queue's name", () =>
+test('changeDelay does not affect a cron with the same name as the queue', () =>
   calm(async ({ store }) => {
     await using _cron = await store.cron('q', '0 0 1 1 *', () => assert.fail('the cron ran'));
     await store.clock.wait(1_000);

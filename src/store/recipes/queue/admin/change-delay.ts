@@ -9,7 +9,7 @@ import { sortableTimestamp, wallMicros } from '../../names.ts';
 import { frontPosition, isUnchanged, type JobKeys, type StateKey, timeMs } from '../records/job-keys.ts';
 import { findJob, findJobIn } from './find-job.ts';
 
-/** Whether a job has a due time. One that waits for its group keeps that time until it is admitted. */
+/** Whether a job has a due time. A job that is blocked in its group retains its due time until it is admitted. */
 export function hasDelay({ state, isBlocked, progress }: StateKey): boolean {
   return state === 'delayed' || (isBlocked && progress.dueMicros !== undefined);
 }
@@ -21,7 +21,10 @@ export function dueDate(job: StateKey): Date | null {
   return Number.isNaN(dueMs) ? null : new Date(dueMs);
 }
 
-/** Makes a job due in `delayMs`. Resolves with false if it has no delay, for example because a worker was faster. */
+/**
+ * Makes a delayed job due in `delayMs`. Resolves with false if the job is not delayed, for example because a worker has
+ * already claimed it.
+ */
 export async function changeDelay(
   store: KeyValueStore,
   keys: JobKeys,
@@ -52,13 +55,15 @@ export async function changingDelayIn(
 }
 
 /**
- * Workers of every release watch the keys that this writes, so it also wakes them.
- * @param calledMicros  the time from which the delay counts, taken before the reads so that a slow store does not add to it
+ * Returns the writes that change a job's due time. Workers of every release watch these keys, so the writes also wake
+ * them.
+ * @param calledMicros  the time from which the delay counts, taken before the reads so that a slow store does not add
+ * to it
  */
 function withDelay(keys: JobKeys, job: StateKey, delayMs: number, calledMicros: number): Operation[] {
   const { key, id, progress } = job;
   const dueMicros = calledMicros + 1_000 * delayMs;
-  // The key stays, because its create revision is the job's position in its group.
+  // Update the key in place, because its create revision is the job's position in its group.
   if (job.isBlocked)
     return [op.put(key, progressFormat.write({ ...progress, dueMicros: delayMs === 0 ? undefined : dueMicros }))];
   const time = sortableTimestamp(dueMicros);
@@ -67,6 +72,6 @@ function withDelay(keys: JobKeys, job: StateKey, delayMs: number, calledMicros: 
     const position = frontPosition(time, progress.priority);
     return [op.delete(key), ...keys.putIndexed('waiting', position, id, { ...progress, isPostponed: undefined })];
   }
-  // A transaction cannot delete a key and put it too.
+  // Write nothing if the due time is unchanged, because a transaction cannot both delete and put one key.
   return time === job.ownerOrTime ? [] : [op.delete(key), ...keys.putIndexed('delayed', time, id, progress)];
 }

@@ -22,20 +22,23 @@ import { findJobAt } from './find-job.ts';
 import { readAdmittedJobs } from './group-jobs.ts';
 import { cancelUnclaimed } from './remove-job.ts';
 
-/** Outcomes take more space than small jobs, so after this many jobs each batch shares one. */
+/**
+ * Number of drained jobs that get their own outcome record. Beyond it, each batch shares one record, because outcomes
+ * take more space than small jobs.
+ */
 const OWN_OUTCOMES_MAX = 1_000;
 
-/** All that another request needs to continue a drain. */
+/** The state from which a later request resumes a drain. */
 export interface DrainCursor {
   readonly revision: number;
   /** The key at which the pass continues, as a byte string, or '' at its start. */
   readonly start: string;
   readonly removed: number;
-  /** Null during the first pass. */
+  /** Value of `removed` when the current pass began, or null during the first pass. */
   readonly removedBeforePass: number | null;
 }
 
-/** Yields after each batch. */
+/** Drains a queue or group, and yields a resume cursor after each batch. */
 export async function* drainQueue(
   store: KeyValueStore,
   keys: JobKeys,
@@ -47,7 +50,7 @@ export async function* drainQueue(
   const admitted = group === undefined ? [...keys.stateRanges('delayed'), ...keys.claimable] : [];
   const requests = keys.groupRequests(group);
   const prefixes = [keys.blocked(group), ...admitted.map(({ prefix }) => prefix), requests];
-  /** Resolves with false if a job has moved before it could be removed. */
+  /** Cancels a batch of jobs. Resolves with false if a job changed state before it could be removed. */
   const remove = async (batch: readonly KeyValue[]): Promise<boolean> => {
     const jobs = await unclaimedAt(store, keys, batch, revision, options);
     const count = await cancelUnclaimed(store, keys, outcomes, jobs, removed >= OWN_OUTCOMES_MAX, options);
@@ -79,7 +82,10 @@ export async function* drainQueue(
   }
 }
 
-/** Each move creates a state key, so only the body distinguishes a job that has moved from a new one. */
+/**
+ * Returns the jobs of a batch that existed and were unclaimed at `revision`. Each state change creates a new state key,
+ * so only the body's revision distinguishes a moved job from a new one.
+ */
 async function unclaimedAt(
   store: KeyValueStore,
   keys: JobKeys,
@@ -99,7 +105,8 @@ async function unclaimedAt(
       const found = await findJobAt(store, keys, id, { ...options, revision }, ['failed']);
       return found.type !== 'queued' || !['active', 'failed'].includes(found.stateKey.state);
     } catch (error) {
-      if (error instanceof RefusedError && error.code === 'compacted') return false; // in doubt, the job stays
+      // unknown after a compaction, so keep the job
+      if (error instanceof RefusedError && error.code === 'compacted') return false;
       throw error;
     }
   };
@@ -110,7 +117,10 @@ async function unclaimedAt(
   return unclaimed;
 }
 
-/** Deletes the requests to check groups that have no blocked job. Workers would check them all before a new group. */
+/**
+ * Deletes the pending check requests of groups that have no blocked job. Otherwise workers would process them all
+ * before reaching a new group.
+ */
 async function forgetEmptyGroups(
   store: KeyValueStore,
   keys: JobKeys,

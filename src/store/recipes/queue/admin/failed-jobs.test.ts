@@ -50,7 +50,7 @@ for (const [kind, optionsOf] of Object.entries(KINDS)) {
   });
 }
 
-test('retry() puts jobs behind those that a producer whose clock is ahead has added to their group', async () => {
+test('retry() queues a grouped job last, even behind jobs from a producer whose clock is ahead', async () => {
   await using store = await open(':memory:');
   const { queue } = await failAll(store, () => ({ group: 'g' }));
   const inAnHour = new Date(Date.now() + 3_600_000);
@@ -90,7 +90,7 @@ for (const action of ['retry', 'discard']) {
     assert.equal(await queue[action](), JOBS);
   });
 
-  test(`${action}() stops between batches when its signal aborts, and a second call does the rest`, async (t) => {
+  test(`${action}() stops between batches on abort, and a second call handles the remaining jobs`, async (t) => {
     await using store = await open(':memory:');
     const { queue, ids } = await failAll(store);
     const abort = new AbortController();
@@ -102,7 +102,7 @@ for (const action of ['retry', 'discard']) {
     assert.equal(await queue[action]({ signal: undefined }), JOBS - 100);
   });
 
-  test(`${action}() takes no unset or empty id for all jobs`, async () => {
+  test(`${action}() does not treat an undefined or empty id as "all jobs"`, async () => {
     await using store = await open(':memory:');
     const { signal } = new AbortController();
     for (const given of [[undefined], [undefined, { signal }], [null], [{}], [[]], [{ id: undefined, signal }]])
@@ -110,7 +110,7 @@ for (const action of ['retry', 'discard']) {
   });
 }
 
-test('discard() deletes an id that has failed twice, because its body was deleted by hand', async () => {
+test('discard() handles an id that has two failed records after its body was deleted by hand', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q', { attempts: 1 });
   await using _worker = queue.work(() => Promise.reject(new Error('boom')), { onError() {} });
@@ -122,7 +122,7 @@ test('discard() deletes an id that has failed twice, because its body was delete
   assert.equal(await queue.discard(), 2);
 });
 
-test('list reads values in batches that are bounded by its limit and in bytes', async (t) => {
+test('list reads job values in batches, bounded by its limit and by bytes', async (t) => {
   await using store = await open(':memory:');
   const [small, large] = [store.queue('small'), store.queue('large')];
   await small.addMany(numbersBelow(JOBS).map((value) => ({ value })));

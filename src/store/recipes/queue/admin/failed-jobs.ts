@@ -24,11 +24,14 @@ import { discardJobs } from './remove-job.ts';
 type Action = 'retry' | 'discard';
 
 interface FailedJobSelection extends CallOptions {
-  /** Null for all failed jobs. */
+  /** Id of the selected job, or null to select all failed jobs. */
   readonly id: string | null;
 }
 
-/** Only a call without arguments, or with only `{ signal }`, selects all jobs, so that an unset or empty variable cannot. */
+/**
+ * Parses which failed jobs a call selects. Only a call with no arguments, or only `{ signal }`, selects all, so that an
+ * unset or empty id cannot do so by accident.
+ */
 export function toSelection(call: string, given: readonly unknown[]): FailedJobSelection {
   if (given.length === 0) return { id: null };
   const [first, options = {}, surplus] = given;
@@ -47,7 +50,10 @@ export function toSelection(call: string, given: readonly unknown[]): FailedJobS
   );
 }
 
-/** Each method resolves with the number of jobs that it has requeued or discarded, and skips those that have changed. */
+/**
+ * Retries or discards failed jobs. Each method resolves with the number of jobs affected, and skips jobs that changed
+ * concurrently.
+ */
 export class FailedJobChanges {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
@@ -66,7 +72,7 @@ export class FailedJobChanges {
       const isFailed = job.type === 'queued' && job.stateKey.state === 'failed';
       return isFailed ? await this.#changeBatch(action, [job.stateKey], options) : 0;
     }
-    // Leave out the jobs that fail again meanwhile.
+    // Read the current revision, to exclude jobs that fail again during the scan.
     const { revision: maxCreateRevision } = await store.commit({ success: [op.count(keys.paused)] }, options);
     let changed = 0;
     for (const range of keys.stateRanges('failed'))
@@ -91,7 +97,8 @@ export class FailedJobChanges {
   async #changeBatch(action: Action, jobs: readonly StateKey[], options: CallOptions): Promise<number> {
     const discard = (some: readonly StateKey[]) => discardJobs(this.#store, this.#keys, this.#outcomes, some, options);
     if (action === 'discard') return await discard(jobs);
-    // Each lane of a group repeats the job's record, error included, and most often the first lane is enough.
+    // Try only each group's first lane first, which usually suffices. Offering every lane repeats the job's record,
+    // with its error, once per lane.
     const others = await this.#requeue(jobs, distinctMicros(this.#store.clock), options);
     const inGroups = others.filter(({ progress }) => progress.group !== undefined);
     const left = await this.#requeue(inGroups, null, options);
@@ -101,9 +108,10 @@ export class FailedJobChanges {
   }
 
   /**
-   * Puts jobs at the end of their queue or group, unless their debounce key has a newer value. Resolves with the others.
-   * @param firstLaneMicros  null to use any lane. Otherwise a job of a group needs a first lane without a job from this
-   *   time on. The time is the same for all, so that no job overtakes an earlier one that is left.
+   * Requeues jobs at the end of their queue or group, unless their debounce key has a newer value. Resolves with the
+   * jobs that were not requeued.
+   * @param firstLaneMicros  null to use any lane. Otherwise a grouped job is requeued only if its first lane has no job
+   * at or after this time. All jobs use the same time, so that none overtakes an earlier job that is left over.
    */
   async #requeue(jobs: readonly StateKey[], firstLaneMicros: number | null, options: CallOptions): Promise<StateKey[]> {
     const [keys, { clock }] = [this.#keys, this.#store];

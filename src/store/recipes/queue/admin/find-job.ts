@@ -14,7 +14,7 @@ import { sortableTimestamp } from '../../names.ts';
 import { firstPosition, isBlank } from '../records/job-body.ts';
 import { hasNotMoved, type JobKeys, type JobState, type StateKey, waitingPosition } from '../records/job-keys.ts';
 
-/** What the store knows of a job at `revision`. */
+/** The result of looking up a job at `revision`. */
 export type FoundJob = { readonly revision: number } & (
   | { readonly type: 'queued'; readonly body: KeyValue; readonly stateKey: StateKey }
   /** The job is in the queue, in a state that was not searched. */
@@ -26,7 +26,7 @@ export type FoundJob = { readonly revision: number } & (
 
 type Snapshot = CallOptions & { readonly revision: number };
 
-/** The keys of a job that are known from its id alone. */
+/** A queued job's body and index keys, which can be read from its id alone. */
 interface QueuedJob {
   readonly id: string;
   readonly body: KeyValue;
@@ -35,7 +35,7 @@ interface QueuedJob {
 
 /** The reads that find a job's state key, all at one revision. */
 interface JobReader {
-  /** Reads keys that only this job can have, none of them under `active/`. */
+  /** Reads candidate state keys that belong only to this job. None may be under `active/`. */
   getLikely(keys: readonly string[]): Promise<(KeyValue | null)[]>;
   keysIn(range: Selection): AsyncIterable<KeyValue>;
   /** Reads a key that `keysIn` has listed. */
@@ -45,8 +45,8 @@ interface JobReader {
 const UNCLAIMED_STATES: readonly JobState[] = ['failed', 'delayed', 'waiting'];
 
 /**
- * Looks where the job was first queued, where the index points, and among the active jobs. Only a job that an older
- * release has moved, or that 0.2 added with an id or a delay, needs a scan of the states in `scanned`.
+ * Finds a job by checking its original position, the position in its index key, and the active jobs. The states in
+ * `scanned` are scanned only for a job that an older release moved, or that 0.2 added with an id or a delay.
  */
 export async function findJob(
   store: KeyValueStore,
@@ -58,7 +58,7 @@ export async function findJob(
   return await retryIfCompacted(() => findJobAt(store, keys, id, { revision: 0, signal }, scanned));
 }
 
-/** Repeats reads that share a revision, if that revision is compacted before the last of them. */
+/** Retries a series of reads at one revision if that revision is compacted before they finish. */
 export async function retryIfCompacted<Result>(read: () => Promise<Result>): Promise<Result> {
   for (;;) {
     try {
@@ -69,7 +69,7 @@ export async function retryIfCompacted<Result>(read: () => Promise<Result>): Pro
   }
 }
 
-/** Like `findJob`, at a revision that has changed the job, or at the latest for 0. */
+/** Like `findJob`, but reads at a revision at which the job changed. Revision 0 means the latest. */
 export async function findJobAt(
   store: KeyValueStore,
   keys: JobKeys,
@@ -94,8 +94,9 @@ export async function findJobAt(
 }
 
 /**
- * Returns the state key of a job in a transaction's snapshot, or null if the job is not in the queue. The transaction then
- * has a conflict if that job is added, moved or removed. Its progress, and the other jobs that a search passes, cause none.
+ * Returns the state key of a job in a transaction's snapshot, or null if the job is not in the queue. The transaction
+ * then conflicts if that job is added, moved or removed. Progress reports, and changes to other jobs seen in the
+ * search, cause no conflict.
  */
 export async function findJobIn(transaction: OpenTransaction, keys: JobKeys, id: string): Promise<StateKey | null> {
   const [body = null, index = null] = await transaction.getMany([keys.body(id), keys.index(id)]);
@@ -110,7 +111,7 @@ export async function findJobIn(transaction: OpenTransaction, keys: JobKeys, id:
   return job;
 }
 
-/** Reads a key of a transaction's snapshot. A later change to it is no conflict. */
+/** Reads a key from a transaction's snapshot without adding it to the read set. */
 export async function peekKey(transaction: OpenTransaction, key: Bytes): Promise<KeyValue | null> {
   for await (const kv of transaction.peek({ key })) return kv;
   return null;

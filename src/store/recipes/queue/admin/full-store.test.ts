@@ -7,7 +7,7 @@ import { serveMember } from '../../../server/served.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 
-test('a full store lists, counts, drains and resumes a group, whose jobs start when there is space', async () => {
+test('a group can be listed, counted, drained and resumed on a full store, and runs once there is space', async () => {
   await using served = await serveMember();
   await using store = connect(served.address);
   const setFull = (raised: boolean) =>

@@ -54,7 +54,7 @@ export function groupControlCases(current: () => Store): void {
     assert.deepEqual([await queue.isPaused({ group }), await queue.isPaused({ group: 'a' })], [true, false]);
     assert.deepEqual([await Array.fromAsync(queue.pausedGroups()), await queue.isPaused()], [[group], false]);
     const held = await queue.addMany(['first', 'second'].map((value) => ({ value, group })));
-    // More groups than one step has room for, if each needs two compares.
+    // More groups than fit into one dispatch step, if each needs two compares.
     const others = Array.from({ length: 120 }, (_, at) => ({ value: 'other', group: `${group}${at}` }));
     const last = await queue.addMany([...others, { value: 'other' }]);
     const [started, errors] = [[], []];
@@ -71,7 +71,7 @@ export function groupControlCases(current: () => Store): void {
     assert.deepEqual(started, ['first', 'second']);
   });
 
-  it('an unset group never selects the whole queue', async () => {
+  it('an undefined group option never selects the whole queue', async () => {
     const queue = current().queue('unset-group');
     await queue.add(1);
     for (const group of [undefined, '', null, {}, '_coterie/debounce/key'] as string[]) {

@@ -16,7 +16,7 @@ import { merge } from './merge.ts';
 
 /** A group's admitted jobs, at one revision. */
 interface AdmittedJobs {
-  /** The state keys of those that are waiting or delayed, in order. */
+  /** State keys of the group's admitted jobs that are waiting, in order. `delayed` has those that are delayed. */
   readonly waiting: readonly KeyValue[];
   readonly delayed: readonly KeyValue[];
   readonly activeCount: number;
@@ -83,7 +83,7 @@ export async function* groupStateKeys(
   yield* admitted;
   if (state === 'delayed') return;
   const idOf = ({ keyText }: KeyValue): string => keys.parse(keyText).id;
-  // An admitted job of a paused group may have returned to the group since.
+  // Deduplicate: an admitted job of a paused group may have moved back to the blocked jobs since it was listed.
   const listed = new Set(admitted.map(idOf));
   const lanes = Array.from({ length: LAST_LANE + 1 }, (_, lane) =>
     scan(store, { prefix: lanePrefix(keys, group, lane) }, options),

@@ -88,7 +88,7 @@ export function changesInTransactionCases(current: () => Store): void {
     });
   }
 
-  it('a transaction that cancels a running job aborts it, and its group goes on', async () => {
+  it("cancelling a running job in a transaction aborts it, and its group's next job starts", async () => {
     const store = current();
     const queue = store.queue<string>('tx-abort');
     await using worker = steppedWorker(queue);
@@ -104,7 +104,7 @@ export function changesInTransactionCases(current: () => Store): void {
     assert.deepEqual([job.signal.reason.code, (await worker.next()).job.value], ['jobCancelled', 'second']);
   });
 
-  it('a transaction cancels and moves 300 jobs at one revision, and none if it throws', async () => {
+  it('a transaction cancels and reschedules 300 jobs at one revision, and none if it throws', async () => {
     const store = current();
     const queue = store.queue<number>('tx-many');
     const ids = await queue.addMany(Array.from({ length: 300 }, (_, value) => ({ value, ...LATER })));
@@ -122,7 +122,7 @@ export function changesInTransactionCases(current: () => Store): void {
     assert.equal(new Set(moved).size, 1);
   });
 
-  it('a transaction runs again if the worker of the job that it cancels dies before the commit', async () => {
+  it('a transaction is retried if the worker of the job that it cancels dies before the commit', async () => {
     const store = current();
     const queue = store.queue<string>('tx-death');
     await using worker = steppedWorker(queue);
@@ -143,7 +143,7 @@ export function changesInTransactionCases(current: () => Store): void {
     assert.deepEqual([await cancelling, (await queue.get(id))?.state], [true, 'cancelled']);
   });
 
-  it('job.transact cancels and moves other jobs, but cannot cancel its own', async () => {
+  it('job.transact can cancel and reschedule other jobs, but cannot cancel its own', async () => {
     const queue = current().queue<string>('tx-own');
     await using worker = steppedWorker(queue, { batchCompletions: true });
     const [own, running] = await queue.addMany(['own', 'running'].map((id) => ({ value: id, id, group: id })));
@@ -162,7 +162,7 @@ export function changesInTransactionCases(current: () => Store): void {
     assert.deepEqual([(await queue.get(running))?.state, (await worker.next()).job.id], ['cancelled', later]);
   });
 
-  it('a transaction refuses any other operation on an id that it cancels or moves, in either order', async () => {
+  it('a transaction rejects any other operation on a job id that it cancels or reschedules, in either order', async () => {
     const store = current();
     const queueIn = (tx) => store.namespace('refusals/').queue('q').in(tx);
     const queue = store.namespace('refusals/').queue<string>('q');
@@ -195,7 +195,7 @@ export function changesInTransactionCases(current: () => Store): void {
     assert.equal((await queue.counts()).waiting, 0);
   });
 
-  it('a transaction commits no part of a refused batch with a debounced job, even if it catches the refusal', async () => {
+  it('a rejected addMany with a debounced job fails the whole transaction, even if the error is caught', async () => {
     const store = current();
     const queue = store.queue<string>('tx-refused-batch');
     const id = await queue.add('old', { debounceKey: 'k', ...LATER });

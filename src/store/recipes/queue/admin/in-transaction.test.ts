@@ -26,7 +26,7 @@ async function runsOf(store, body, meanwhile) {
   return results;
 }
 
-test("other jobs, the totals and a running job's progress cause no conflict", () =>
+test("changes to other jobs, queue totals or a job's progress do not conflict with a transaction", () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await using worker = steppedWorker(queue);
@@ -52,7 +52,7 @@ test("other jobs, the totals and a running job's progress cause no conflict", ()
     assert.deepEqual(runs, [[true, true, false]]);
   }));
 
-test('a job that is claimed before the commit is cancelled as a running job, and is not moved', () =>
+test('a job claimed before the commit is cancelled as a running job, and is not rescheduled', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await using worker = steppedWorker(queue);
@@ -67,7 +67,7 @@ test('a job that is claimed before the commit is cancelled as a running job, and
     );
   }));
 
-test('an answer is checked at the commit, also one that changes nothing', () =>
+test('the result of cancel or changeDelay is revalidated at commit, even if it was false', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { attempts: 2, backoffMs: HOUR_MS });
     await using worker = steppedWorker(queue);
@@ -108,7 +108,7 @@ test('a new delay counts from the call, however long the store takes to find the
     }
   }));
 
-test('a job is read in the snapshot of the transaction, which starts again if that is compacted', async () => {
+test("a job is read from the transaction's snapshot, and a compaction makes the transaction retry", async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const id = await queue.add(1, LATER);
@@ -128,7 +128,7 @@ test('a job is read in the snapshot of the transaction, which starts again if th
   assert.deepEqual(seen, [['gone', false]]);
 });
 
-test('a job that an older release has moved without the index is found, and its next move is a conflict', async () => {
+test('a job that an older release moved without indexing is found, and moving it again causes a conflict', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   await queue.add(1, { id: 'a' });
@@ -145,7 +145,7 @@ test('a job that an older release has moved without the index is found, and its 
   assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 0, failed: 0 });
 });
 
-test('an invalid call fails the transaction unless it is caught, and a failed call leaves its id free', async () => {
+test('an invalid call fails the transaction unless caught, and does not reserve its job id', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const id = await queue.add(1, LATER);
@@ -169,7 +169,7 @@ test('an invalid call fails the transaction unless it is caught, and a failed ca
   assert.deepEqual(await Array.fromAsync(queue.list('waiting'), ({ value }) => value), [1]);
 });
 
-test('an id is reserved only in its own queue and namespace, and a number is the same id as its text', async () => {
+test('a transaction reserves a job id per queue and namespace, and a numeric id equals its string', async () => {
   await using store = await open(':memory:');
   const [queue, ...others] = [store.queue('q'), store.queue('r'), store.namespace('a/').queue('q')];
   await queue.add(1, { id: '7' });

@@ -63,7 +63,7 @@ export function jobControlCases(current: () => Store): void {
     assert.equal(await queue.result('active'), 'runs');
   });
 
-  it('a long drain stores a bounded number of outcomes, and still rejects every waiting call', async () => {
+  it('a large drain stores a bounded number of outcomes, and still rejects every pending result()', async () => {
     const queue = current().queue('long-drain');
     const ids = await queue.addMany(Array.from({ length: 1_150 }, (_, value) => ({ value })));
     const waiter = assert.rejects(queue.result(String(ids.at(-1))), { code: 'jobCancelled' });
@@ -101,7 +101,7 @@ export function jobControlCases(current: () => Store): void {
     assert.equal((await queue.get('same'))?.value, 'first');
   });
 
-  it('a busy worker takes an urgent job next, and none after a pause', async () => {
+  it('a busy worker takes a high-priority job next, and no job after the queue is paused', async () => {
     const queue = current().queue<string>('priorities');
     const [, , , low = ''] = await queue.addMany([
       { value: 'a' },

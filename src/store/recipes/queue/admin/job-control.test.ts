@@ -9,7 +9,7 @@ import { collectWarnings } from '../../../client/kv/warnings.fixture.ts';
 
 const QUIET = { onError: () => {} };
 
-test('a job that is handed back keeps its place and its attempts', () =>
+test('a job returned by a closing worker keeps its queue position and its attempts', () =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     const [id] = await queue.addMany([{ value: 1 }, { value: 2 }]);
@@ -25,7 +25,7 @@ test('a job that is handed back keeps its place and its attempts', () =>
     ]);
   }));
 
-test('close() keeps its deadline when the store does not answer, and the next worker sees a stalled job', (t) =>
+test('close() meets its deadline if the store is unresponsive, and the next worker sees a stalled job', (t) =>
   calmCluster(async ({ store, connect }) => {
     const cutOff = connect('worker');
     const queue = store.queue('q');
@@ -43,7 +43,7 @@ test('close() keeps its deadline when the store does not answer, and the next wo
     assert.deepEqual(stalled, [id]);
   }));
 
-test('close() with a deadline ends a run of a cron, which another instance then starts again', () =>
+test('close() with a deadline interrupts a cron run, which another instance then restarts', () =>
   calmCluster(async ({ store }) => {
     const [first, second] = [Promise.withResolvers(), Promise.withResolvers()];
     const closing = await store.cron('c', '* * * * * *', (run) => new Promise(() => first.resolve(run)));
@@ -76,7 +76,7 @@ test('a retry keeps its priority, and overtakes the jobs that the worker has alr
     );
   }));
 
-test('a priority holds behind more due jobs than a worker reads', () =>
+test('a high-priority job runs first even behind more than a page of due delayed jobs', () =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     await queue.addMany(
@@ -88,7 +88,7 @@ test('a priority holds behind more due jobs than a worker reads', () =>
     assert.equal(await promise, 139);
   }));
 
-test('a job runs after all delayed jobs that the worker had read were cancelled', () =>
+test('a job still runs if all delayed jobs that the worker had read are cancelled', () =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     const ids = await queue.addMany(Array.from({ length: 129 }, (_, value) => ({ value, delayMs: 5_000 })));
@@ -109,7 +109,7 @@ test('results expire, and leave no keys', () =>
     assert.equal(await store.count({ prefix: 'queue/q/completed/' }), 0);
   }));
 
-test('done() does not take a cancellation for its own lost response', async (t) => {
+test('done() does not mistake a cancellation for a lost response to its own commit', async (t) => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const id = await queue.add(1);
@@ -139,7 +139,7 @@ test('result() survives a watch that has fallen behind compaction', async (t) =>
   assert.equal(await queue.result(id), 'done');
 });
 
-test('a call by id reads no waiting, delayed or failed job but its own', (t) =>
+test('a call by job id reads no other waiting, delayed or failed job', (t) =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 2, backoffMs: 1e6 });
     const handler = async (job) => {
@@ -159,7 +159,7 @@ test('a call by id reads no waiting, delayed or failed job but its own', (t) =>
     assert.equal(range.mock.callCount(), 0);
   }));
 
-test('a handler that blocks past its timeout fails, and a listener that throws is a warning', async (t) => {
+test('a handler that blocks past its timeout fails, and a throwing listener causes a warning', async (t) => {
   const warnings = collectWarnings(t);
   await using store = await open(':memory:');
   const queue = store.queue('q', { attempts: 1, timeoutMs: 1 });
@@ -188,14 +188,14 @@ test('invalid options and ids are refused', async () => {
     await assert.rejects(async () => call(), { code: 'invalidArgument' }, String(call));
 });
 
-test("a default producer gets its result, whatever the worker's keepResultsMs", () =>
+test('a producer with default options gets the result, even if the worker has keepResultsMs: 0', () =>
   calmCluster(async ({ store }) => {
     await using _ = store.queue('q', { keepResultsMs: 0 }).work(async () => 5);
     const queue = store.queue('q');
     assert.equal(await queue.result(await queue.add(1)), 5);
   }));
 
-test('a call that waits for a job does not take the deletion of its keys for a completion', () =>
+test("result() rejects with jobNotFound if the job's keys are deleted by hand", () =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     const waiting = assert.rejects(queue.result(await queue.add(1)), { code: 'jobNotFound' });
@@ -204,7 +204,7 @@ test('a call that waits for a job does not take the deletion of its keys for a c
     await waiting;
   }));
 
-test('an update of a collection takes a TTL', () =>
+test("a collection's update accepts ttlMs, and the entry then expires", () =>
   calmCluster(async ({ store }) => {
     const counts = store.collection('c/', {
       '~standard': { version: 1, vendor: '', validate: (value) => ({ value }) },
@@ -215,7 +215,7 @@ test('an update of a collection takes a TTL', () =>
     assert.equal(await counts.get('a'), null);
   }));
 
-test('pause and resume refuse a group that is unset or not an option, and leave the queue as it is', async () => {
+test('pause and resume reject an undefined or misplaced group argument, and change nothing', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const groups = ['ada', { group: '' }, { group: undefined }, { groups: ['ada'] }, true];
@@ -226,7 +226,7 @@ test('pause and resume refuse a group that is unset or not an option, and leave 
   assert.equal(await queue.isPaused(), true);
 });
 
-test('the limit of list caps the total over all ranges, and causes no warning', async (t) => {
+test("list's limit applies across all key ranges, and causes no warning", async (t) => {
   const warnings = collectWarnings(t);
   await using store = await open(':memory:');
   const queue = store.queue('q');
@@ -243,14 +243,14 @@ test('the limit of list caps the total over all ranges, and causes no warning', 
   assert.deepEqual(warnings, []);
 });
 
-test('list obeys a signal that its options inherit', async () => {
+test("list honours an abort signal inherited through its options' prototype", async () => {
   await using store = await open(':memory:');
   const controller = new AbortController();
   controller.abort();
   await assert.rejects(Array.fromAsync(store.queue('q').list('waiting', controller)), { name: 'AbortError' });
 });
 
-test('a job that ends during a list does not count towards its limit', async () => {
+test('a job that finishes during list() does not count towards the limit', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const ids = await queue.addMany([0, 1, 2, 3].map((value) => ({ value })));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from '../../../../exports/coterie.ts';
 
-test("a copy of a job and its JSON have the job's times, stack and worker", async () => {
+test('a job status keeps its times, stack and worker when copied or serialized as JSON', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('mail', { attempts: 1 });
   const id = await queue.add('hello');

@@ -8,7 +8,10 @@ import { parseWorkerName } from '../worker/worker-name.ts';
 import { dueDate } from './change-delay.ts';
 import type { FoundJob } from './find-job.ts';
 
-/** A job as returned by `Queue.list`. `addedAt` and the last four are missing if release 0.2 or 0.3 last wrote the job. */
+/**
+ * A job as returned by `Queue.list`. `addedAt`, `startedAt`, `finishedAt`, `host` and `pid` are missing if release 0.2
+ * or 0.3 last wrote the job.
+ */
 export interface JobStatus<T> {
   readonly id: string;
   readonly state: JobState;
@@ -28,8 +31,8 @@ export interface JobStatus<T> {
   readonly stack?: string;
   readonly addedAt?: Date;
   /**
-   * When a delayed job or its retry is due. A job with a delay that waits for its turn in a group has it too, and may
-   * start later. Missing for all other jobs.
+   * When a delayed job or its retry is due. Also set for a delayed job that is blocked in its group, which may start
+   * later. Missing for all other jobs.
    */
   readonly dueAt?: Date;
   /** When the latest attempt started. Missing before the first. */
@@ -38,7 +41,7 @@ export interface JobStatus<T> {
   readonly finishedAt?: Date;
   /** The host name of the worker of the latest attempt. */
   readonly host?: string;
-  /** The process id of that worker. */
+  /** The process id of the worker of the latest attempt. */
   readonly pid?: number;
 }
 

@@ -51,7 +51,7 @@ export async function* listJobs<T>(
     for (const [index, job] of jobs.entries()) {
       signal?.throwIfAborted();
       const [body] = bodies[index] ?? [];
-      // The job may have ended since its state key was listed, and a new job may have its id.
+      // Skip a job that has finished since its state key was listed, even if a new job has reused its id.
       if (body === undefined || isBlank(body) || body.createRevision > job.revision) continue;
       yield toStatus(job, body);
       remaining -= 1;

@@ -19,7 +19,8 @@ export async function pauseGroup(
   { signal }: CallOptions,
 ): Promise<void> {
   const olderWorkers = { from: keys.worker(), to: keys.worker(NAME_PREFIX) };
-  // A worker's key without a lease is left from a copy of the queue, and would never go away.
+  // Require that no worker of an older release is live. A worker key without a lease is ignored: it is left over from a
+  // copy of the queue, and would never expire.
   const compares = [compare.lease(olderWorkers).equals(0n)];
   const txn = { compares, success: [op.put(keys.pausedGroup(group), '')], failure: [op.get(olderWorkers)] };
   const { succeeded, results } = await store.commit(txn, { signal });

@@ -45,7 +45,8 @@ export async function cancellingIn(
   const job = await findJobIn(transaction, keys, id);
   if (job === null || job.state === 'failed') return null;
   const worker = job.state === 'active' ? await peekKey(transaction, keys.worker(job.ownerOrTime)) : null;
-  // The notice needs the worker's lease. If that ends first, the transaction must run again instead of failing.
+  // The cancellation notice is attached to the worker's lease. Depend on the worker's key, so that an expired lease
+  // causes a retry instead of an error.
   if (worker !== null) transaction.dependOn(compare.version(worker.key).greaterThan(0));
   return op.txn(removal(keys, job, cancellation(keys, outcomes, job, worker)));
 }
@@ -96,9 +97,9 @@ export function cancelUnclaimed(
   return removeMany(store, keys, jobs, records, options);
 }
 
-/** What the removal of a batch of jobs writes, besides deleting their keys. */
+/** The extra writes made when a batch of jobs is removed, besides deleting their keys. */
 interface Records {
-  /** Returns the `writes` of `removal`. */
+  /** Returns one job's extra writes, which are passed to `removal` as `writes`. */
   of(job: StateKey): readonly Operation[] | null;
   readonly shared: readonly Operation[];
 }
@@ -147,7 +148,11 @@ async function remove(
   }
 }
 
-/** @param writes  null for only deletes, as a full store requires. The job then leaves no outcome. */
+/**
+ * Returns the transaction that removes a job unless it has moved.
+ * @param writes  null to use only deletes, as required when the store is over its quota. The job then leaves no
+ * outcome.
+ */
 function removal(keys: JobKeys, job: StateKey, writes: readonly Operation[] | null): Txn {
   const deletes = [job.key, keys.body(job.id), keys.index(job.id)].map((key) => op.delete(key));
   // An earlier job with this id may have left an outcome.

@@ -1,6 +1,6 @@
 /**
- * Decides which worker gets which job. Each job, in the order of the queue, goes to the worker that has the fewest.
- * A retry first prefers another host than the one on which it has failed, and then another process.
+ * Assigns jobs to workers. Each job, in queue order, goes to the worker with the fewest jobs. A retry first prefers a
+ * different host from the one on which it failed, and then a different process.
  */
 import type { Permits } from '../../rate-limiter/permits.ts';
 import { LIMITS } from '../limits.ts';
@@ -15,36 +15,39 @@ export interface Taker {
   /** Whether the worker's last message is recent enough to claim a job for it without a ping. */
   readonly isHeard: boolean;
   readonly isolation: IsolationRule;
-  /** The number of its running jobs that the step does not complete. */
+  /** Number of the worker's jobs that will still be running after this dispatch step. */
   readonly stayingCount: number;
-  /** The number of jobs that it has been assigned in this step. */
+  /** Number of jobs assigned to the worker in this dispatch step. */
   takenCount: number;
 }
 
 export interface AssignmentRules {
-  /** Maximum number of jobs to take besides those that the step admits. */
+  /** Maximum number of already waiting jobs to claim, not counting jobs that this step admits from groups. */
   readonly waitingMax: number;
   /** For each live worker of a cron, the id of the job that it is dedicated to, or '' if it takes any job. */
   readonly dedications: readonly string[];
-  /** Whether no worker should take the job now. */
+  /** Whether the job must be skipped for now, for all workers. */
   isPassedOver(job: Candidate): boolean;
-  /** Whether a retry is left to another dispatcher, which has a worker farther from the host or process where it failed. */
+  /**
+   * Whether to leave a retry to another dispatcher, which has a worker on a different host or process from the one
+   * where the job failed.
+   */
   isLeftToOtherHost(worker: AttachedWorker, job: Candidate): boolean;
-  /** Returns null if no rate limit applies. */
+  /** Returns the permits of the rate limit that applies to this worker and job, or null if none applies. */
   permitsFor(worker: AttachedWorker, job: Candidate): Permits | null;
 }
 
 interface AssignedJob {
   readonly job: Candidate;
   readonly worker: AttachedWorker;
-  /** Whether it needs a permit. */
+  /** Whether the job consumes a rate-limit permit. */
   readonly isLimited: boolean;
 }
 
 export interface Assignment {
   /** The jobs to claim, in order. */
   readonly jobs: readonly AssignedJob[];
-  /** The workers that must answer a ping before they get their jobs. All later jobs wait too, to keep the order. */
+  /** Workers that must reply to a ping before they get their jobs. All later jobs wait too, to preserve the order. */
   readonly unheard: ReadonlySet<AttachedWorker>;
   readonly skippedCount: number;
   /** Whether every candidate was considered. */
@@ -53,11 +56,14 @@ export interface Assignment {
   readonly permits: Permits | null;
   /** The rate limits that had no permit for some job. */
   readonly exhausted: ReadonlySet<Permits>;
-  /** The number of jobs that were skipped for lack of a permit, or because the step has another limit. */
+  /** Number of jobs skipped because no permit was free, or because the step already uses a different rate limit. */
   readonly limitedCount: number;
 }
 
-/** @param takers  among workers with equally many jobs, the earlier one goes first */
+/**
+ * Assigns the candidate jobs to workers, in queue order.
+ * @param takers  the workers with a free slot. If several have equally many jobs, the earlier one is preferred
+ */
 export function assignJobs(
   candidates: Iterable<Candidate>,
   takers: readonly Taker[],
@@ -80,7 +86,7 @@ class Assigner implements Assignment {
   readonly exhausted: Set<Permits> = new Set();
   limitedCount = 0;
   readonly #rules: AssignmentRules;
-  /** The workers that can take another job, those with the fewest first. */
+  /** Workers that can take another job, least loaded first. */
   readonly #takers: Taker[];
   /** The groups with a skipped job that has never started. Their later jobs are skipped too, to keep the order. */
   readonly #heldGroups: Set<string> = new Set();
@@ -93,7 +99,7 @@ class Assigner implements Assignment {
     this.#rules = rules;
   }
 
-  /** Returns false if this job and all that follow must wait for another step. */
+  /** Tries to assign a job. Returns false if this job and all later ones must wait for the next dispatch step. */
   offer(job: Candidate): boolean {
     const isTooMany = !job.isBlocked && this.#waitingCount >= this.#rules.waitingMax;
     const isTooLarge = this.#bytes > 0 && this.#bytes + job.bytes > LIMITS.batchBytes;
@@ -117,7 +123,7 @@ class Assigner implements Assignment {
     }
   }
 
-  /** Returns whether a worker takes the job. */
+  /** Assigns the job to the first eligible worker. Returns false if there is none. */
   #assign(job: Candidate): boolean {
     const takers = this.#takers;
     const failedOn = failedWorker(job.progress);

@@ -5,36 +5,42 @@ import type { Claim } from '../records/job-claims.ts';
 import { NEVER } from '../wake-up.ts';
 import { aloneMs, Isolation } from '../worker/recovery/isolation.ts';
 
-/** A claim needs a message from its worker that is at most this old. It is also the timeout of a ping. */
+/** A job is claimed for a worker only if its last message is at most this old. Also the timeout of a ping. */
 export const HEARD_MS = 100;
 
 /** The dispatcher's end of a stream. */
 export interface WorkerLink {
-  /** Whether the worker runs in the dispatcher's thread, so that it cannot be paused or cut off by itself. */
+  /** Whether the worker runs in the dispatcher's thread, and so cannot be paused or partitioned independently of it. */
   readonly isLocal: boolean;
   send(message: ToWorker): void;
   /** Returns the error with which the stream must end, because its user lacks a permission, or null. */
   refusal?(): unknown;
 }
 
-/** What a dispatcher knows of one of its workers. Times are on the dispatcher's monotonic clock. */
+/** The dispatcher's state for one connected worker. Times are on the dispatcher's monotonic clock. */
 export class AttachedWorker {
   readonly hello: WorkerHello;
   readonly link: WorkerLink;
   readonly isolation: Isolation;
-  /** The ids of the jobs that take up its slots. A handler may outlive its claim. */
+  /** Ids of the jobs that occupy the worker's slots. A handler may outlive its claim. */
   readonly running: Set<string> = new Set();
-  /** The completions that no step has stored yet, oldest first. */
+  /** Job completions reported by the worker that have not been committed yet, oldest first. */
   readonly completions: Completion[] = [];
-  /** If the worker has just come through an outage, other workers' expired leases count as outages until this time. */
+  /**
+   * If the worker has just recovered from an outage: until this time, other workers' expired leases count as outages
+   * and not crashes.
+   */
   readonly outageUntilMs: number;
-  /** The lease and the value of the worker's key. Null until that is read, and while it or a claim may have changed. */
+  /**
+   * The lease and value of the worker's key. Null until the key is read, and whenever it or a claim must be verified
+   * again.
+   */
   registration: { readonly lease: bigint; readonly dedicatedTo: string } | null = null;
   /** Whether a job was cancelled, and the worker has not been notified yet. */
   hasCancellation = false;
   /** When the worker's own rate limit may have a free permit again. */
   blockedUntilMs: number = Number.NEGATIVE_INFINITY;
-  /** When a ping becomes overdue. `NEVER` if none is unanswered, or if the worker already counts as silent. */
+  /** Deadline for the pong. `NEVER` if no ping is outstanding, or if the worker is already considered unresponsive. */
   pongDueAtMs: number = NEVER;
   readonly #clock: Clock;
   /** By id, the time until which each running job that is suspected of crashing its workers should run alone. */
@@ -42,7 +48,7 @@ export class AttachedWorker {
   #state: 'open' | 'closing' | 'closed' = 'open';
   #contact: 'answering' | 'pinged' | 'silent' = 'answering';
   #heardAtMs: number;
-  /** The worker's monotonic clock is at least this far ahead of the dispatcher's. */
+  /** Lower bound on the worker's monotonic clock minus the dispatcher's. */
   #clockOffsetMs: number;
   #bytesSincePong = 0;
 
@@ -62,7 +68,7 @@ export class AttachedWorker {
     return this.registration !== null && this.#state === 'open' && this.#contact !== 'silent';
   }
 
-  /** The number of free slots once the completions are stored. */
+  /** Number of free slots once the pending completions are committed. */
   get freeSlots(): number {
     return this.hello.concurrency - this.running.size + this.completions.length;
   }
@@ -75,7 +81,7 @@ export class AttachedWorker {
     return this.link.isLocal || (this.#contact === 'answering' && this.#heardAtMs >= sinceMs);
   }
 
-  /** Returns a time on the worker's clock that is not later than the given one. */
+  /** Converts a dispatcher time to the worker's clock, erring on the early side. */
   toWorkerTime(atMs: number): number {
     return atMs + this.#clockOffsetMs;
   }
@@ -116,7 +122,7 @@ export class AttachedWorker {
     this.link.send({ type: 'closed' });
   }
 
-  /** Sends the worker its part of a step that has committed. */
+  /** Sends the worker its share of a committed dispatch step: acknowledged completions and newly claimed jobs. */
   deliver(
     step: Omit<StepResult, 'type' | 'jobs'>,
     claims: readonly (Claim & { readonly body: string | null })[],

@@ -9,7 +9,7 @@ const URGENT_JOBS = 5;
 const HANDLERS = { returns: () => {}, 'calls job.done': (job) => job.done() };
 
 for (const [what, end] of Object.entries(HANDLERS)) {
-  test(`a group does not wait for lower priorities that were read ahead, if the handler ${what}`, () =>
+  test(`a group's jobs do not wait behind prefetched lower-priority jobs, if the handler ${what}`, () =>
     simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
       const queue = store.queue('q');
       await queue.addMany(Array.from({ length: 200 }, () => ({ value: 'ordinary', priority: -1 })));
@@ -30,7 +30,7 @@ for (const [what, end] of Object.entries(HANDLERS)) {
 const BACKLOG = 200;
 const numbers = Array.from({ length: BACKLOG }, (_, number) => number);
 
-/** Works through a backlog. Resolves with the values in the order of their starts. */
+/** Processes a backlog, and resolves with the job values in the order in which they started. */
 async function workBacklog(store, queue, onJob = () => {}) {
   await queue.addMany(numbers.map((value) => ({ value, id: `job-${value}` })));
   const started = [];
@@ -64,7 +64,7 @@ for (const [what, { options }] of Object.entries(BACKLOGS)) {
     }));
 }
 
-test('a job that appears among those that were read ahead keeps its place, and a cancelled one does not start', () =>
+test('a job inserted among prefetched jobs starts in order, and a cancelled prefetched job does not start', () =>
   simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
     const queue = store.queue('q');
     let late: KeyValue;
@@ -74,7 +74,7 @@ test('a job that appears among those that were read ahead keeps its place, and a
         late = waiting.find(({ keyText }) => keyText.endsWith('/job-95'));
         await store.delete(late.key);
       }
-      // This is what the commit of a slow producer looks like.
+      // This simulates a slow producer whose commit arrives late.
       if (value === 80) await store.put(late.key, late.value);
       if (value === 120) await queue.cancel('job-150');
     });

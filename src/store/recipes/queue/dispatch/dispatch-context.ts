@@ -5,11 +5,11 @@ import type { AttachedWorker } from './attached-worker.ts';
 import type { Peers } from './peers.ts';
 import type { TaskSchedule } from './task-schedule.ts';
 
-/** What the parts of a dispatcher share. */
+/** State shared by the components of a dispatcher. */
 export interface DispatchContext {
   readonly store: KeyValueStore;
   readonly keys: JobKeys;
-  /** The worker that got a job longest ago comes first. */
+  /** The attached workers, ordered by when they last got a job, least recent first. */
   readonly workers: ReadonlySet<AttachedWorker>;
   readonly peers: Peers;
   readonly tasks: TaskSchedule;

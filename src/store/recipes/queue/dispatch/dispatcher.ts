@@ -1,13 +1,13 @@
 /**
- * Claims jobs for all workers of one queue that are attached to it, and stores the completions that have no writes
- * of a handler. It sends one request at a time. A round of its loop has these parts, and the methods follow in their order:
+ * Claims jobs for all attached workers of one queue, and commits the completions that carry no writes of a handler. It
+ * sends one request at a time. Each round of its loop has these phases, and the methods appear in the same order:
  *
- * 1. **Check the workers.** End the streams of those that lack a permission, or whose key or claims have changed.
+ * 1. **Check the workers.** Close the streams of those that lack a permission, or whose key or claims have changed.
  * 2. **Recover** the jobs of dead workers (`recovery.ts`).
  * 3. **Read** the queue (`queue-reader.ts`), and **plan** a step, which is one conditional write (`step.ts`).
- * 4. **Commit** it, and send each worker its part.
+ * 4. **Commit** the step, and send each worker its share.
  *
- * A dispatcher's memory is only a cache. When it does not know what a step has done, it ends the streams. Each worker then
+ * A dispatcher's memory is only a cache. When the outcome of a step is unknown, it closes the streams. Each worker then
  * rewrites its key, which fences that step, and reads its claims from the store.
  */
 import { assert } from '../../../../kernel/assert.ts';
@@ -46,7 +46,10 @@ export class Dispatcher {
   readonly #recovery: Recovery;
   readonly #totals: ThroughputCounter;
   readonly #wakeUp: WakeUp;
-  /** Maximum number of completions, admissions and claims in a step. It halves after a refusal, and grows slowly. */
+  /**
+   * Maximum number of completions, admissions and claims in a step. Halves when the store rejects a step, and grows
+   * slowly.
+   */
   readonly #stepSize: BatchSize = new BatchSize(2 * LIMITS.batchJobs);
   readonly #onEnded: () => void;
   #commitCount = 0;
@@ -62,7 +65,7 @@ export class Dispatcher {
       tasks: new TaskSchedule(store.clock, (error) => this.#report(error)),
       roundTrips: new RoundTrips(store.clock),
       wake: () => this.#wakeUp.wake(),
-      // Any other lasting error also fails the loop's own requests, which report it.
+      // Report only a watch limit. Any other persistent error also fails the main loop's requests, which report it.
       onWatchError: (error) => error instanceof TooManyWatchesError && this.#report(error),
     };
     this.#reader = new QueueReader(this.#context);
@@ -77,7 +80,8 @@ export class Dispatcher {
     const worker = new AttachedWorker(store.clock, hello, link);
     this.#workers.add(worker);
     peers.onOwnChanged();
-    // A lost lease may mean that the store was restored to a lower revision. The old watches would then stay silent.
+    // Restart the watches: a lost lease may mean that the store was restored to a lower revision, and the old watches
+    // would then get no events.
     if (isFirst || hello.hasLostLease) {
       this.#reader.reset();
       inBackground(() => this.#recovery.start());
@@ -98,7 +102,7 @@ export class Dispatcher {
   #detach(worker: AttachedWorker): void {
     if (!this.#workers.delete(worker)) return;
     this.#context.peers.onOwnChanged();
-    // The jobs that have waited for its pong need another worker.
+    // Jobs that were waiting for this worker's pong must be assigned to another worker.
     if (worker.pongDueAtMs !== NEVER) this.#reader.requireLook();
     this.#wakeUp.wake();
     if (this.#workers.size > 0) return;
@@ -134,7 +138,10 @@ export class Dispatcher {
     }
   }
 
-  /** Resolves with the monotonic time of the next round, unless something wakes the loop before. */
+  /**
+   * Runs one round of the dispatch loop. Resolves with the monotonic time of the next round, unless the loop is woken
+   * earlier.
+   */
   async #runRound(startMs: number, heardSinceMs: number): Promise<number> {
     this.#attendToWorkers();
     const isPongOverdue = this.#expirePings(startMs);
@@ -155,7 +162,10 @@ export class Dispatcher {
 
   // 1. Check the workers
 
-  /** No step is in flight here, so these messages follow all the jobs that a worker has been given. */
+  /**
+   * Sends pending notices, and disconnects workers that lack a permission. No step is in flight here, so these messages
+   * follow all jobs already assigned.
+   */
   #attendToWorkers(): void {
     for (const worker of this.#workers) {
       const refusal = worker.link.refusal?.() ?? null;
@@ -164,7 +174,7 @@ export class Dispatcher {
     }
   }
 
-  /** Returns whether a worker has just failed to answer in time. */
+  /** Marks workers with an overdue pong as unresponsive. Returns whether there was any. */
   #expirePings(nowMs: number): boolean {
     let isPongOverdue = false;
     for (const worker of this.#workers) {
@@ -176,7 +186,10 @@ export class Dispatcher {
     return isPongOverdue;
   }
 
-  /** Reads each worker's key and the claims that it wants to complete. Ends the worker's stream if any has changed. */
+  /**
+   * Reads each worker's key and the claims that it wants to complete. Closes the worker's stream if any of them has
+   * changed.
+   */
   async #verify(workers: readonly AttachedWorker[]): Promise<void> {
     const { store, keys } = this.#context;
     const checks = workers.map((worker) => ({ worker, held: worker.completions.slice(0, LIMITS.batchJobs) }));
@@ -210,13 +223,14 @@ export class Dispatcher {
     const takers = read === null ? [] : this.#takers(read, completions, heardSinceMs);
     const step = planStep(store.clock, keys, this.#totals, { completions, read, takers });
     const awaited = step.assignment?.unheard ?? new Set();
-    // After one timeout the other workers may be silent too, and one timeout after another would add up.
+    // After one ping timeout, ping all workers not heard from recently. They may be unresponsive too, and sequential
+    // timeouts would add up.
     const pingsAll = isPongOverdue && awaited.size > 0;
     for (const { worker, isHeard } of takers) if (pingsAll ? !isHeard : awaited.has(worker)) worker.ping();
     await this.#commit(step, completions, read);
   }
 
-  /** Returns the oldest completions of the workers, as far as they fit into a step. */
+  /** Returns the workers' oldest pending completions, as many as fit into one step. */
   #nextCompletions(): Completions {
     const completions: Completions = new Map();
     let count = Math.min(LIMITS.batchJobs, this.#stepSize.items);
@@ -233,7 +247,10 @@ export class Dispatcher {
     return completions;
   }
 
-  /** The workers with completions in the step come first, because their claims cost no further message. */
+  /**
+   * Lists the workers that can take a job. Those with completions in this step come first, because their new jobs need
+   * no extra message.
+   */
   #takers({ head }: QueueRead, completions: Completions, heardSinceMs: number): Taker[] {
     const takers: Taker[] = [];
     const nowMs = this.#context.store.clock.now();
@@ -291,7 +308,10 @@ export class Dispatcher {
     }
   }
 
-  /** Splits the step until the item that the store refuses is alone, so that one job blocks no other. */
+  /**
+   * Handles a rejected step by halving the step size until the offending item is isolated, so that one job cannot block
+   * the others.
+   */
   #onRefused(error: RefusedError, completions: Completions, moved: readonly string[]): void {
     const { tasks } = this.#context;
     const count = [...completions.values()].reduce((sum, { list }) => sum + list.length, moved.length);
@@ -300,14 +320,18 @@ export class Dispatcher {
     if (isStoreFull(error)) return tasks.backOff('commit', error);
     if (count > 1) return this.#stepSize.halve(count);
     this.#stepSize.resize(Number.POSITIVE_INFINITY);
-    // The worker then writes the completion itself, gets the same error, and can retry with less data.
+    // Close the stream. The worker then writes the completion itself, gets the same error, and can retry with less
+    // data.
     if (worker !== undefined) return this.#end(worker, null);
     if (item !== undefined && isTooLarge(error)) this.#reader.passOver(item);
     tasks.backOff('look', error);
   }
 }
 
-/** Returns the values of the jobs that a step has claimed, or null if its moves have lost to another write. */
+/**
+ * Returns the bodies of the jobs that a step claimed, or null if its claims and admissions conflicted with another
+ * write.
+ */
 function bodiesIn({ results }: TxnResult, count: number): (string | null)[] | null {
   const moves = results.at(-1);
   assert(moves?.type === 'txn', `the moves of a step have a result of type ${moves?.type}`);

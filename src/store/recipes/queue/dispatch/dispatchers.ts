@@ -5,7 +5,7 @@ import { JobKeys } from '../records/job-keys.ts';
 import type { WorkerLink } from './attached-worker.ts';
 import { Dispatcher } from './dispatcher.ts';
 
-/** The inner maps are by the queue's prefix. */
+/** Dispatchers by store, and then by the queue's key prefix. */
 const dispatchers = new WeakMap<KeyValueStore, Map<string, Dispatcher>>();
 
 export function attachWorker(store: KeyValueStore, prefix: string, hello: WorkerHello, link: WorkerLink): QueueStream {

@@ -6,7 +6,7 @@ import { commitEach, firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import { dueMs, frontPosition, type JobKeys, move, type StateKey, waitingPosition } from '../records/job-keys.ts';
 
-/** Moves a page of due jobs. Resolves with whether more may be due. */
+/** Moves one page of due jobs from delayed to waiting. Resolves with whether more may be due. */
 export async function requeueDueJobs(store: KeyValueStore, keys: JobKeys): Promise<boolean> {
   const nowMs = store.clock.date().getTime();
   const reads = keys.stateRanges('delayed').map((range) => firstKeys(range, LIMITS.pageKeys));
@@ -31,10 +31,12 @@ export async function requeueDueJobs(store: KeyValueStore, keys: JobKeys): Promi
 }
 
 /**
- * Returns the position behind which postponed jobs of these priorities must go, or 0 if the current time will do.
+ * Returns the queue position after which postponed jobs of these priorities must be requeued, or 0 to use the current
+ * time.
  *
- * A producer whose clock is ahead gives its jobs positions in the future, and postponed jobs could overtake them again and
- * again. Such positions are ignored while an unstarted job with a past position waits, because that backlog precedes them anyway.
+ * A producer whose clock is ahead gives its jobs positions in the future, and postponed jobs could overtake them again
+ * and again. Such positions are ignored while an unstarted job with a past position waits, because that backlog
+ * precedes them anyway.
  */
 async function lastWaitingMicros(
   store: KeyValueStore,

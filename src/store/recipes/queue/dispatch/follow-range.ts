@@ -9,15 +9,18 @@ const RETRY_DELAY_MS = 1_000;
 export interface FollowedRange {
   readonly range: { readonly from: string; readonly to: string };
   readonly reads: readonly RangeRequest[];
-  /** Called with the result of each of the reads: at the start, and again after an error. */
+  /** Called with the results of `reads`: at the start, and again after an error. */
   onRead(pages: readonly (readonly KeyValue[])[], revision: number): void;
-  /** Called with whole revisions, so that the caller always has what a read at `revision` would have shown. */
+  /** Called with the changes of complete revisions, so that the caller's copy always matches a read at `revision`. */
   onChanges(changes: readonly Change[], revision: number): void;
-  /** Changes are being missed until the next `onRead`. */
+  /** Called when the read or the watch fails. Changes are missed until the next `onRead`. */
   onError(error: unknown): void;
 }
 
-/** Reads keys of a range, and watches it from there on. Returns a function that ends all calls. */
+/**
+ * Reads keys of a range, and then watches it from that revision. Returns a function that stops the watch and all
+ * callbacks.
+ */
 export function followRange(store: KeyValueStore, followed: FollowedRange): () => void {
   const running = new AbortController();
   void run(store, followed, running.signal);

@@ -18,7 +18,7 @@ test('groups with a high concurrency and a backlog do not starve the groups whos
   calm(async ({ store }) => {
     const queue = store.queue('q', { groupConcurrency: 8 });
     const groups = numbersBelow(60).map((index) => `g${100 + index}`);
-    // Jobs that are added together each write a request, and a page of those would show only a few groups.
+    // Jobs that are added together each write a check request, so one page of requests would cover only a few groups.
     await queue.addMany(groups.map((group) => ({ value: 'first', group })));
     await queue.addMany(groups.flatMap((group) => numbersBelow(40).map((value) => ({ value, group }))));
     const started = [];
@@ -29,7 +29,7 @@ test('groups with a high concurrency and a backlog do not starve the groups whos
     assert.equal(new Set(started).size, groups.length);
   }));
 
-test('a delayed check of a full group does not delete a newer request for a check', () =>
+test('a delayed check of a group without free slots does not delete a newer check request', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     const cancelled = await queue.add(1, { group });
@@ -42,7 +42,7 @@ test('a delayed check of a full group does not delete a newer request for a chec
     assert.equal(await store.count({ prefix: keys.groupRequests(group) }), 1);
   }));
 
-test('no job is claimed past one that another dispatcher has admitted since the head was read', (t) =>
+test('no job overtakes one of its group that another dispatcher admitted after the queue was read', (t) =>
   calm(async ({ store, connect }) => {
     const own = withOwnDispatcher(connect('worker'));
     await store.queue('q').addMany([1, 2].map((value) => ({ value, group })));
@@ -62,7 +62,7 @@ test('no job is claimed past one that another dispatcher has admitted since the 
     assert.deepEqual([hasAdmitted, started], [true, [1, 2]]);
   }));
 
-test('a group fills all its slots at once, although a step admits only a few of its jobs', () =>
+test('a group fills all its slots promptly, although each dispatch step admits only a few jobs', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { groupConcurrency: 100 });
     for (const value of numbersBelow(100)) await queue.add(value, { group });
@@ -72,7 +72,7 @@ test('a group fills all its slots at once, although a step admits only a few of 
     await worker.close({ timeoutMs: 0 });
   }));
 
-test('a dispatcher that cannot read its groups backs off, however many pages of requests wait', (t) =>
+test('a dispatcher that cannot read its groups backs off, however many check requests are pending', (t) =>
   calm(async ({ store, connect }) => {
     const own = withOwnDispatcher(connect('worker'));
     await store.queue('q').addMany(numbersBelow(150).map((value) => ({ value, group: `g${value}` })));

@@ -1,4 +1,4 @@
-/** Chooses the groups that a step checks, and reads them and their pauses. */
+/** Chooses the job groups that a dispatch step checks, and reads their jobs and pause state. */
 import { LIMITS } from '../limits.ts';
 import { type GroupsRead, readGroups } from '../records/group-admissions.ts';
 import { groupsIn } from '../records/groups.ts';
@@ -19,11 +19,11 @@ import type { GroupChecks, QueueRead } from './step.ts';
 
 const NO_GROUPS: GroupsRead = { groups: [], hasCheckedKey: true };
 
-/** What a dispatcher needs from one look for jobs. */
+/** Inputs of one poll for jobs. */
 interface Look {
   /** The workers with a free slot. */
   readonly workers: readonly AttachedWorker[];
-  /** The number of jobs that they can take in the step. */
+  /** Number of jobs that these workers can take in this step. */
   readonly wanted: number;
   readonly roomInStep: number;
   /** The groups of the jobs that the step completes. */
@@ -32,7 +32,7 @@ interface Look {
 
 type Outcome =
   | { readonly type: 'read'; readonly checks: GroupChecks; readonly hasMore: boolean }
-  /** Waiting jobs have returned to their paused groups, so the head is outdated. */
+  /** Waiting jobs were moved back to their paused groups, so the queue head that was read is stale. */
   | { readonly type: 'returned'; readonly count: number };
 
 export class GroupReader {
@@ -40,7 +40,10 @@ export class GroupReader {
   readonly #watch: QueueWatch;
   readonly #refused: RefusedItems;
   #afterGroup: string | null = null;
-  /** Whether to read the groups' pauses. Set by a conflict over groups, and cleared by a read that finds no paused group. */
+  /**
+   * Whether to read the groups' pause keys. Set after a conflict involving groups, and cleared when a read finds no
+   * paused group.
+   */
   #mayHavePausedGroups = false;
 
   constructor(context: DispatchContext, watch: QueueWatch, refused: RefusedItems) {
@@ -49,7 +52,10 @@ export class GroupReader {
     this.#refused = refused;
   }
 
-  /** The group after which the next page of requests starts, or null. So groups take turns in key order. */
+  /**
+   * Cursor into the groups' check requests: the next page starts after this group, or at the start if null. This serves
+   * groups round-robin in key order.
+   */
   get afterGroup(): string | null {
     return this.#afterGroup;
   }
@@ -81,7 +87,9 @@ export class GroupReader {
     this.#mayHavePausedGroups ||= groups.length > 0 || jobsWithGroup(this.#context.keys, head).length > 0;
   }
 
-  /** Returns the groups to check for their requests, and moves on to the next page. The first page follows the last. */
+  /**
+   * Returns the groups with pending check requests, and advances the cursor, which wraps around after the last page.
+   */
   #takeRequests({ requests }: QueueHead, countMax: number): { requested: string[]; hasNextPage: boolean } {
     const prefix = this.#context.keys.groupRequests();
     const own = requests.filter(({ keyText }) => !this.#watch.isLeftToOthers(keyText));
@@ -104,13 +112,16 @@ export class GroupReader {
     return paused;
   }
 
-  /** Resolves with false if the store refuses the moves. The step then passes over the jobs. */
+  /**
+   * Moves waiting jobs back to their paused groups. Resolves with false if the store rejects that, and the step then
+   * skips the jobs.
+   */
   async #returnPausedJobs(jobs: readonly StateKey[]): Promise<boolean> {
     const { store, keys, tasks } = this.#context;
     return (await tasks.runIfReady('returnPaused', () => returnPausedJobs(store, keys, jobs))) !== null;
   }
 
-  /** Resolves with null if the read fails, or is backing off. */
+  /** Reads the named groups. Resolves with null if the read fails, or is in backoff after an earlier failure. */
   #readGroups(names: readonly string[], workers: readonly AttachedWorker[]): Promise<GroupsRead | null> {
     const { store, keys, tasks } = this.#context;
     const given = workers.flatMap(({ hello }) => hello.groupConcurrency ?? []);

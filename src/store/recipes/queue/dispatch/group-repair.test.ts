@@ -27,7 +27,7 @@ for (const [how, isAlive, withinMs] of [
   ['has died', false, 1_000],
   ['never finishes', true, 11_000],
 ]) {
-  test(`a worker takes over the repair from one that ${how}`, () =>
+  test(`a worker takes over the repair of groups from a worker that ${how}`, () =>
     withUncheckedGroup(async (store, id) => {
       await store.put(keys.groupsChecked, 'other');
       if (isAlive) await store.put(keys.worker('other'), '');

@@ -9,7 +9,10 @@ import { CHECKED, groupsIn, requestCheck, volunteerForRepair } from '../records/
 import type { JobKeys } from '../records/job-keys.ts';
 import { rangeAfter } from '../records/queue-head.ts';
 
-/** Requests a check of every group after `groupsChecked` was deleted. A full store frees slots that way, because it refuses puts. */
+/**
+ * Requests a check of every group after the key `groupsChecked` was deleted. A store over its quota rejects puts, so
+ * that delete is how it signals freed group slots.
+ */
 export class GroupRepair {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
@@ -22,7 +25,8 @@ export class GroupRepair {
   }
 
   /**
-   * One dispatcher's scan is enough, so the others defer to it once. They must call again later, in case it has not finished.
+   * Runs the repair, or defers once to another dispatcher that is already scanning. After `deferred`, call again later,
+   * in case that dispatcher has not finished.
    * @param workers  the names of this dispatcher's workers
    */
   async run(workers: readonly [string, ...string[]]): Promise<'done' | 'deferred'> {
@@ -32,7 +36,7 @@ export class GroupRepair {
     });
     const [[found] = [], [blocked] = []] = results.map(keysRead);
     if (blocked === undefined) return 'done';
-    // The key must exist during the scan, so that another deletion is noticed.
+    // The key `groupsChecked` must exist during the scan, so that another deletion of it is detected.
     const { valueText, modRevision } = found ?? (await this.#volunteer(workers[0]));
     if (valueText === CHECKED) return 'done';
     const mayDefer = !workers.includes(valueText) && modRevision !== this.#deferredRevision;
@@ -52,7 +56,10 @@ export class GroupRepair {
     return checked;
   }
 
-  /** @param revision  of `groupsChecked` */
+  /**
+   * Requests a check of every group with blocked jobs.
+   * @param revision  the mod revision of `groupsChecked`
+   */
   async #requestAllChecks(revision: number): Promise<void> {
     const [store, keys] = [this.#store, this.#keys];
     let after: string | null = null;

@@ -14,7 +14,7 @@ const closeAll = (workers) => Promise.all(workers.map((worker) => worker.close({
 const isWrite = ({ type, success = [] }) => type === 'put' || type === 'delete' || success.some(isWrite);
 
 for (const count of [1, 50]) {
-  test(`a job on a quiet queue has an exact cost with ${count} idle workers`, (t) =>
+  test(`a job on a quiet queue costs an exact number of reads and writes with ${count} idle workers`, (t) =>
     calm(async ({ store, connect }) => {
       const own = withOwnDispatcher(connect('workers'));
       const watch = t.mock.method(own, 'watch');
@@ -52,7 +52,7 @@ const UNAVAILABLE = {
 };
 
 for (const [what, start] of Object.entries(UNAVAILABLE)) {
-  test(`sleeping workers take the jobs of workers that are ${what}`, (t) =>
+  test(`idle workers take the jobs that would go to workers that are ${what}`, (t) =>
     calm(async ({ store, connect }) => {
       const [queue, own] = [store.queue('q'), withOwnDispatcher(connect('workers'))];
       const workers = [];
@@ -109,7 +109,7 @@ test("a worker's lost lease restarts the watches, which may have stopped deliver
     await closeAll(workers);
   }));
 
-test('a handler runs in the async context of its own worker, and not of the one that started the watch', () =>
+test("a handler runs in its own worker's async context, not that of the worker that started the watch", () =>
   calm(async ({ store }) => {
     const [queue, context, seen] = [store.queue('q'), new AsyncLocalStorage(), new Set()];
     const start = (name) => context.run(name, () => queue.work(() => seen.add(`${name} in ${context.getStore()}`)));

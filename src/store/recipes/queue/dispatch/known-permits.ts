@@ -5,10 +5,10 @@ import type { JobKeys, JobProgress } from '../records/job-keys.ts';
 import { rateLimitOf } from '../records/rate-limits.ts';
 import type { AttachedWorker } from './attached-worker.ts';
 
-/** A limit is forgotten once no job has needed it for its window and this long. */
+/** A cached rate limit is evicted after being unused for its window plus this time. */
 const UNUSED_MS = 60_000;
 
-/** What a dispatcher knows of the rate limits that its workers and their jobs have. */
+/** A dispatcher's cache of the permit state of its workers' and jobs' rate limits. */
 export class KnownPermits {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
@@ -24,7 +24,10 @@ export class KnownPermits {
     return this.#byName.size > 0;
   }
 
-  /** Returns null without a limit. A limit that is new knows no permits, so its first claim fails if there are any. */
+  /**
+   * Returns the permits of the applicable rate limit, or null if there is none. A newly cached limit assumes that no
+   * permit is taken, so its first claim fails if any is.
+   */
   of({ hello }: AttachedWorker, job?: JobProgress): Permits | null {
     const limit = rateLimitOf(this.#keys, hello.rateLimit, job);
     if (limit === null) return null;

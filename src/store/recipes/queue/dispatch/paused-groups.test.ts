@@ -42,7 +42,7 @@ const twoJobs = (options = {}) => [
   { value: 2, group },
 ];
 
-/** Each leaves the jobs 1 and 2 of the group in a queue without workers. */
+/** Setups that each leave jobs 1 and 2 of the group in a given state, in a queue without workers. */
 const STATES = {
   blocked: (_store, queue) => queue.addMany(twoJobs()),
   'admitted and waiting': (store, queue) => admitWithoutClaim(store, queue, twoJobs()),
@@ -71,7 +71,7 @@ const STATES = {
 for (const [state, prepare] of Object.entries(STATES)) {
   for (const hasOtherPause of [false, true]) {
     const beside = hasOtherPause ? ', beside another paused group' : '';
-    test(`a group's pause fails a claim in flight for a job that is ${state}${beside}`, (t) =>
+    test(`pausing a group makes an in-flight claim fail for a job that is ${state}${beside}`, (t) =>
       calm(async ({ store }) => {
         const queue = withOwnDispatcher(store).queue('q', { backoffMs: 5_000, backoffJitter: 0 });
         await prepare(store, queue);
@@ -92,7 +92,7 @@ for (const [state, prepare] of Object.entries(STATES)) {
       }));
   }
 
-  test(`without a worker, a job that is ${state} is due only while its group is not paused`, () =>
+  test(`without a worker, a job that is ${state} counts for oldestDueMs only while its group is not paused`, () =>
     calm(async ({ store }) => {
       const queue = store.queue('q', { backoffMs: 5_000 });
       await prepare(store, queue);
@@ -105,7 +105,7 @@ for (const [state, prepare] of Object.entries(STATES)) {
     }));
 }
 
-test('a job that returns to its group stays ahead of the jobs of a producer whose clock is behind', () =>
+test('a job moved back to its paused group stays ahead of jobs from a producer whose clock is behind', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await admitWithoutClaim(store, queue, twoJobs());
@@ -124,7 +124,7 @@ test('a job that returns to its group stays ahead of the jobs of a producer whos
     assert.deepEqual(started, [1, 2, 3, 4]);
   }));
 
-test('a running job finishes, and its group goes on if the resume comes just before its completion', (t) =>
+test("a paused group's running job finishes, and a resume just before its completion is not lost", (t) =>
   calm(async ({ store }) => {
     const queue = withOwnDispatcher(store).queue('q');
     const [, second] = await queue.addMany(twoJobs());
@@ -133,7 +133,7 @@ test('a running job finishes, and its group goes on if the resume comes just bef
       await queue.pause({ group });
       await queue.add(3, { group });
       await store.clock.wait(1_000);
-      // Another dispatcher finds the group's slot taken, and deletes the request of the resume.
+      // Another dispatcher finds the group's slot taken, and deletes the check request that the resume wrote.
       beforeWriteOf(t, store, '/completed/', async () => {
         await queue.resume({ group });
         await store.delete({ prefix: 'queue/q/x/groups/' });
@@ -144,7 +144,7 @@ test('a running job finishes, and its group goes on if the resume comes just bef
     assert.equal((await queue.get(second)).state, 'completed');
   }));
 
-test('a thousand paused groups with a waiting job each hold up no other job, and cause no requests', (t) =>
+test('1,000 paused groups with a waiting job each block no other job, and cause no requests', (t) =>
   calm(async ({ store }) => {
     const queue = withOwnDispatcher(store).queue('q', { attempts: 2, backoffMs: MINUTE_MS });
     const groups = Array.from({ length: 1_000 }, (_, at) => `g${at}`);
@@ -169,7 +169,7 @@ test('a thousand paused groups with a waiting job each hold up no other job, and
   }));
 
 for (const options of [{}, { group }]) {
-  test(`a drain of the ${options.group ? 'group' : 'queue'} removes a job that returns to its group meanwhile`, (t) =>
+  test(`draining the ${options.group ? 'group' : 'queue'} removes a job that concurrently moves back to its paused group`, (t) =>
     calm(async ({ store }) => {
       const queue = withOwnDispatcher(store).queue('q');
       await admitWithoutClaim(store, queue, [{ value: 1, group }]);
@@ -220,7 +220,7 @@ test('with several dispatchers, groups that are paused at random run each job in
   }
 });
 
-test("a worker of 0.10 prevents a group's pause, but a copy of its key without a lease does not", () =>
+test('a live 0.10 worker prevents pausing a group, but a leftover worker key without a lease does not', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await store.put('queue/q/workers/1a.7@copied', '');

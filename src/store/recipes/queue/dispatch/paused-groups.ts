@@ -17,10 +17,10 @@ import { returnToGroup } from '../records/groups.ts';
 import { type JobKeys, move, type StateKey } from '../records/job-keys.ts';
 import type { QueueHead } from '../records/queue-head.ts';
 
-/** Those groups of a step that are paused, or null if the queue is assumed to have no paused group. */
+/** The paused groups among those in a dispatch step, or null if the queue is assumed to have no paused group. */
 export type PausedGroups = ReadonlySet<string> | null;
 
-/** Returns the waiting jobs of a head that have a group. */
+/** Returns the jobs at the head of the queue that belong to a group. */
 export function jobsWithGroup(keys: JobKeys, { waiting }: QueueHead): StateKey[] {
   if (!keys.isQueue) return [];
   const { prefix } = keys.stateKeys('waiting');
@@ -28,7 +28,7 @@ export function jobsWithGroup(keys: JobKeys, { waiting }: QueueHead): StateKey[]
   return jobs.filter(({ progress }) => chosenGroup(progress) !== undefined);
 }
 
-/** Resolves with null if the queue has no paused group at all. */
+/** Reads which of `groups` are paused. Resolves with null if the queue has no paused group at all. */
 export async function readPausedGroups(
   store: KeyValueStore,
   keys: JobKeys,
@@ -45,7 +45,7 @@ export function isInPausedGroup(paused: PausedGroups, { progress: { group } }: S
   return paused !== null && group !== undefined && paused.has(group);
 }
 
-/** The conditions that `paused` is still true of these groups. */
+/** Returns compares that succeed only if each group's pause state still matches `paused`. */
 export function arePausesUnchanged(keys: JobKeys, paused: PausedGroups, groups: readonly string[]): Compare[] {
   const chosen = groups.filter((group) => !isDebounceGroup(group));
   if (paused === null) return chosen.length === 0 ? [] : [compare.version({ prefix: keys.pausedGroup() }).equals(0)];

@@ -6,10 +6,16 @@ import type { AttachedWorker } from './attached-worker.ts';
 interface Ranking {
   readonly byName: readonly string[];
   readonly seniors: ReadonlySet<string>;
-  /** For each index of `byName`, the number of other workers from there to the next of this dispatcher's. */
+  /**
+   * For each index of `byName`, the number of other dispatchers' workers between that index and this dispatcher's next
+   * worker.
+   */
   readonly ranks: readonly number[];
   readonly isAlone: boolean;
-  /** By the worker on which a job has failed, the distinct `distance`s of other dispatchers' workers. Filled on demand. */
+  /**
+   * Maps the worker on which a job failed to the distinct `distance` values of other dispatchers' workers from it.
+   * Filled lazily.
+   */
   readonly distances: Map<string, readonly number[]>;
 }
 
@@ -20,7 +26,10 @@ interface Ranking {
 export class Peers {
   readonly #keys: JobKeys;
   readonly #own: ReadonlySet<AttachedWorker>;
-  /** What each live worker is dedicated to, by name, oldest first. */
+  /**
+   * Maps each live worker's name to the id of the job that it is dedicated to, or '' if it takes any job. Oldest worker
+   * first.
+   */
   readonly #live: Map<string, string> = new Map();
   #ranking: Ranking | null = null;
 
@@ -54,7 +63,10 @@ export class Peers {
     return this.#ranked().byName.length;
   }
 
-  /** Counts the distinct `distance`s from `failedOn` that exceed this worker's, among other dispatchers' workers. */
+  /**
+   * Counts the distinct distances (see `distance`) at which other dispatchers have a worker farther than `worker` from
+   * `failedOn`, the worker where a job failed.
+   */
   fartherPlaces(failedOn: string, worker: string): number {
     const { byName, ranks, distances } = this.#ranked();
     let others = distances.get(failedOn);
@@ -67,20 +79,21 @@ export class Peers {
     return others.filter((each) => each > own).length;
   }
 
-  /** Whether a worker is in the older half, rounded up. */
+  /** Whether a worker is in the older half of the live workers, rounded up. */
   isSenior(name: string): boolean {
     return this.#ranked().seniors.has(name);
   }
 
   /**
-   * Returns the number of other workers that go before the first of this dispatcher's for a key.
-   * @param firstWorker  the worker that a group's request names as the first in turn, or ''
+   * Returns this dispatcher's rank for a job or request key: the number of other workers whose turn comes before that
+   * of its first worker.
+   * @param firstWorker  the worker that a group's check request names to go first, or ''
    */
   rank(key: string, firstWorker: string): number {
     const { byName, ranks, isAlone } = this.#ranked();
     if (isAlone) return 0;
     const named = firstWorker === '' ? -1 : byName.indexOf(firstWorker);
-    // What follows the fourth slash is hashed. For a request, that begins with its group.
+    // Hash the part of the key after the fourth slash. For a group's check request, hash only the group name.
     const rest = key.split('/').slice(4);
     const hashed = (key.startsWith(this.#keys.groupRequests()) ? rest.slice(0, 1) : rest).join('/');
     return ranks[named >= 0 ? named : preferredWorker(hashed, byName.length)] ?? 0;

@@ -1,4 +1,4 @@
-/** A dispatcher whose workers need longer than its timeout to answer a ping. */
+/** A dispatcher whose workers take longer than the ping timeout to reply. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { numbersBelow } from '../../../../../test/support/values.ts';
@@ -31,7 +31,7 @@ const ROUND_TRIPS_MS = {
 };
 
 for (const [what, roundTripsMs] of Object.entries(ROUND_TRIPS_MS)) {
-  test(`all jobs run, and then the pings end, with ${what}`, () =>
+  test(`all jobs run, and the dispatcher then stops pinging, with ${what}`, () =>
     calm(async (world) => {
       const { clock } = world.store;
       const started = [];
@@ -46,7 +46,7 @@ for (const [what, roundTripsMs] of Object.entries(ROUND_TRIPS_MS)) {
     }));
 }
 
-test('the timeouts of silent workers do not add up', () =>
+test('the ping timeouts of several unresponsive workers do not add up', () =>
   calm(async (world) => {
     const { clock } = world.store;
     const started = [];

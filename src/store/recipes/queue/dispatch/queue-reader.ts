@@ -1,10 +1,10 @@
 /**
- * Decides when a dispatcher looks for jobs. A **look** gets the **head** of the queue, which is its first waiting jobs, with
- * as few reads as possible:
+ * Decides when a dispatcher polls for jobs. A poll, called a **look** in the code, gets the **head** of the queue,
+ * which is its first waiting jobs, with as few reads as possible:
  *
  * - On a quiet queue, the head comes from the keys that the watch has cached (`queue-watch.ts`).
- * - Over a backlog, a queue's only dispatcher reads ahead, so that one read serves several small steps.
- * - Otherwise the head is read from the store. That is always so with groups, a rate limit or a cron, and after a conflict.
+ * - With a backlog, a queue's only dispatcher reads ahead, so that one read serves several small steps.
+ * - Otherwise the head is read from the store: always with groups, a rate limit or a cron, and after a conflict.
  */
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { LIMITS } from '../limits.ts';
@@ -25,7 +25,10 @@ import type { QueueRead, Step } from './step.ts';
 
 /** Maximum number of pages of due jobs to requeue before a claim. They are requeued first so that their priority counts. */
 const DUE_PAGES_MAX = 10;
-/** After this many steps without running out of jobs, a dispatcher stops watching a backlog, which saves it the events. */
+/**
+ * After this many consecutive steps that leave a backlog, the dispatcher stops its watch, to avoid processing the
+ * events.
+ */
 const BUSY_STEPS = 4;
 const READ_AHEAD_JOBS = 48;
 /** The number of schedules and triggers that a cron's dispatcher reads to find those that its worker may take. */
@@ -41,21 +44,21 @@ export class QueueReader {
   readonly #permits: KnownPermits;
   readonly #refused: RefusedItems;
   readonly #groups: GroupReader;
-  /** Whether to look for jobs as soon as a slot is free, without waiting for the watch. */
+  /** Whether to poll for jobs as soon as a slot is free, without waiting for a watch event. */
   #mustLook = true;
-  /** Whether the next look must read the store, and may use no cached head. */
+  /** Whether the next poll must read from the store instead of using a cached queue head. */
   #mustRead = true;
-  /** When a job that the last look has passed over may get a permit. */
+  /** Time at which a job that the last poll skipped may get a rate-limit permit. */
   #permitAtMs: number = NEVER;
-  /** Whether the last look has left no job that a free worker could take. */
+  /** Whether the last poll left no job that a free worker could take. */
   #isDrained = false;
   /** The jobs that the last step has read but not claimed, or null if they cannot be reused. */
   #rest: QueueHead | null = null;
-  /** The revision of the last read, or of the step that followed it. An older copy of the watch is outdated. */
+  /** Revision of the last read, or of the step that followed it. A watch cache older than this is stale. */
   #readRevision = 0;
-  /** How many additional jobs the next read fetches, because recent looks had to skip some. */
+  /** Number of additional jobs that the next read fetches, because recent polls had to skip some. */
   #extraJobs = 0;
-  /** The number of consecutive steps that have admitted or claimed jobs, and left more. */
+  /** Number of consecutive steps that admitted or claimed jobs without draining the queue. */
   #busySteps = 0;
 
   constructor(context: DispatchContext) {
@@ -73,7 +76,7 @@ export class QueueReader {
     this.#groups = new GroupReader(context, this.#watch, this.#refused);
   }
 
-  /** Forgets all that is known of the queue. */
+  /** Stops the watch and discards the cached queue state. */
   reset(): void {
     this.#watch.stop();
     this.#readRevision = 0;
@@ -90,7 +93,7 @@ export class QueueReader {
     this.#mustLook ||= !this.#isDrained || !this.#watch.hasCopy;
   }
 
-  /** Returns the monotonic time at which to look for jobs. */
+  /** Returns the monotonic time of the next poll for jobs. */
   lookAtMs(hasFreedGroups: boolean): number {
     let atMs = NEVER;
     for (const worker of this.#context.workers) if (hasFreeSlot(worker)) atMs = Math.min(atMs, worker.blockedUntilMs);
@@ -100,7 +103,7 @@ export class QueueReader {
     return Math.max(atMs, Math.min(this.#permitAtMs, this.#watch.nextTurnAtMs()));
   }
 
-  /** Called before the dispatcher sleeps. Starts the watch if a worker is free and nothing else will cause a look. */
+  /** Called before the dispatcher sleeps. Starts the watch if a worker is free and nothing else will trigger a poll. */
   watchIfIdle(): void {
     if (this.#mustLook || this.#watch.hasCopy) return;
     const workers = [...this.#context.workers];
@@ -108,7 +111,8 @@ export class QueueReader {
   }
 
   /**
-   * Resolves with null if the queue is paused, or must be read again.
+   * Reads the head of the queue and the groups to check. Resolves with null if the queue is paused, or must be read
+   * again.
    * @param freedGroups  the groups of the jobs that the step completes
    */
   async read(freedGroups: readonly string[], roomInStep: number): Promise<QueueRead | null> {
@@ -152,16 +156,20 @@ export class QueueReader {
     };
   }
 
-  /** @param revision  at which the step's moves have committed, or null if it has none */
+  /**
+   * Updates the polling state after a step.
+   * @param revision  the revision at which the step's claims and admissions committed, or null if it had none
+   */
   onStep({ head, groups }: QueueRead, { assignment, moves }: Step, revision: number | null): void {
     if (assignment === null) return;
     const { isAtEnd, skippedCount, limitedCount, unheard } = assignment;
     const extraJobs = this.#extraJobs;
-    // A backlog may consist of jobs that wait for a permit, so the search for others ends after a page of them.
+    // The whole backlog may be waiting for a permit, so read ahead past at most one page of rate-limited jobs.
     const passedJobs = 2 * (skippedCount - limitedCount) + Math.min(2 * limitedCount, LIMITS.pageKeys);
     this.#extraJobs = Math.max(Math.floor(extraJobs * EXTRA_JOBS_DECAY), passedJobs);
     this.#isDrained = isAtEnd && !head.hasMore && skippedCount === 0 && unheard.size === 0;
-    // A check alone is no progress: a malformed request survives it, and would be checked again without a pause.
+    // A group check alone does not count as progress: a malformed check request survives it, and would cause a busy
+    // loop.
     const hasMovedJobs = moves?.hasJobs ?? false;
     const mayContinue = hasMovedJobs ? !this.#isDrained : isAtEnd && head.hasMore && passedJobs > extraJobs;
     if (unheard.size === 0 && (hasMovedJobs || !mayContinue)) this.#awaitPermits(assignment, head);
@@ -169,7 +177,7 @@ export class QueueReader {
     this.#mustLook ||= moves?.mayAdmitMore ?? false;
     if (head.source !== 'watch' && revision !== null) this.#readRevision = revision;
     for (const { job } of moves?.claims ?? []) this.#watch.onClaimed(job);
-    // Only the compares of a claim detect an outdated head, so a look without claims must not keep its head.
+    // Only a claim's compares detect a stale queue head, so a poll without claims must not cache the head.
     const hasClaims = revision !== null || unheard.size > 0;
     if (head.source !== 'watch' && hasClaims && skippedCount === 0 && groups.length === 0)
       this.#rest = { ...head, source: 'earlierRead', waiting: head.waiting.slice(moves?.claims.length ?? 0) };
@@ -177,7 +185,7 @@ export class QueueReader {
     if (this.#busySteps >= BUSY_STEPS && this.#watch.hasBacklog) this.#watch.stop();
   }
 
-  /** Called when a step's moves have lost to another write. Backs off, unless the cause was only an outdated cache. */
+  /** Called when a step conflicts with another write. Backs off, unless the cause was only a stale cache. */
   onConflict(read: QueueRead): void {
     const { store, tasks, peers } = this.#context;
     const mustBackOff = (read.head.source === 'read' || !peers.isAlone) && !store.clock.isFaked?.();
@@ -191,7 +199,7 @@ export class QueueReader {
     this.#mustRead = true;
   }
 
-  /** Keeps an item whose step the store refuses from holding up the queue. */
+  /** Skips a job or group for a while after the store rejected its step, so that it does not block the queue. */
   passOver(item: string): void {
     this.#refused.add(item);
   }
@@ -206,13 +214,16 @@ export class QueueReader {
     const { afterGroup } = this.#groups;
     const readsAhead = peers.isAlone && !this.#permits.isInUse && this.#busySteps > 0 && afterGroup === null;
     const steps = readsAhead ? Math.max(1, Math.floor(READ_AHEAD_JOBS / wanted)) : 1;
-    // One more job than needed shows whether the queue has run out.
+    // Read one extra job, to detect whether the queue is drained.
     const limit = (keys.isQueue ? steps * wanted + 1 : CRON_KEYS) + this.#extraJobs;
     const onPermits = this.#permits.isInUse ? (buckets: readonly KeyValue[]) => this.#permits.observe(buckets) : null;
     return readHead(store, keys, { limit, afterGroup, onPermits });
   }
 
-  /** A retry that has just become due is left to workers farther from its failure, until their dispatchers have had a turn. */
+  /**
+   * Whether to leave a newly due retry to workers farther from the host or process where it failed, until their
+   * dispatchers have had their turn.
+   */
   #isLeftToOtherHost(worker: AttachedWorker, job: Candidate): boolean {
     const { store, peers, roundTrips } = this.#context;
     const failedOn = failedWorker(job.progress);
@@ -223,8 +234,8 @@ export class QueueReader {
   }
 
   /**
-   * Schedules the next look for when a permit may be free. A worker whose own rate limit is used up gets no job until then.
-   * A producer's limit blocks no worker, because other jobs may have no limit.
+   * Schedules the next poll for when a permit may be free. A worker whose own rate limit is exhausted gets no job until
+   * then. A producer's limit blocks no worker, because other jobs may have no limit.
    */
   #awaitPermits({ exhausted, jobs }: Assignment, head: QueueHead): void {
     const { store, tasks, workers } = this.#context;
@@ -239,7 +250,7 @@ export class QueueReader {
     if (lookInMs === NEVER) return;
     this.#permitAtMs = store.clock.now() + lookInMs;
     if (!head.hasMore || jobs.length > 0) return;
-    // Most new jobs go behind this rate-limited backlog, so a look for each of them would find nothing.
+    // Most new jobs queue up behind this rate-limited backlog, so polling for each of them would find nothing.
     tasks.schedule('look', lookInMs);
     this.#mustLook = true;
   }

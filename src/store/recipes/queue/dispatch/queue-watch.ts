@@ -1,10 +1,10 @@
 /**
- * An idle dispatcher's copy of the first keys that can give it a job: waiting jobs, delayed jobs and requests to check a
- * group. The copy says when to look for jobs, and on a quiet queue it saves the read.
+ * An idle dispatcher's watch-based cache of the first keys that can give it a job: waiting jobs, delayed jobs and
+ * requests to check a group. The cache determines when to poll for jobs, and on a quiet queue it saves the read.
  *
- * Several dispatchers take **turns** for each key, in the order of `Peers`. The first goes at once, the next two after a
- * few round trips, the next four after twice as long, and so on. So dead or full workers delay a job only briefly, and
- * the other dispatchers send no request unless the key still exists at their turn.
+ * Several dispatchers take **turns** for each key, in the order of `Peers`. The first goes at once, the next two after
+ * a few round trips, the next four after twice as long, and so on. So dead or full workers delay a job only briefly,
+ * and the other dispatchers send no request unless the key still exists at their turn.
  */
 import type { Change } from '../../../client/kv/change.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
@@ -19,12 +19,12 @@ import { NEVER } from '../wake-up.ts';
 import { followRange } from './follow-range.ts';
 import type { Peers } from './peers.ts';
 
-/** The copy starts with this many pages of each range, and gains at most `ADDED_PAGES_MAX` more in all. */
+/** The cache starts with this many pages of each range, and grows by at most `ADDED_PAGES_MAX` pages in total. */
 const FIRST_PAGES = 2;
 const ADDED_PAGES_MAX = 10;
-/** More waiting jobs and requests than this are a backlog. */
+/** The queue counts as backlogged above this number of waiting jobs and group check requests. */
 const BACKLOG_KEYS = 16;
-/** The exponential backoff for further looks, while a key still exists after this dispatcher's turn. */
+/** Exponential backoff for repeated polls while a key still exists after this dispatcher's turn. */
 const RETRY_MS = { first: 25, max: 1_000 };
 
 interface WatchedKey {
@@ -32,17 +32,17 @@ interface WatchedKey {
   readonly kv: KeyValue;
   /** The wall-clock time at which a delayed job is due, or -Infinity. */
   readonly dueMs: number;
-  /** How many times `RoundTrips.waitMs` this dispatcher leaves the key to others. */
+  /** How long this dispatcher leaves the key to other dispatchers, in multiples of `RoundTrips.waitMs`. */
   readonly waits: number;
   /** The monotonic time at which the key appeared, or the queue resumed. */
   sinceMs: number;
-  /** Whether the dispatcher has looked for jobs since its turn came. */
+  /** Whether the dispatcher has polled for jobs since its turn for this key began. */
   wasTried: boolean;
 }
 
 export interface QueueWatchListener {
   onChange(): void;
-  /** The copy is gone. `error` is null if it has only outgrown its limits. */
+  /** Called when the cache is dropped. `error` is null if the cache merely exceeded its size limits. */
   onLost(error: unknown): void;
 }
 
@@ -54,10 +54,10 @@ export class QueueWatch {
   readonly #listener: QueueWatchListener;
   readonly #watched: Map<string, WatchedKey> = new Map();
   #stop: (() => void) | null = null;
-  /** Null without a copy. */
+  /** Revision of the cached keys, or null if nothing is cached. */
   #revision: number | null = null;
   #isPaused = false;
-  /** The last key of each read that was cut off at its limit. If it changes, the copy needs the keys beyond it. */
+  /** Last key of each read that was truncated at its limit. If that key changes, the cache needs the keys beyond it. */
   #lastKeys: readonly (string | undefined)[] = [];
   #sizeMax = 0;
   #retry = { atMs: 0, delayMs: RETRY_MS.first };
@@ -112,7 +112,10 @@ export class QueueWatch {
     return count > BACKLOG_KEYS;
   }
 
-  /** Returns null unless the copy is this recent, and shows that there is nothing to do but claim a few jobs. */
+  /**
+   * Returns the cached queue head. Returns null if the cache is older than `revision`, or shows more work than claiming
+   * a few jobs.
+   */
   headSince(revision: number): QueueHead | null {
     if (this.#revision === null || this.#revision < revision) return null;
     const wallMs = this.#store.clock.date().getTime();
@@ -133,19 +136,19 @@ export class QueueWatch {
     };
   }
 
-  /** Removes a claimed job from the copy before the watch reports the claim, unless its key has been written again. */
+  /** Removes a claimed job from the cache before the watch reports the claim, unless its key has been written again. */
   onClaimed({ keyText, revision }: Candidate): void {
     if (this.#watched.get(keyText)?.kv.modRevision === revision && !this.#lastKeys.includes(keyText))
       this.#watched.delete(keyText);
   }
 
-  /** Whether another dispatcher goes first for a key. False for a key that is not in the copy. */
+  /** Whether another dispatcher has the first turn to claim this key. False for a key that is not cached. */
   isLeftToOthers(key: string): boolean {
     const watched = this.#watched.get(key);
     return watched !== undefined && !watched.wasTried && watched.waits > 0;
   }
 
-  /** Returns the monotonic time at which the dispatcher should next look for jobs. */
+  /** Returns the monotonic time at which the dispatcher should next poll for jobs. */
   nextTurnAtMs(): number {
     let atMs = NEVER;
     if (this.#isPaused || this.#watched.size === 0) return atMs;
@@ -155,7 +158,7 @@ export class QueueWatch {
     return atMs;
   }
 
-  /** Called when the dispatcher looks for jobs. */
+  /** Called at each poll. Marks the keys whose turn has come as tried, and updates the retry backoff. */
   takeTurns(): void {
     const turnAtMs = this.#turns();
     const nowMs = this.#store.clock.now();

@@ -1,4 +1,4 @@
-/** What a dispatcher does beside its steps: it follows the queue's workers, and repairs what a dead one has left. */
+/** A dispatcher's background tasks: it watches the queue's workers, and recovers the jobs and groups of dead ones. */
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { op } from '../../../client/kv/operations.ts';
 import { NEVER } from '../wake-up.ts';
@@ -8,7 +8,7 @@ import type { DispatchContext } from './dispatch-context.ts';
 import { followRange } from './follow-range.ts';
 import { GroupRepair } from './group-repair.ts';
 
-/** How long another dispatcher gets to finish a repair of the groups, unless its worker dies before. */
+/** How long to wait for another dispatcher to finish repairing the groups, unless its worker dies first. */
 const REPAIR_WAIT_MS = 10_000;
 
 export class Recovery {
@@ -21,7 +21,7 @@ export class Recovery {
     this.#repair = new GroupRepair(context.store, context.keys);
   }
 
-  /** Starts the watches, or replaces them. They have few events. */
+  /** Starts or restarts the watches on worker keys and cancellation notices, which have few events. */
   start(): void {
     this.stop();
     this.#stops = [this.#watchWorkers(), ...(this.#context.keys.isQueue ? [this.#watchCancellations()] : [])];
@@ -38,8 +38,9 @@ export class Recovery {
   }
 
   /**
-   * Requeues the jobs of dead workers, and repairs groups. It does so only after a recent message from some worker. If all
-   * workers are cut off, their jobs wait for the first one to return, which knows that it was an outage and not a crash.
+   * Requeues the jobs of dead workers, and repairs groups, but only after a recent message from some worker. If all
+   * workers are partitioned, their jobs wait for the first one to reconnect, which knows that it was an outage and not
+   * a crash.
    */
   async run(heardSinceMs: number): Promise<void> {
     const { tasks, workers } = this.#context;
@@ -104,7 +105,7 @@ export class Recovery {
     this.#context.wake();
     if (kv !== null) return;
     this.#schedule('requeueStalled');
-    this.#schedule('repairGroups'); // its dispatcher may have been checking the groups
+    this.#schedule('repairGroups'); // the dead worker's dispatcher may have been repairing the groups
   }
 
   #watchCancellations(): () => void {
@@ -113,7 +114,7 @@ export class Recovery {
     const onNotice = ({ key, keyText }: KeyValue): void => {
       for (const worker of this.#named(keyText.slice(from.length, keyText.indexOf('/', from.length)))) {
         worker.hasCancellation = true;
-        store.delete(key).catch(() => {}); // otherwise the notice ends with the lease
+        store.delete(key).catch(() => {}); // if the delete fails, the notice expires with the lease
         wake();
       }
     };
@@ -133,7 +134,7 @@ export class Recovery {
   }
 }
 
-/** Has the dispatcher verify a worker whose key was deleted or rewritten since its hello. */
+/** Marks a worker for verification if its key was deleted or rewritten since its hello message. */
 function checkKey(worker: AttachedWorker, kv: KeyValue | null, revision: number): void {
   if (revision > worker.hello.revision && kv?.modRevision !== worker.hello.revision) worker.registration = null;
 }

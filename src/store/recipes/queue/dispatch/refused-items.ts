@@ -2,10 +2,10 @@ import type { Clock } from '../../../client/kv/clock.ts';
 
 const SKIP_MS = 60_000;
 
-/** The jobs and groups that the store has refused to move. A dispatcher passes over them for a while. */
+/** Jobs and groups whose state change the store rejected. A dispatcher skips them for a while. */
 export class RefusedItems {
   readonly #clock: Clock;
-  /** When to try each of a step's `items` again. */
+  /** Monotonic time at which to retry each rejected job or group. */
   readonly #retryAtMs: Map<string, number> = new Map();
 
   constructor(clock: Clock) {

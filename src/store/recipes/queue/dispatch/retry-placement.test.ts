@@ -15,7 +15,7 @@ for (const [placement, place] of Object.entries(PLACEMENTS)) {
     own.queue('q', OPTIONS).work(handler, { concurrency: 10, onError: () => {} });
   };
 
-  /** Fails the first attempt of each job. Resolves with the places of its two attempts. */
+  /** Fails the first attempt of each job. Resolves with the hosts and processes on which its two attempts ran. */
   const placesOfAttempts = (processes) =>
     calm(async (world) => {
       const queue = world.store.queue('q');
@@ -43,7 +43,7 @@ for (const [placement, place] of Object.entries(PLACEMENTS)) {
       assert.notEqual(first.pid, second.pid);
   });
 
-  test(`a retry does not wait for a full worker on another host, with ${placement}`, () =>
+  test(`a retry does not wait for a worker on another host that has no free slot, with ${placement}`, () =>
     calm(async (world) => {
       const queue = world.store.queue('q');
       startWorker(world, 'full', 1, forever);

@@ -19,7 +19,7 @@ async function addSuspect(store, value): Promise<string> {
   return id;
 }
 
-test('a worker starts its next job in the step that completes a suspect', () =>
+test('a worker starts its next job as soon as a job isolated as a crash suspect completes', () =>
   calm(async ({ store }) => {
     await addSuspect(store, 'suspect');
     const queue = store.queue('q');
@@ -34,7 +34,7 @@ test('a worker starts its next job in the step that completes a suspect', () =>
     assert.ok(times[1] - times[0] < 100, `${times[1] - times[0]} ms`);
   }));
 
-test('a worker that waits to run a suspect alone takes other jobs once the suspect is cancelled', () =>
+test('a worker draining to run a crash suspect alone takes other jobs once that job is cancelled', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await queue.pause();
@@ -50,7 +50,7 @@ test('a worker that waits to run a suspect alone takes other jobs once the suspe
     await worker.close({ timeoutMs: 0 });
   }));
 
-test('a job that waits for a permit slows neither a group nor a new job without a limit', () =>
+test("a rate-limited job delays neither a group's jobs nor a new job without a limit", () =>
   calm(async ({ store }) => {
     await store.queue('q', HOURLY).addMany([{ value: 'hourly' }, { value: 'hourly' }]);
     const queue = store.queue('q');
@@ -63,7 +63,7 @@ test('a job that waits for a permit slows neither a group nor a new job without 
     assert.ok(store.clock.now() - startMs < 1_500, `${store.clock.now() - startMs} ms`);
   }));
 
-test('additions to a backlog that waits for a permit cause no reads', (t) =>
+test('adding jobs to a rate-limited backlog causes no reads', (t) =>
   calm(async ({ store, connect }) => {
     const queue = store.queue('q', HOURLY);
     await queue.addMany(numbersBelow(300).map((value) => ({ value })));
@@ -75,7 +75,7 @@ test('additions to a backlog that waits for a permit cause no reads', (t) =>
     assert.ok(mock.callCount() <= 10, `${mock.callCount()} requests`);
   }));
 
-test("the reads stay small while each step passes over a backlog with another producer's limit", (t) =>
+test("reads stay small while the dispatcher skips a backlog under another producer's rate limit", (t) =>
   calm(async ({ store, connect }) => {
     const limited = (windowMs) => store.queue('q', { rateLimit: { limit: 10_000, windowMs } });
     await limited(1_000).addMany(numbersBelow(500).map((value) => ({ value })));
@@ -94,7 +94,7 @@ test("the reads stay small while each step passes over a backlog with another pr
   }));
 
 for (const count of [2, 30]) {
-  test(`a malformed group request beside ${count} rate-limited jobs causes no busy loop`, (t) =>
+  test(`a malformed group check request beside ${count} rate-limited jobs causes no busy loop`, (t) =>
     calm(async ({ store, connect }) => {
       await store.queue('q', HOURLY).addMany(numbersBelow(count).map((value) => ({ value })));
       await store.put(`${keys.groupRequests()}malformed`, '');

@@ -1,5 +1,5 @@
 /**
- * A dispatcher's step: one function without I/O, which turns what the dispatcher has read into one conditional write.
+ * Plans a dispatch step: a function without I/O that turns the dispatcher's reads into one conditional write.
  *
  *     if   each worker's key is unchanged, and each completed job is still held by its worker
  *     then complete those jobs, and write the workers' receipts and the totals
@@ -7,7 +7,8 @@
  *          then admit the next jobs of groups with a free slot, and claim jobs
  *          else request a check of the groups whose slots the completions have freed
  *
- * Whatever was read may be outdated, so these compares alone give a job one holder, however many dispatchers there are.
+ * Any read may be stale, so these compares alone guarantee that a job has one holder, however many dispatchers there
+ * are.
  */
 import type { Completion } from '../../../api/calls/queue-messages.ts';
 import type { Compare, Operation, TxnRequest } from '../../../api/kv_pb.ts';
@@ -29,12 +30,12 @@ import { arePausesUnchanged, isInPausedGroup, type PausedGroups } from './paused
 /** Maximum number of compares and checked groups that fit etcd's limit on operations. A larger step uses `guards`. */
 const UNGUARDED_COMPARES_MAX = 80;
 
-/** The completions for a step, and the lease for each worker's receipt. */
+/** The job completions to commit in a step, by worker, with the lease to which the worker's receipt is attached. */
 export type Completions = Map<AttachedWorker, { readonly lease: bigint; readonly list: readonly Completion[] }>;
 
 export interface StepInput {
   readonly completions: Completions;
-  /** Null if the step only completes jobs. */
+  /** The result of polling the queue, or null if the step only completes jobs. */
   readonly read: QueueRead | null;
   readonly takers: readonly Taker[];
 }
@@ -50,21 +51,24 @@ export interface GroupChecks extends GroupsRead {
   readonly jobsMax: number;
 }
 
-/** What a dispatcher has found when it looked for jobs. */
+/** The result of a dispatcher's poll for jobs. */
 export interface QueueRead extends GroupChecks, Pick<AssignmentRules, 'permitsFor' | 'isLeftToOtherHost'> {
   readonly head: QueueHead;
-  /** Whether the store has refused to move this job. */
+  /** Whether the store recently rejected a state change of this job. */
   isRefused(key: string): boolean;
-  /** Whether another dispatcher goes first for this job. */
+  /** Whether another dispatcher has the first turn to claim this job. */
   isLeftToOthers(key: string): boolean;
 }
 
 export interface Step {
-  /** Null if there is nothing to write. */
+  /** The step's transaction, or null if there is nothing to write. */
   readonly txn: TxnRequest | null;
-  /** Null unless the last operation of `txn` is a transaction that admits or claims jobs. Its last results are their values. */
+  /**
+   * The nested transaction that admits or claims jobs, or null. It is the last operation of `txn`, and its last results
+   * are the claimed jobs' values.
+   */
   readonly moves: Moves | null;
-  /** Null without a read. */
+  /** The assignment of jobs to workers, or null if the step did not poll the queue. */
   readonly assignment: Assignment | null;
   /** The workers whose keys the step compares. */
   readonly workers: readonly AttachedWorker[];
@@ -76,11 +80,11 @@ interface Moves {
   readonly claims: readonly (Claim & { readonly worker: AttachedWorker })[];
   readonly reservation: Reservation | null;
   /**
-   * The units by which a refused step is split. A claim of a waiting job is named by the job's key, and an admission or a
-   * check by the prefix of its group's requests.
+   * The items into which a step is split if the store rejects it. A claim of a waiting job is identified by the job's
+   * key, and a group admission or check by the prefix of the group's requests.
    */
   readonly items: readonly string[];
-  /** Whether a group may have both a free slot and a blocked job afterwards. */
+  /** Whether some group may still have both a free slot and a blocked job after this step. */
   readonly mayAdmitMore: boolean;
   /** False if the step only checks groups, and neither admits nor claims a job. */
   readonly hasJobs: boolean;
@@ -148,7 +152,7 @@ function planMoves(
   for (const [index, group] of groups.entries()) {
     const isPaused = read.pausedGroups?.has(group.name) ?? false;
     const freeSlots = isPaused ? 0 : group.freeSlots + (freed.get(group.name)?.count ?? 0);
-    // Each later group keeps room for one job, or the first groups could fill every step.
+    // Reserve one admission for each later group, or the first groups could fill every step.
     const room = read.admissionsMax - items.length - (groups.length - 1 - index);
     const admitted = admit(clock, keys, head, group, Math.min(freeSlots, room));
     const mayHaveJob = group.hasMore || admitted.length < group.blocked.length;
@@ -157,7 +161,8 @@ function planMoves(
     const hasRequest = read.requestedGroups.has(group.name);
     writes.push(...afterCheck(keys, group, left, hasRequest, requestFor(keys, freed, group.name)));
     admissions.push(...admitted);
-    // A job that was admitted after the head was read may be waiting, and must start first.
+    // If the group changed after the queue head was read, an earlier admitted job may be waiting unseen, and must start
+    // first.
     if (group.lastRevision <= head.revision) claimable.push(...admitted.filter(({ state }) => state === 'waiting'));
     items.push(...Array<string>(Math.max(1, admitted.length)).fill(keys.groupRequests(group.name)));
   }
@@ -197,7 +202,7 @@ function planMoves(
   if (!read.hasCheckedKey) writes.push(volunteerForRepair(keys, takers[0]?.worker.hello.name ?? ''));
   const txn = op.txn({
     compares,
-    // The reads come last, because a read between writes costs more.
+    // Put the reads last, because a read between writes is more expensive.
     success: [...inChunks(writes), ...inChunks(claims.map((claim) => claim.read))],
     failure: inChunks(groups.flatMap(({ name }) => requestFor(keys, freed, name))),
   });
@@ -208,7 +213,7 @@ function planMoves(
 
 /** Merges waiting and newly admitted jobs in queue order. Omits admitted jobs that an unread waiting job might precede. */
 function* inQueueOrder(keys: JobKeys, head: QueueHead, admissions: readonly Admission[]): Generator<Candidate> {
-  // In reverse, so that the next one is last.
+  // Sort in descending order, so that the next job is at the end of the array.
   const admitted = admissions.toSorted((a, b) => (a.ownerOrTime < b.ownerOrTime ? 1 : -1));
   for (const kv of head.waiting) {
     const job = toCandidate(keys, kv);

@@ -5,9 +5,12 @@ import { isFatal, retryDelayMs } from '../worker/worker-errors.ts';
 
 export type Task = 'requeueStalled' | 'repairGroups' | 'requeueDue' | 'returnPaused' | 'readGroups' | 'look' | 'commit';
 
-/** When each task of a dispatcher may run. Each backs off by itself after an error, and so holds up no other. */
+/**
+ * Tracks when each task of a dispatcher may next run. Each task backs off independently after an error, so it blocks no
+ * other.
+ */
 export class TaskSchedule {
-  /** On the monotonic clock. */
+  /** Earliest time at which each task may run, on the monotonic clock. */
   readonly readyAtMs: Record<Task, number>;
   readonly #clock: Clock;
   readonly #onError: (error: unknown) => void;
@@ -35,14 +38,14 @@ export class TaskSchedule {
     this.readyAtMs[task] = this.#clock.now() + delayMs;
   }
 
-  /** Resolves with null if the task is not ready, or if it fails in a way that the dispatcher survives. */
+  /** Runs a task if it is due. Resolves with null if it is not due, or fails with a non-fatal error. */
   async runIfReady<R>(task: Task, run: () => Promise<R>, nextInMs: number = 0): Promise<R | null> {
     if (!this.isReady(task)) return null;
     this.schedule(task, nextInMs);
     try {
       return await run();
     } catch (error) {
-      // Without an answer, the workers may do better with a dispatcher on another member.
+      // Rethrow if the store did not respond, so that the workers can try a dispatcher on another member.
       if (isFatal(error) || isUnanswered(error)) throw error;
       this.backOff(task, error);
       return null;

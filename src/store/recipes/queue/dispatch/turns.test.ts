@@ -29,7 +29,7 @@ for (const options of [{}, { group: 'g' }, { delayMs: 100 }]) {
       assert.ok(twelve <= 1.2 * one, `${one} and ${twelve}`);
     }));
 
-  test(`full workers delay a job with ${JSON.stringify(options)} only briefly`, () =>
+  test(`workers without a free slot delay a job with ${JSON.stringify(options)} only briefly`, () =>
     calm(async ({ store }) => {
       const queue = store.queue('q');
       const workers = numbersBelow(8).map(() => queue.work(({ value }) => value ?? forever()));
@@ -44,7 +44,7 @@ for (const options of [{}, { group: 'g' }, { delayMs: 100 }]) {
     }));
 }
 
-test('a full worker delays no job under fake timers', { timeout: 60_000 }, async (t) => {
+test('a worker without a free slot delays no job under fake timers', { timeout: 60_000 }, async (t) => {
   t.mock.timers.enable();
   await using store = await open(':memory:');
   const queue = store.queue('q');
@@ -56,7 +56,7 @@ test('a full worker delays no job under fake timers', { timeout: 60_000 }, async
   await Promise.all(workers.map((worker) => worker.close()));
 });
 
-test('a job of a backlog takes one request, and jobs added since the last one still go first', (t) =>
+test('each backlog job costs about one request, and new urgent or due jobs still go first', (t) =>
   calm(async ({ store, connect }) => {
     const [queue, own] = [store.queue('q'), connect('worker')];
     const ids = await queue.addMany(numbersBelow(60).map((value) => ({ value })));
@@ -122,7 +122,7 @@ async function longestWaitMs({ store, connect }, { workers, concurrency, runMs, 
   return Math.max(...waitsMs);
 }
 
-test('the delays for full workers do not add up under a rate limit', () =>
+test('waits for the turns of busy workers do not add up under a rate limit', () =>
   calm(async (world) => {
     const options = { rateLimit: { limit: 1_000, windowMs: 1_000 } };
     const load = { workers: 16, concurrency: 1, runMs: 1_000, intervalMs: 10, jobs: Array(14).fill({}), options };
@@ -137,7 +137,7 @@ test('a stream of urgent jobs does not delay another job while workers are idle'
     assert.ok(waitMs < 200, `${waitMs} ms`);
   }));
 
-test('the only free worker takes jobs by priority after a pause, whatever their turns', () =>
+test('after a pause, the only free worker takes jobs by priority, even out of its turn', () =>
   calm(async ({ store }) => {
     const [queue, seen] = [store.queue('q'), []];
     const workers = numbersBelow(4).map(() =>

@@ -19,7 +19,7 @@ async function startWorker(t, { store, connect }, { lagMs = LAG_MS, options = {}
   return { seen, commits: t.mock.method(own, 'commit').mock };
 }
 
-/** What happens after an ordinary job was added, and before the watch shows it. */
+/** Events that happen after an ordinary job is added, and before the watch delivers them. */
 const UNSEEN = {
   'a job of a higher priority': [(queue) => queue.add('urgent', { priority: 1 }), ['urgent', 'ordinary']],
   'a job that becomes due': [(queue) => queue.add('due', { delayMs: 10 }), ['due', 'ordinary']],
@@ -28,7 +28,7 @@ const UNSEEN = {
 };
 
 for (const [what, [act, expected]] of Object.entries(UNSEEN)) {
-  test(`a claim from the watch respects ${what} that the watch has not shown yet`, (t) =>
+  test(`a claim based on the watch cache respects ${what} that the watch has not delivered yet`, (t) =>
     calm(async (world) => {
       const { seen, commits } = await startWorker(t, world);
       const queue = world.store.queue('q');
@@ -42,7 +42,7 @@ for (const [what, [act, expected]] of Object.entries(UNSEEN)) {
     }));
 }
 
-test('a job of a negative priority starts after a job of a group that the watch has not shown yet', (t) =>
+test('a negative-priority job starts after a grouped job that the watch has not delivered yet', (t) =>
   calm(async (world) => {
     const { seen } = await startWorker(t, world);
     await world.store.queue('q').add('low', { priority: -1 });
@@ -51,7 +51,7 @@ test('a job of a negative priority starts after a job of a group that the watch 
     assert.deepEqual(seen, ['grouped', 'low']);
   }));
 
-test('an urgent debounced job goes first, although the watch has not shown the end of its predecessor yet', (t) =>
+test("an urgent debounced job goes first, even before the watch delivers its predecessor's completion", (t) =>
   calm(async (world) => {
     const [queue, released] = [world.store.queue('q'), Promise.withResolvers()];
     const { seen } = await startWorker(t, world, { run: (job) => released.promise.then(() => job.done()) });
@@ -66,7 +66,7 @@ test('an urgent debounced job goes first, although the watch has not shown the e
     assert.deepEqual(seen, ['predecessor', 'successor', 'ordinary']);
   }));
 
-test('the jobs of one transaction start by priority, however slowly their events arrive', (t) =>
+test('jobs added in one transaction start by priority, however slowly their watch events arrive', (t) =>
   calm(async (world) => {
     const { seen, commits } = await startWorker(t, world);
     await world.store.queue('q').addMany(numbersBelow(4).map((value) => ({ value, priority: value })));
@@ -75,7 +75,7 @@ test('the jobs of one transaction start by priority, however slowly their events
     assert.equal(commits.callCount(), 5, 'each completion but the last carries the next claim');
   }));
 
-test('the jobs of one transaction share one claim from the watch', (t) =>
+test('jobs added in one transaction are claimed together from the watch cache', (t) =>
   calm(async (world) => {
     const { seen, commits } = await startWorker(t, world, { lagMs: 0, concurrency: 10 });
     await world.store.queue('q').addMany(numbersBelow(10).map((value) => ({ value })));
@@ -84,7 +84,7 @@ test('the jobs of one transaction share one claim from the watch', (t) =>
     assert.equal(commits.callCount(), 2);
   }));
 
-test('a delayed job that the watch has shown goes first once it is due', () =>
+test('a delayed job in the watch cache goes first once it is due', () =>
   calm(async (world) => {
     const [queue, own, seen] = [world.store.queue('q'), world.connect('worker'), []];
     own.queue('q').work(({ value }) => seen.push(value) && own.clock.wait(300));
@@ -95,7 +95,7 @@ test('a delayed job that the watch has shown goes first once it is due', () =>
     assert.deepEqual(seen, ['running', 'due', 'ordinary']);
   }));
 
-test('the jobs of a quiet queue keep its rate limit', (t) =>
+test('claims from the watch cache of a quiet queue obey its rate limit', (t) =>
   calm(async (world) => {
     const { seen } = await startWorker(t, world, { lagMs: 0, options: { rateLimit: { limit: 2, windowMs: 5_000 } } });
     for (const value of numbersBelow(4))

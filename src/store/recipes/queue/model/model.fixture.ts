@@ -34,7 +34,7 @@ export function queueModel(scenario: Scenario): Model<State, Step> {
   };
 }
 
-/** Explores every state of the scenario, and returns their number. */
+/** Model-checks the scenario, and returns the number of states explored. */
 export function assertHolds(scenario: Scenario): number {
   const model = queueModel(scenario);
   const result = explore(model);
@@ -77,7 +77,7 @@ const JOB_INVARIANTS: Invariants = {
   'a claim is started at most once': ({ starts }) => duplicate(starts),
   'a job completes at most once': ({ store }) =>
     offender(keysBelow(store, 'history/written/').find((key) => store.keys[key]?.version !== 1)),
-  // This is checked in every later state too, so a late request cannot make a report false.
+  // This invariant is checked in every later state too, which shows that a delayed request cannot falsify a report.
   'a completion is reported exactly if it has committed': ({ store, reports }) =>
     offender(
       reports.find((line) => {

@@ -10,7 +10,7 @@ for (const [name, scenario] of Object.entries(SCENARIOS).filter(([each]) => !LAR
 }
 
 for (const [mistake, [scenario, property]] of Object.entries(MISTAKES)) {
-  test(`the checker catches it if ${mistake}`, () => {
+  test(`the model checker finds a violation if ${mistake}`, () => {
     const { violations } = explore(queueModel({ ...SCENARIOS[scenario], mistake: mistake as Mistake }));
     assert.partialDeepStrictEqual(violations, [{ property }]);
   });

@@ -16,7 +16,7 @@ export interface Claim {
   readonly token: number;
 }
 
-/** A worker, as its dispatcher knows it. */
+/** The dispatcher's view of a worker. */
 export interface Attached {
   readonly name: string;
   /** The mod revision of the worker's key when it opened its stream. */
@@ -53,7 +53,9 @@ export function requestOf(protocol: Protocol, store: ModelStore, call: string, i
   return key === undefined ? txn([], []) : cancel(protocol, store, key);
 }
 
-/** Adds all the jobs at one revision, or none. A producer cannot read, so this does not depend on the store. */
+/**
+ * Adds all the jobs atomically. A producer does not read first, so the transaction is independent of the store's state.
+ */
 function add({ groupLimit }: Protocol, ids: readonly string[], suffix: number): Txn {
   const writes = ids.flatMap((id) => [
     put(`body/${id}`, id + suffix),
@@ -95,7 +97,7 @@ export function planStep(protocol: Protocol, store: ModelStore, head: ModelStore
   const admitted = isChecked ? blocked.slice(0, groupSlots) : [];
   const waiting = URGENT in head.keys ? [URGENT] : oldestFirst(head, 'waiting/');
   const takers = isPaused ? [] : attached.flatMap(({ name, freeSlots }) => Array<string>(freeSlots).fill(name));
-  // A job that was admitted after the head was read may be waiting, and must not be passed.
+  // A job that was admitted after the queue head was read may be waiting, and must not be overtaken.
   const hasUnseenJob = slots.some((key) => revisionOf(store, key) > head.revision);
   if (hasUnseenJob && mistake !== 'an admitted job passes one that the head lacks') takers.splice(waiting.length);
 
@@ -113,7 +115,7 @@ export function planStep(protocol: Protocol, store: ModelStore, head: ModelStore
   }
   if (protocol.head === 'cached' && mistake !== 'a claim from a cached head does not compare the higher priorities')
     compares.push(notNewer(URGENT, head.revision));
-  // The requests are no longer needed if no job stays blocked, or else if no slot stays free.
+  // The group's check requests can be deleted if no blocked job remains, or else if no free slot remains.
   const range = admitted.length < groupSlots ? 'blocked/' : 'requests/';
   const clearsUnread =
     range === 'blocked/' && mistake !== 'a step frees a slot and keeps a request that it has not read';
@@ -132,7 +134,9 @@ export function planStep(protocol: Protocol, store: ModelStore, head: ModelStore
   return { request: txn(conditions, [...workers.flatMap((each) => endings(protocol, each)), inner]), inner, workers };
 }
 
-/** The outer conditions of a step, for one of its workers. */
+/**
+ * Returns a step's outer compares for one worker: its key is unchanged, and it still holds the jobs that it completes.
+ */
 export function conditionsOf(protocol: Protocol, { name, revision, completions }: Attached): Compare[] {
   const fence: Compare = { type: 'unchanged', key: `workers/${name}`, revision };
   const claims = completions.flatMap((claim) => isHeld(protocol, claim));
@@ -152,7 +156,10 @@ function isHeld({ mistake }: Protocol, { key, token }: Claim): Compare[] {
   return [{ type: 'unchanged', key, revision: token }];
 }
 
-/** The key `history/written/JOB` records who has completed the job, and how often. */
+/**
+ * Returns the writes that complete a job. The key `history/written/JOB` records which worker completed it, and how
+ * often.
+ */
 function outcomeOf(worker: string, { key, job }: Claim): Write[] {
   return [put(`history/written/${job}`, worker), remove(key), put(`body/${idIn(key)}`)];
 }
@@ -167,20 +174,23 @@ export function complete(protocol: Protocol, worker: string, claim: Claim): Txn 
   return txn(isHeld(protocol, claim), [...outcomeOf(worker, claim), receipt, ...leaveGroup(protocol, idIn(claim.key))]);
 }
 
-/** What a worker reports if the repetition of its own completion is refused, from the reads of the failure branch. */
+/**
+ * Returns what a worker reports when the retry of its own completion fails its compares, based on the failure branch's
+ * reads.
+ */
 export function explainRefusal({ mistake }: Protocol, store: ModelStore, worker: string, job: string): string {
   if (`receipts/${worker}/${job}` in store.keys) return 'succeeded';
   const isTrusted = `workers/${worker}` in store.keys || mistake === 'a receipt is missed after the lease has ended';
   return isTrusted ? 'failed' : 'unknown';
 }
 
-/** Moves a claimed job back to the queue, where it keeps its slot. */
+/** Requeues a claimed job. The job retains its slot in its group. */
 export function handBack(protocol: Protocol, claim: Claim): Txn {
   const compares = protocol.mistake === 'a requeue does not compare the claim' ? [] : isHeld(protocol, claim);
   return txn(compares, [remove(claim.key), put(`waiting/${idIn(claim.key)}`, claim.job)]);
 }
 
-/** The key `lost/ID` is history, which only a property reads. */
+/** Requeues a dead worker's job. The key `lost/ID` is a history variable, read only by the checked properties. */
 export function requeueStalled(protocol: Protocol, store: ModelStore, claim: Claim): Txn {
   const [, worker, id] = claim.key.split('/');
   const { compares, success } = handBack(protocol, claim);
@@ -188,14 +198,17 @@ export function requeueStalled(protocol: Protocol, store: ModelStore, claim: Cla
   return txn(compares, protocol.countsStalls ? [...success, ...stall, put(`lost/${id}`, worker)] : success);
 }
 
-/** Whether a worker that is given the job fails it for its last stall. */
+/** Whether the next worker to get the job fails it permanently because of its last stall. */
 export function hasCrashedForGood({ mistake }: Protocol, store: ModelStore, id: string): boolean {
   const worker = store.keys[`stall/${id}`]?.value;
   if (worker === undefined) return false;
   return mistake === 'only the requeue reads the report of an outage' || !(`outages/${worker}` in store.keys);
 }
 
-/** How a worker of 0.10 answers the group's requests. It claims the admitted jobs in a later transaction. */
+/**
+ * Handles a group's check requests as a worker of 0.10 does. That worker claims the admitted jobs in a later
+ * transaction.
+ */
 export function admitAsOldWorker({ groupLimit = 0 }: Protocol, store: ModelStore): Txn {
   const freeSlots = groupLimit - keysBelow(store, 'slots/').length;
   const chosen = oldestFirst(store, 'blocked/').slice(0, freeSlots);

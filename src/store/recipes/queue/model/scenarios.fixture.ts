@@ -3,26 +3,35 @@
 export interface Protocol {
   /** The group's concurrency. Default: the jobs have no group. */
   readonly groupLimit?: number;
-  /** Whether a job has one attempt, and a lease may also end by an outage. Default: stalls are not counted. */
+  /**
+   * Whether stalls are modelled: a job has one attempt, and a lease may also expire because of an outage. Default:
+   * false.
+   */
   readonly countsStalls?: boolean;
-  /** Whether the head may be `read` in an earlier request than the group, or `cached` for many steps. Default: neither. */
+  /**
+   * How the queue head may be stale: `read` in an earlier request than the group, or `cached` across many steps.
+   * Default: never stale.
+   */
   readonly head?: 'read' | 'cached';
   readonly mistake?: Mistake;
 }
 
-/** A timeout is a lost reply or a late request. A break ends a stream. Only the first worker falls silent or closes. */
+/**
+ * Injected faults. `timeout` is a lost reply or a delayed request, and `break` closes a stream. `silence` and `close`
+ * affect only the first worker.
+ */
 export type Fault = 'timeout' | 'break' | 'expiry' | 'silence' | 'close';
 
 export interface Scenario extends Protocol {
   /** The client's calls, in order: `add a`, `add a u` (one transaction), `cancel a`, `pause` or `resume`. */
   readonly calls: readonly string[];
-  /** For each worker, its dispatcher. */
+  /** For each worker, the index of its dispatcher. */
   readonly workers: readonly number[];
   /** The faults that a run may have, in any order. */
   readonly faults?: readonly Fault[];
   /** Number of jobs that a worker runs at once. Default: 1. */
   readonly concurrency?: number;
-  /** Whether the second dispatcher and its worker together are a worker of 0.10. */
+  /** Whether the second dispatcher and its worker together model a worker of release 0.10. */
   readonly hasOldWorker?: boolean;
 }
 
@@ -45,7 +54,7 @@ export const SCENARIOS = {
   'a group with two slots': { calls: ['add a', 'add b', 'add c'], workers: [0], groupLimit: 2 },
   'an outdated head': { calls: TWO_JOBS, workers: [0, 1], groupLimit: 2, hasOldWorker: true, head: 'read' },
 } satisfies Record<string, Scenario>;
-/** Only the long test explores these without a mistake. */
+/** Scenarios whose correct protocol is explored exhaustively only by the long test. */
 export const LARGE: readonly string[] = ['a crash', 'a group'];
 
 const STUCK = 'no job is stuck';
@@ -56,7 +65,7 @@ const HEARD = 'no job is claimed for a silent worker';
 const BY_PRIORITY = 'a higher priority goes first';
 const NOT_FORGOTTEN = 'a blocked group has a request or no free slot';
 
-/** For each mistake, a scenario that shows it, and the property that it breaks first. */
+/** For each deliberate protocol bug, a scenario that exposes it, and the first property that it violates. */
 export const MISTAKES = {
   'a step does not compare the state keys': ['two dispatchers', ONE_STATE],
   "a step does not compare the worker's key": ['two dispatchers', TRUE_REPORT],

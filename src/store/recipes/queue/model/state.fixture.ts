@@ -5,27 +5,38 @@ import type { ModelStore, Txn } from './store.fixture.ts';
 import { commit, describeWrite, isDoomed, keysBelow, oldestFirst, revisionOf } from './store.fixture.ts';
 
 export interface HeldJob extends Claim {
-  /** Its completion is `sent` to the dispatcher, the worker's `own` to write, or `repeated` after an unknown outcome. */
+  /**
+   * The job's phase. Its completion is `sent` to the dispatcher, written by the worker itself (`own`), or retried after
+   * an unknown outcome (`repeated`).
+   */
   readonly phase: 'running' | 'sent' | 'own' | 'repeated' | 'unwanted';
 }
 
-/** The result of a step, or the answer to a closing worker. */
+/** A message from dispatcher to worker: the result of a step, or the acknowledgement of a close request. */
 export type Message = { readonly completed: number; readonly claims: readonly Claim[] } | 'closed';
 
 export interface Worker {
-  /** Also the name of its lease. */
+  /** The worker's name, which also identifies its lease. */
   readonly name: string;
-  /** `registered`: the worker has rewritten its key, and has no stream yet. A closing worker opens none. */
+  /**
+   * State of the stream to the dispatcher. `registered`: the worker has rewritten its key, and has no stream yet. A
+   * closing worker opens no stream.
+   */
   readonly stream: 'open' | 'ended' | 'registered';
   /** The mod revision of the worker's key, as the worker knows it. */
   readonly revision: number;
   readonly unknownClaims: readonly Claim[];
-  /** Messages on their way to the worker. Its own arrive at once, because it can send them at any time. */
+  /**
+   * Messages in flight to the worker. Messages from the worker arrive instantly, because it can send them at any time.
+   */
   readonly inbox: readonly Message[];
   readonly jobs: readonly HeldJob[];
-  /** Whether the worker has stopped, and its dispatcher has not heard it for 100 ms. */
+  /** Whether the worker is paused, and its dispatcher has had no message from it for 100 ms. */
   readonly isSilent: boolean;
-  /** `answered`: no step will claim another job for the closing worker. */
+  /**
+   * Progress of the close handshake. `answered`: the dispatcher has confirmed that it will claim no more jobs for this
+   * worker.
+   */
   readonly closing: 'no' | 'asked' | 'answered';
 }
 
@@ -42,10 +53,13 @@ export interface State {
   readonly workers: readonly Worker[];
   /** Number of the client's calls that have returned. */
   readonly calls: number;
-  /** Requests whose senders have given up. Each reaches the store at any later time, or never. */
+  /** Timed-out requests still in flight. Each may reach the store at any later time, or never. */
   readonly late: readonly Txn[];
   readonly faultsLeft: readonly Fault[];
-  /** The rest is history, which only properties read. The jobs, in the order in which their additions committed. */
+  /**
+   * The jobs, in the order in which their adds committed. This and the following fields are history variables, read
+   * only by the properties.
+   */
   readonly added: readonly string[];
   /** The jobs that were ever claimed. */
   readonly claimed: readonly string[];
@@ -53,13 +67,13 @@ export interface State {
   readonly starts: readonly string[];
   /** `JOB WORKER REPORT` for each completion whose outcome its worker has learned. */
   readonly reports: readonly string[];
-  /** What a step has done wrong, and to which job. */
+  /** The violation that a step has committed, and the job concerned. */
   readonly offence?: readonly ['overtook' | 'misjudged' | 'abandoned' | 'unheard', string];
 }
 
 export interface Step {
   readonly name: string;
-  /** The actor that must eventually take one of its steps, or null for a fault. */
+  /** The actor that fairness requires to eventually take one of its steps, or null for a fault. */
   readonly actor: string | null;
   readonly take: () => State;
 }
@@ -68,7 +82,7 @@ export function claimAt(store: ModelStore, key: string): Claim {
   return { key, job: jobAt(store, key), token: revisionOf(store, key) };
 }
 
-/** Returns the step of a fault, unless the run has used it up. */
+/** Returns the step that injects a fault, or no step if the run has no such fault left. */
 export function fault(state: State, kind: Fault, name: string, then: (after: State) => State): Step[] {
   const index = state.faultsLeft.indexOf(kind);
   if (index === -1) return [];
@@ -84,7 +98,7 @@ export function execute(state: State, request: Txn): State | null {
   return { ...state, store, added, claimed, late: state.late.filter((each) => !isDoomed(store, each)) };
 }
 
-/** Returns the ways in which a request can end. */
+/** Returns one step for each possible outcome of a request. */
 export function send(
   state: State,
   actor: string,
@@ -107,7 +121,10 @@ export function send(
   ];
 }
 
-/** Describes a state without its revisions, so that runs which differ only in their numbering meet. */
+/**
+ * Returns a state's fingerprint without revision numbers, so that states that differ only in their revisions are
+ * merged.
+ */
 export function describeState(state: State): string {
   const { store, dispatchers, workers, calls, late, faultsLeft, added, claimed, starts, reports, offence } = state;
   const isCurrent = (key: string, revision: number): boolean => revisionOf(store, key) === revision;

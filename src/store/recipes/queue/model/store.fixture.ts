@@ -63,7 +63,9 @@ export function filterKeys(store: ModelStore, isKept: (key: string) => boolean):
   return { ...store, keys: Object.fromEntries(Object.entries(store.keys).filter(([key]) => isKept(key))) };
 }
 
-/** The keys of one transaction are in the order of its writes. */
+/**
+ * Returns the keys below a prefix in revision order. Keys written by one transaction are in the order of its writes.
+ */
 export function oldestFirst(store: ModelStore, prefix: string): string[] {
   return Object.keys(store.keys)
     .filter((key) => key.startsWith(prefix))
@@ -74,7 +76,7 @@ export function holds(store: ModelStore, { compares }: Txn): boolean {
   return compares.every((each) => obstacles(store, each) === '');
 }
 
-/** Nested compares see the state before the first write. */
+/** Flattens a transaction into its puts and deletes. Nested compares see the state before the first write. */
 function writesOf(store: ModelStore, write: Write): Exclude<Write, Txn>[] {
   if (write.type !== 'txn') return [write];
   return (holds(store, write) ? write.success : write.failure).flatMap((each) => writesOf(store, each));
@@ -122,8 +124,8 @@ export function isDoomed(store: ModelStore, { compares }: Txn): boolean {
 }
 
 /**
- * Describes a transaction without its revisions. What it can do in any later state depends only on the keys that fail
- * its compares now, so states that differ only in their numbering get the same description.
+ * Returns a transaction's fingerprint without revision numbers. Its effect in any later state depends only on the keys
+ * that fail its compares now, so states that differ only in their revisions get the same fingerprint.
  */
 export function describeWrite(store: ModelStore, write: Write): string {
   if (write.type !== 'txn') return write.type === 'put' ? `+${write.key}=${write.value}` : `-${write.prefix}`;

@@ -1,9 +1,9 @@
 /**
  * The actors of the queue's model: a client, dispatchers and workers.
  *
- * A dispatcher reads and plans in one step, and commits in another. A lease may expire at any time, and its worker goes
- * on until it restarts under a new name, which also models a crash. A stream ends on both sides at once, because a side
- * that notices later can do nothing that it could not have done before the end.
+ * A dispatcher reads and plans in one step, and commits in another. A lease may expire at any time, and its worker
+ * keeps running until it restarts under a new name, which also models a crash. A stream closes on both sides at once,
+ * because a side that notices later can do nothing that it could not have done before the close.
  */
 import * as queue from './protocol.fixture.ts';
 import type { Fault, Scenario } from './scenarios.fixture.ts';
@@ -12,7 +12,7 @@ import { claimAt, execute, fault, send } from './state.fixture.ts';
 import type { Txn } from './store.fixture.ts';
 import { commit, EMPTY_STORE, expire, filterKeys, holds, keysBelow, put, txn } from './store.fixture.ts';
 
-/** A dispatcher that does not look for jobs plans the same step as for a paused queue. */
+/** A paused queue's head. It models a dispatcher that does not poll for jobs, which plans the same step. */
 const PAUSED = commit(EMPTY_STORE, txn([], [put('paused')])) ?? EMPTY_STORE;
 const NEW_WORKER = { revision: 0, unknownClaims: [], inbox: [], jobs: [], isSilent: false, closing: 'no' } as const;
 
@@ -54,7 +54,7 @@ function endStream({ mistake }: Scenario, worker: Worker): Worker {
   return { ...worker, stream: 'ended', inbox: mistake === 'a worker still reads its old stream' ? worker.inbox : [] };
 }
 
-/** What the dispatcher knows of a worker, which includes the results that are still on their way. */
+/** Returns the dispatcher's view of a worker, which includes the step results still in flight to it. */
 function toAttached({ concurrency = 1, mistake }: Scenario, worker: Worker): queue.Attached {
   const { name, revision, jobs, inbox, isSilent, closing } = worker;
   const results = inbox.filter((each) => each !== 'closed');
@@ -143,7 +143,10 @@ function report(state: State, { name }: Worker, jobs: readonly HeldJob[], outcom
   return { ...state, reports: [...state.reports, ...jobs.map(({ job }) => `${job} ${name} ${outcome}`)].sort() };
 }
 
-/** Records the start of a handler, and whether the worker has judged the job's last stall correctly. */
+/**
+ * Records the start of a handler, and a violation if the worker wrongly classified the job's last stall as a crash or
+ * an outage.
+ */
 function recordStart(scenario: Scenario, state: State, { name }: Worker, { key, job }: queue.Claim): State {
   const started = { ...state, starts: [...state.starts, `${job} ${name}`].sort() };
   const id = queue.idIn(key);
@@ -173,7 +176,8 @@ function workerSteps(scenario: Scenario, state: State, worker: Worker, index: nu
 
   if (!isExpired) addFault('expiry', 'loses its lease', loseLease);
   if (worker.isSilent) {
-    // Its lease may be long, so only the jobs that it already holds may wait for the end of that.
+    // A silent worker's lease may be long, so assume that it eventually expires only if the worker holds a job. No
+    // other job may wait for it.
     if (!isExpired && heldKey !== undefined) offer('loses its lease at last', () => loseLease(state));
     offer('wakes up', () => update(state, { isSilent: false }), null);
     return steps;

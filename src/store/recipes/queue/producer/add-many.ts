@@ -16,13 +16,14 @@ import { withLaterValue } from './debounce.ts';
 import type { Addition } from './new-jobs.ts';
 import { addManyInTransaction, type Destination } from './queue-in-transaction.ts';
 
-/** These stay below etcd's default limits of 128 operations and 1.5 MiB per request. */
+/** Batch limits, chosen to stay below etcd's defaults of 128 operations and 1.5 MiB per request. */
 const BATCH_JOBS_MAX = 100;
 const BATCH_BYTES_MAX = 1024 * 1024;
 
 /**
- * Resolves with the ids. Of several jobs with one id, the first is added. Calls `onDuplicate` for the others, and for ids
- * that are taken. Of several jobs with one debounce key, the first is added with the value of the last.
+ * Adds jobs in batches, and resolves with their ids. If several jobs share an id, only the first is added. Calls
+ * `onDuplicate` for the others, and for ids that already exist. If several share a debounce key, the first is added
+ * with the value of the last.
  */
 export async function addMany(
   store: KeyValueStore,
@@ -33,7 +34,7 @@ export async function addMany(
 ): Promise<string[]> {
   const { jobs, repeatedIds } = withoutRepeats(additions);
   const size = new BatchSize(BATCH_JOBS_MAX);
-  /** The ids that the store has decided, by the group of the debounce key. */
+  /** Ids of the debounced jobs, known only after their commit, by the debounce key's group name. */
   const debouncedIds = new Map<string | undefined, string | undefined>();
   let isSizeChecked = false;
   for (let first = 0; first < jobs.length;) {
@@ -69,8 +70,8 @@ export async function addMany(
 }
 
 /**
- * Adds at least one of the jobs in a transaction, and resolves with the ids of those. Each conflict halves their number,
- * because on a busy queue, workers and other producers change one of a hundred debounce keys all the time.
+ * Adds the first jobs, at least one, in a transaction, and resolves with their ids. Each conflict halves the batch,
+ * because on a busy queue, workers and other producers constantly change one of a hundred debounce keys.
  */
 function addFirstJobs(
   store: KeyValueStore,
@@ -102,7 +103,10 @@ function withoutRepeats(additions: readonly Addition[]): { jobs: Addition[]; rep
   return { jobs: [...distinct.values()], repeatedIds };
 }
 
-/** Only the store knows its size limit. So the largest job is sent first, under a condition that never holds. */
+/**
+ * Checks that the store accepts the largest job. Only the store knows its size limit, so the job is sent in a
+ * transaction whose condition is always false.
+ */
 async function checkLargest(
   store: KeyValueStore,
   keys: JobKeys,

@@ -1,6 +1,9 @@
 import type { Job, Namespace, Queue } from '../../../../exports/coterie.ts';
 
-/** A worker whose handlers wait until the test ends them. It may be of the previous release. */
+/**
+ * Starts a worker whose handlers block until the test finishes or fails them. `queue` may come from the previous
+ * release.
+ */
 export function steppedWorker<T>(queue: Queue<T>, options = {}) {
   const seen: T[] = [];
   const starts: PromiseWithResolvers<{ job: Job<T>; finish(): void; fail(error: unknown): void }>[] = [];
@@ -21,7 +24,10 @@ export function steppedWorker<T>(queue: Queue<T>, options = {}) {
   };
 }
 
-/** Returns the keys that debounced jobs have left for good. A worker deletes a request to check a group. */
+/**
+ * Returns the keys without a lease that debounced jobs have left behind. Group check requests remain until a worker
+ * deletes them.
+ */
 export async function leftovers(store: Namespace, name: string): Promise<string[]> {
   const kvs = await Array.fromAsync(store.range({ prefix: `queue/${name}/` }));
   return kvs.filter(({ keyText, lease }) => /debounce(:|%2F)/.test(keyText) && !lease).map(({ keyText }) => keyText);

@@ -39,7 +39,7 @@ export function debounceCases(current: () => Store): void {
     await eventually(async () => (await leftovers(store, 'debounced')).length === 0, 'the keys to be deleted');
   });
 
-  it('addMany and transactions merge the values of a debounce key, and return the id that runs each', async () => {
+  it('addMany and transactions merge values with one debounce key, and return the id of the job that runs them', async () => {
     const store = current();
     const queue = store.queue<string>('debounced-many');
     const later = { debounceKey: 'a', delayMs: HOUR_MS };

@@ -23,7 +23,7 @@ test('a debounced job keeps the due time and the priority of its first value', (
     assert.equal(Math.floor((store.clock.now() - startMs + 10) / 1_000), 5);
   }));
 
-test('a successor keeps its delay and its priority', () =>
+test('a debounced job added while its predecessor runs keeps its own delay and priority', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await using worker = steppedWorker(queue, { concurrency: 1 });
@@ -43,7 +43,7 @@ test('a successor keeps its delay and its priority', () =>
     assert.deepEqual([worker.seen, (await queue.get(later)).state], [['first', 'urgent', 'plain'], 'delayed']);
   }));
 
-test('a job that waits for a retry takes the new value, with all its attempts', () =>
+test('a debounced job waiting for a retry gets the new value, and its attempts are reset', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { attempts: 2, backoffMs: 10_000 });
     await using worker = steppedWorker(queue);
@@ -57,7 +57,7 @@ test('a job that waits for a retry takes the new value, with all its attempts', 
     assert.deepEqual([await queue.result(id), worker.seen], [2, [1, 2, 2]]);
   }));
 
-test('a job whose worker died during its last attempt still runs a new value', () =>
+test('a debounced job whose worker died during its last attempt still runs a new value', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     const id = await queue.add(1, KEY);
@@ -72,7 +72,7 @@ test('a job whose worker died during its last attempt still runs a new value', (
     assert.equal(await queue.result(id), 2);
   }));
 
-test('a request to check the group does not start a successor beside the running job', () =>
+test("a group check does not start a debounced job's successor while the job is running", () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { groupConcurrency: 4 });
     await using worker = steppedWorker(queue);
@@ -84,7 +84,7 @@ test('a request to check the group does not start a successor beside the running
     assert.deepEqual(worker.seen, [1]);
   }));
 
-test('cancelling a running job starts its successor, and cancelling a successor lets the older job take values', () =>
+test('cancelling a running debounced job starts its successor, and cancelling a successor lets the older job get new values', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { attempts: 2, backoffMs: 10_000 });
     await using worker = steppedWorker(queue);
@@ -103,7 +103,7 @@ test('cancelling a running job starts its successor, and cancelling a successor 
     assert.equal((await worker.next()).job.value, 4);
   }));
 
-test('a successor starts although the running job was cancelled on a full store', async () => {
+test("a debounced job's successor starts even if the running job was cancelled on a full store", async () => {
   using faults = new RequestFaults(new Random('unused'), [], 0);
   await calm(async ({ store }) => {
     const queue = store.queue('q');
@@ -119,7 +119,7 @@ test('a successor starts although the running job was cancelled on a full store'
   });
 });
 
-test('a steady stream of values from several clients does not keep their job from starting', () =>
+test('a steady stream of values from several clients does not starve their debounced job', () =>
   calm(async (cluster) => {
     const queue = cluster.store.queue('q');
     const seen = [];
@@ -134,7 +134,7 @@ test('a steady stream of values from several clients does not keep their job fro
     assert.equal(seen.at(-1), 'last');
   }));
 
-test('concurrent calls of one client share writes, and the last call wins unless it is refused or aborted', () =>
+test("one client's concurrent debounced adds share writes, and the last wins unless rejected or aborted", () =>
   calm(async ({ store }) => {
     const { revision } = await store.put('marker', '');
     const adding = Array.from({ length: 100 }, (_, value) => store.queue('q').add(value, KEY));
@@ -149,7 +149,7 @@ test('concurrent calls of one client share writes, and the last call wins unless
     assert.equal((await store.put('marker', '')).revision, revision + 2);
   }));
 
-test('an aborted add is not retried over a newer value, and the call that shared its write goes on', () =>
+test('an aborted add never overwrites a newer value, and an add coalesced with it still succeeds', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     const addAndAbort = async (): Promise<void> => {
@@ -166,7 +166,7 @@ test('an aborted add is not retried over a newer value, and the call that shared
     assert.equal((await queue.get(id)).value, 'shared');
   }));
 
-test('addMany ends although each of its transactions loses against another client if it has many keys', (t) =>
+test('addMany terminates by shrinking its batches when large debounced batches keep conflicting', (t) =>
   calm(async (cluster) => {
     const { store } = cluster;
     const jobs = Array.from({ length: 20 }, (_, at) => ({ value: 'many', debounceKey: `k${at}` }));
@@ -204,7 +204,7 @@ test("a namespace's debounced jobs can be added in a transaction of the store", 
     assert.deepEqual([worker.seen, await queues[0].counts(), await leftovers(acme, 'q')], [[1, 2, 3], EMPTY, []]);
   }));
 
-test('a job with a chosen id that looks debounced is left alone, and a dead letter is an ordinary job', () =>
+test("a job whose custom id looks debounced is unaffected, and a debounced job's dead letter is an ordinary job", () =>
   calm(async ({ store }) => {
     const [source, dead] = [store.queue('source', { attempts: 1, deadLetter: 'dead' }), store.queue('dead')];
     await using worker = steppedWorker(source);
@@ -217,7 +217,7 @@ test('a job with a chosen id that looks debounced is left alone, and a dead lett
     assert.deepEqual(jobs.toSorted(), ['debounced', 'original', 'passed on']);
   }));
 
-test('a debounceKey is refused if it is invalid, with an id or a group, and in adds()', () =>
+test('a debounceKey is rejected if invalid, combined with an id or group, or used in adds()', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     const refusals = [

@@ -33,7 +33,7 @@ import { type JobKeys, type StateKey, waitingPosition } from '../records/job-key
 import type { JobOutcomes } from '../records/job-outcomes.ts';
 import { UsedIds } from './used-ids.ts';
 
-/** A value for a debounce key, and the job to add if no existing job can take it. */
+/** A value for a debounce key, and the job to add if no existing job can be updated with the value. */
 export interface DebouncedJob {
   readonly json: string;
   readonly group: string;
@@ -44,7 +44,7 @@ export interface DebouncedJob {
   readonly progress: JobProgress;
 }
 
-/** The jobs that a key has. */
+/** The existing jobs of one debounce key. */
 interface ExistingJobs {
   readonly activeIds: readonly string[];
   /** The waiting and delayed jobs, in the order in which they will run. */
@@ -58,17 +58,20 @@ interface Call extends PromiseWithResolvers<string> {
   readonly signal: AbortSignal | undefined;
 }
 
-/** What a transaction has added for one key. */
+/** The state of one debounce key within a transaction: the latest value added, and the key's existing jobs. */
 interface Burst {
   latest: DebouncedJob;
   readonly existing: Promise<ExistingJobs>;
 }
 
-/** The inner maps are by the prefix of a key's slots. They are not fields, because a queue may have many objects. */
+/**
+ * Pending adds by store, and then by the debounce key's slot prefix. Module-level, because one queue may have many
+ * objects.
+ */
 const waitingCalls = new WeakMap<KeyValueStore, Map<string, Call[]>>();
 const bursts = new WeakMap<OpenTransaction, Map<string, Burst>>();
 
-/** Returns what two adds for one key amount to. */
+/** Merges two adds for one debounce key: the first job, with the later value. */
 export function withLaterValue(first: DebouncedJob, { json }: DebouncedJob): DebouncedJob {
   return { ...first, json };
 }
@@ -85,8 +88,9 @@ export class Debouncer {
   }
 
   /**
-   * Resolves with the id of the job that will run the value. A client writes one value of a key at a time, because retries
-   * after conflicts would reorder its calls. The calls that arrive meanwhile share the next write.
+   * Adds a debounced value, and resolves with the id of the job that will run it. A client has one write in flight per
+   * key, because conflict retries would reorder its calls. Calls that arrive meanwhile are coalesced into the next
+   * write.
    */
   add(job: DebouncedJob, signal: AbortSignal | undefined): Promise<string> {
     const byKey = waitingCalls.get(this.#store) ?? new Map<string, Call[]>();
@@ -111,7 +115,7 @@ export class Debouncer {
     byKey.set(name, burst);
     burst.latest = withLaterValue(burst.latest, job);
     const existing = await burst.existing;
-    // Each add of a transaction writes the same keys, so the last one's writes replace the others'.
+    // Every add for this debounce key in a transaction writes the same keys, so the last add wins.
     return this.#write(transaction, burst.latest, existing);
   }
 
@@ -124,14 +128,18 @@ export class Debouncer {
     onEmpty();
   }
 
-  /** Settles all the calls. A value that is too large, or whose call is aborted, fails only its own call. */
+  /**
+   * Writes the last call's value, and settles all the calls. A value that is too large, or whose call is aborted, fails
+   * only its own call.
+   */
   async #writeLatest(calls: Call[]): Promise<void> {
     for (let last = calls.at(-1); last !== undefined; last = calls.at(-1)) {
       const { signal } = last;
       const job = withLaterValue((calls[0] ?? last).job, last.job);
       const write = async (transaction: OpenTransaction): Promise<string> => {
         const id = await this.addIn(transaction, job);
-        // The caller may add a newer value after the abort. That makes the commit fail only if the reads came before.
+        // Check for an abort after the reads. The caller may add a newer value after aborting, which conflicts with
+        // this commit only if the reads came first.
         signal?.throwIfAborted();
         return id;
       };
@@ -145,7 +153,10 @@ export class Debouncer {
     }
   }
 
-  /** A claim deletes a job's state key, and every other move changes its index key, so each makes the commit fail. */
+  /**
+   * Reads a debounce key's jobs into the transaction's read set. A claim deletes a job's state key, and every other
+   * move changes its index key, so either causes a conflict.
+   */
   async #read(transaction: OpenTransaction, { group, idPrefix }: DebouncedJob): Promise<ExistingJobs> {
     const keys = this.#keys;
     const activeIds: string[] = [];
@@ -156,7 +167,8 @@ export class Debouncer {
       if (kv !== null) queued.push({ ...keys.readLeniently(kv), createRevision: kv.createRevision });
       else if (slot !== null) activeIds.push(id);
     }
-    // A caller may have chosen such an id for another job, as when a handler passes its job's id on.
+    // Filter by group, because a caller may have given an unrelated job an id with this prefix, as when a handler
+    // reuses its job's id.
     const own = queued.filter(({ progress }) => progress.group === group);
     own.sort((a, b) => Number(a.isBlocked) - Number(b.isBlocked) || a.createRevision - b.createRevision);
     return {
@@ -186,7 +198,10 @@ export class Debouncer {
     return id;
   }
 
-  /** A successor requests no check of its group, so that no worker admits it early, whatever its `groupConcurrency`. */
+  /**
+   * Returns the writes that add a debounced job. A successor to an active job requests no check of its group, so that
+   * no worker admits it early, whatever its `groupConcurrency`.
+   */
   #newJob(job: DebouncedJob, bodyBytes: number | undefined, isSuccessor: boolean): Write[] {
     const keys = this.#keys;
     const { group, id, micros } = job;
@@ -202,8 +217,9 @@ export class Debouncer {
   }
 
   /**
-   * A claim reads the body itself, and fails if the state key has changed. So that key is written only if it must be, or a
-   * steady stream of values would keep its job from starting. The index key is written to fence a late copy of an earlier add.
+   * Returns the state and index writes for an unclaimed job whose value is replaced. A claim reads the body itself, and
+   * fails if the state key has changed, so the state key is rewritten only if necessary. Otherwise a steady stream of
+   * values would keep the job from starting. The index key is written to fence a delayed duplicate of an earlier add.
    */
   #takeValue({ key, id, progress }: StateKey, bodyBytes: number = 0): Write[] {
     const keys = this.#keys;
@@ -219,7 +235,7 @@ export class Debouncer {
     return [
       ...(isLarger || progress.attempts > 0 ? [stateKey] : []),
       keys.putIndex(id, stateKey.key),
-      op.delete(keys.outcome(id)), // the job is not superseded any more, if its successor was cancelled
+      op.delete(keys.outcome(id)), // clears the superseded mark, in case the job's successor was cancelled
     ];
   }
 }

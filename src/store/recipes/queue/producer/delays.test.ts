@@ -14,7 +14,7 @@ async function anHourAhead(t, { clock }, action) {
 for (const group of [undefined, 'g']) {
   const kind = group === undefined ? 'without a group' : 'in a group';
 
-  test(`after the clock was ahead, a delay, a backoff and retryAfter take their own time, ${kind}`, (t) =>
+  test(`delays, backoffs and retryAfter last their nominal time after a fast clock is corrected, ${kind}`, (t) =>
     calm(async ({ store }) => {
       const { clock } = store;
       await anHourAhead(t, store, () => store.queue('other').add(0));
@@ -94,7 +94,7 @@ test('a delay may be negative or have a fraction, but must be a finite number', 
     assert.deepEqual(seen, ['a1', 'b1', 'c1', 'c1']);
   }));
 
-test('one job from a clock that was ahead does not hold a postponed job behind a lasting backlog', (t) =>
+test('a job stamped by a fast clock does not keep a postponed job behind a continuous backlog', (t) =>
   calm(async ({ store, connect }) => {
     const [queue, producer] = [store.queue('q'), connect('producer')];
     await anHourAhead(t, producer, () => producer.queue('q').add('other'));

@@ -18,7 +18,7 @@ const secondsOfRuns = ({ added = {}, worker = {}, producer = {} }, handler = () 
     return times.map((ms) => Math.round((ms - times[0]) / 1_000));
   });
 
-test("the attempts of add() win, then the worker's, then the producer's, then the default", async () => {
+test('attempts is taken from add(), then the worker, then the producer, then the default', async () => {
   const runs = async (options) => (await secondsOfRuns(options)).length;
   const [added, worker, producer] = [{ attempts: 7 }, { attempts: 3 }, { attempts: 1 }];
   assert.equal(await runs({ added, worker, producer }), 7);
@@ -27,7 +27,7 @@ test("the attempts of add() win, then the worker's, then the producer's, then th
   assert.equal(await runs({}), 5);
 });
 
-test("each of the producer's options for the backoff applies unless the worker has its own", async () => {
+test('each backoff option of the producer applies unless the worker sets it', async () => {
   const producer = { attempts: 4, backoffMs: 10_000, backoffMaxMs: 30_000 };
   assert.deepEqual(await secondsOfRuns({ producer }), [0, 10, 30, 60]);
   assert.deepEqual(await secondsOfRuns({ producer, worker: { backoffMs: 20_000 } }), [0, 20, 50, 80]);
@@ -35,7 +35,7 @@ test("each of the producer's options for the backoff applies unless the worker h
   assert.ok(jittered.at(-1) < 55, String(jittered));
 });
 
-test("the timeout of add() wins, then the worker's, then the producer's", async () => {
+test('timeoutMs is taken from add(), then the worker, then the producer', async () => {
   const timeout = async (options) => (await secondsOfRuns(options, forever))[1];
   const [added, worker] = [{ timeoutMs: 2_000 }, { timeoutMs: 4_000 }];
   const producer = { timeoutMs: 6_000, attempts: 2, backoffMs: 0 };
@@ -55,7 +55,7 @@ test("a crash uses up the only attempt that a job's producer allows", () =>
     await assert.rejects(store.queue('q').result(id), { code: 'jobFailed' });
   }));
 
-test('a job carries no option that nobody gave', () =>
+test('a job stores no options that were not explicitly set', () =>
   calm(async ({ store }) => {
     await store.queue('q').add(null);
     const [{ valueText }] = await Array.fromAsync(store.range({ prefix: 'queue/q/waiting/' }));
@@ -86,7 +86,7 @@ for (const [placement, place] of Object.entries(PLACEMENTS)) {
       assert.ok(Math.max(...starts.map(({ value }) => value)) < 30, 'a job has started far out of order');
     }));
 
-  test(`a worker's rate limit wins over the producer's, with ${placement}`, () =>
+  test(`a worker's rate limit overrides the producer's, with ${placement}`, () =>
     calm(async (world) => {
       await fill(world.store.queue('q', { rateLimit: { limit: 1, windowMs: 60_000 } }), 20);
       const starts = startWorkers(world, { rateLimit: { limit: 10, windowMs: 60_000 } });
@@ -94,7 +94,7 @@ for (const [placement, place] of Object.entries(PLACEMENTS)) {
       assert.equal(starts.length, 10);
     }));
 
-  test(`jobs that wait for a permit hold up no job with another limit or none, with ${placement}`, () =>
+  test(`rate-limited jobs do not block jobs with a different limit or none, with ${placement}`, () =>
     calm(async (world) => {
       const starts = startWorkers(world);
       await fill(world.store.queue('q', { rateLimit: { limit: 1, windowMs: 3_600_000 } }), 20, { value: 'hourly' });
@@ -108,7 +108,7 @@ for (const [placement, place] of Object.entries(PLACEMENTS)) {
       assert.deepEqual(Object.fromEntries(counts), { hourly: 1, quick: 10, unlimited: 200 });
     }));
 
-  test(`a job without a groupConcurrency waits for the earlier jobs of its group that have one, with ${placement}`, () =>
+  test(`a job without groupConcurrency waits for all earlier jobs of its group, even those with one, with ${placement}`, () =>
     calm(async (world) => {
       await fill(world.store.queue('q', { groupConcurrency: 3 }), 2, { group: 'g' });
       await world.store.queue('q').add('alone', { group: 'g' });

@@ -21,7 +21,7 @@ for (const [options, watchCount] of [
   [{}, 1],
   [{ onProgress: () => {} }, 3],
 ]) {
-  test(`calls with { ${Object.keys(options)} } share their watches, and get no value or result of other jobs`, (t) =>
+  test(`result() calls with { ${Object.keys(options)} } share their watches, and receive no values or results of other jobs`, (t) =>
     calm(async ({ store, connect }) => {
       let bytes = 0;
       const watches = tapWatches(t, store, ({ kv }) => {
@@ -42,7 +42,7 @@ for (const [options, watchCount] of [
 }
 
 for (const late of ['progress', 'deletions']) {
-  test(`all progress is reported in order if the watch on the ${late} is late`, (t) =>
+  test(`all progress is reported in order if the watch on the ${late} lags`, (t) =>
     calm(async ({ store, connect }) => {
       tapWatches(t, store, (_, range) => 'prefix' in range === (late === 'progress') && store.clock.wait(1_000));
       for (const group of [undefined, 'g']) {
@@ -60,7 +60,7 @@ for (const late of ['progress', 'deletions']) {
     }));
 }
 
-test('a late call gets the end of its own job, with or without an outcome', (t) =>
+test("result() with a lagging watch reports its own job's outcome, even if the id is reused or none is stored", (t) =>
   calm(async ({ store, connect }) => {
     tapWatches(t, store, () => store.clock.wait(5_000));
     const other = connect('other');

@@ -28,10 +28,10 @@ export interface ResultOptions extends CallOptions {
   readonly onProgress?: (progress: unknown) => unknown;
 }
 
-/** The changes of one job that one call has not handled yet, each list in order of revision. */
+/** The watch events for one job that a `result()` call has not handled yet, each list in revision order. */
 interface Subscription {
   readonly deletions: Change[];
-  /** The changes of the job's keys under `active/`. They come from other watches, so they may lag or lead. */
+  /** Events on the job's keys under `active/`. They come from other watches, so they may lag or lead `deletions`. */
   readonly claims: Change[];
   wake(): void;
 }
@@ -48,7 +48,7 @@ type ProgressListener = (progress: unknown) => void;
 export class JobResults {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
-  /** By whether their calls follow the progress. */
+  /** The shared watches, keyed by whether their subscribers want progress reports. */
   readonly #watches: Map<boolean, SharedWatch> = new Map();
 
   constructor(store: KeyValueStore, keys: JobKeys) {

@@ -9,7 +9,7 @@ import { calmCluster } from '../../../client/calm.fixture.ts';
 import { retryTransient } from '../../retry.ts';
 
 const SEEDS = seedCount(2, 10);
-/** The search for a planted bug ends at the first seed that catches it. */
+/** Maximum number of seeds to search for an injected bug. The search stops at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
 const JOBS = 12;
 const QUIET = { ttlSeconds: 2, concurrency: 2, onError: () => {} };
@@ -25,7 +25,7 @@ function interceptEnding(t, store, replacement) {
   });
 }
 
-test('the body does not run again after a commit whose response was lost', (t) =>
+test('the job.transact callback is not rerun after a commit whose response was lost', (t) =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     await using _worker = queue.work((job) => {
@@ -36,7 +36,7 @@ test('the body does not run again after a commit whose response was lost', (t) =
     assert.equal((await store.get('n')).valueText, '1');
   }));
 
-test('a delayed commit cannot apply once the body runs again, even if its reads are current again', (t) =>
+test('a delayed commit cannot apply once the callback is rerun, even if its reads are valid again', (t) =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     let [runs, sendLate] = [0, null];
@@ -112,13 +112,13 @@ test(`each job's transaction applies exactly once in ${SEEDS} seeds`, async () =
     assert.deepEqual(await countJobs(seed, together), [JOBS, JOBS], `seed ${seed}`);
 });
 
-test('simulation catches a transaction that is separate from the completion', async () => {
+test("the simulation catches a handler that commits its writes separately from the job's completion", async () => {
   const separately = (own, _job, body) => own.transact(body);
   for (let seed = 1; seed <= SEARCH_SEEDS; seed += 1) if ((await countJobs(seed, separately))[0] > JOBS) return;
   assert.fail('no job was counted twice');
 });
 
-test('the condition that store.transact takes is refused, and not ignored', () =>
+test('job.transact rejects the condition option of store.transact, instead of ignoring it', () =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     await using lock = await store.lock('lock');

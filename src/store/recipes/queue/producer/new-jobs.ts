@@ -62,9 +62,15 @@ export interface DuplicateOption {
 export interface Addition {
   readonly id: string;
   readonly isIdGenerated: boolean;
-  /** Call this just before sending, because a job of a group gets its position then. It succeeds if the id is new. */
+  /**
+   * Builds the transaction that adds the job if its id is new. Call it just before sending, because it assigns a
+   * grouped job's position.
+   */
   txn(): Txn;
-  /** Null without a `debounceKey`. Otherwise a `Debouncer` adds the job and decides its id, and `txn` only shows its size. */
+  /**
+   * Null without a `debounceKey`. Otherwise a `Debouncer` adds the job and chooses its id, and `txn` is used only to
+   * estimate its size.
+   */
   readonly debounced: DebouncedJob | null;
 }
 
@@ -83,10 +89,10 @@ const NEW_JOB_FIELDS: OptionTypes<NewJob<unknown> & DebounceOption> = { value: '
 
 export const DELAY_MS_MAX: number = 100 * 365 * 86_400_000;
 
-/** The queue options that a job carries. */
+/** The producer's queue options that are stored with each job. */
 type CarriedOptions = Pick<JobProgress, 'keepResultsMs' | 'deadLetter' | 'producer'>;
 
-/** Where a job comes from. */
+/** A job's provenance: its trace context, and the failed job if it is a dead letter. */
 type Origin = Pick<JobProgress, 'traceparent' | 'deadLetterOf'>;
 
 export class NewJobs {
@@ -114,7 +120,10 @@ export class NewJobs {
     return additions;
   }
 
-  /** The id is new, so the writes need no compare. Nesting them in one would count towards the limit on operations. */
+  /**
+   * Returns the writes that add a failed job to this dead-letter queue. The id is new, so they need no compare, and a
+   * nested transaction would count towards the limit on operations.
+   */
   deadLetter(json: string, progress: JobProgress, deadLetterOf: FailedJob): readonly Operation[] {
     const { traceparent } = progress;
     const group = chosenGroup(progress);
@@ -181,7 +190,7 @@ export class NewJobs {
   }
 }
 
-/** Returns the error of `addMany` for one that concerns the job at `index`. */
+/** Adds the index of the offending job to a validation error of `addMany`. */
 export function errorOfJob(cause: unknown, index: number): unknown {
   if (cause instanceof InvalidValueError) return Object.assign(cause, { jobIndex: index });
   if (!(cause instanceof InvalidArgumentError)) return cause;
@@ -211,7 +220,10 @@ function knownId({ id, debounced }: Addition): string | null {
   return debounced === null ? id : null;
 }
 
-/** Accepts the difference of two times, such as `due - Date.now()`, which may be negative or have a fraction. */
+/**
+ * Normalizes `delayMs`. Accepts a difference of two times, such as `due - Date.now()`, which may be negative or
+ * fractional.
+ */
 export function toDelayMs(delayMs: number = 0): number {
   if (Number.isFinite(delayMs)) return validDelay(Math.max(0, Math.ceil(delayMs)), 'delayMs');
   throw new InvalidArgumentError(`delayMs must be a finite number of milliseconds: got ${describe(delayMs)}`);

@@ -37,7 +37,7 @@ export interface Destination {
   readonly debouncer: Debouncer;
 }
 
-/** Of several jobs with one id, the first is added. Returns the job's id. */
+/** Buffers an add in a transaction, and returns the job's id. If several jobs share an id, only the first is added. */
 export function addInTransaction(
   transaction: OpenTransaction,
   destination: Destination,
@@ -59,7 +59,8 @@ export function addManyInTransaction(
   const ids = additions.map((addition) => bufferAddition(transaction, destination, addition, onDuplicate));
   if (ids.every((id) => typeof id === 'string')) return ids;
   const allIds = Promise.all(ids);
-  // Some jobs are buffered already, so an error must fail the transaction. The body cannot catch it on this promise.
+  // Some jobs are already buffered, so an error must fail the transaction. Register an extra wait that the
+  // transaction's callback cannot catch.
   void transaction.waitFor(allIds);
   return transaction.waitFor(allIds);
 }
@@ -86,7 +87,10 @@ export async function changeInTransaction(
   }
 }
 
-/** The ids of debounced jobs are not known yet, and the `Debouncer` records them. */
+/**
+ * Records that the transaction adds these job ids. Debounced jobs have no id yet, and the `Debouncer` records them
+ * later.
+ */
 function useIds(transaction: OpenTransaction, { keys }: Destination, additions: readonly Addition[]): void {
   if (additions.length > 0) transaction.checkOpen();
   const ids = additions.filter(({ debounced }) => debounced === null).map(({ id }) => id);
@@ -100,10 +104,11 @@ function bufferAddition(
   onDuplicate: ((id: string) => void) | null,
 ): string | Promise<string> {
   if (debounced !== null) return transaction.waitFor(debouncer.addIn(transaction, debounced));
-  // A generated id is new. Without its compare, the most jobs that a transaction may add also fit a sharded store's limit.
+  // A generated id is always new, so omit its compare. That lets a transaction with the maximum number of adds fit a
+  // sharded store's limit.
   const isFirst = transaction.append(keys.body(id), () => op.txn({ ...txn(), ...(isIdGenerated && { compares: [] }) }));
   if (onDuplicate === null) return id;
-  // The commit's response may be lost. A read, which the commit validates, also shows whether the id is taken.
+  // Detect a duplicate id with a read, which the commit validates, because the commit's response may be lost.
   const report = async (): Promise<void> => {
     if (!isFirst || (await transaction.get(keys.body(id))) !== null) transaction.afterCommit(() => onDuplicate(id));
   };

@@ -87,7 +87,7 @@ export function transactionCases(current: () => Store): void {
     assert.deepEqual([(await store.get('tx-count'))?.version, (await next.counts()).delayed], [1, 124]);
   });
 
-  it('job.transact commits 1,024 writes beside small completions, and leaves the job held at 20,001', async () => {
+  it('job.transact commits 1,024 writes beside small completions, and 20,001 writes fail without completing the job', async () => {
     const store = current();
     const queue = store.queue<number>('tx-large', { attempts: 1 });
     const counts = [1, 30, 1_025, 200, 1];
@@ -112,7 +112,7 @@ export function transactionCases(current: () => Store): void {
     assert.equal(await store.count({ prefix: 'tx-large/' }), 29 + 1_023 + 199);
   });
 
-  it('job.transact validates a read-only body, leaves the job held after a throw, and is fenced', async () => {
+  it("job.transact validates a read-only callback's reads, leaves the job active after a throw, and is fenced", async () => {
     const store = current();
     const queue = store.queue<number>('tx-fence');
     await queue.add(1);
@@ -144,7 +144,7 @@ export function transactionCases(current: () => Store): void {
     assert.equal(await store.get('tx-fenced'), null);
   });
 
-  it('job.transact adds jobs to the group that its own job leaves', async () => {
+  it('job.transact can add jobs to the group of the job that it completes', async () => {
     const queue = current().queue<number>('tx-own-group');
     const handled: number[] = [];
     await queue.add(1, { group: 'g' });
@@ -161,7 +161,7 @@ export function transactionCases(current: () => Store): void {
     assert.deepEqual(handled, [1, 2, 3, 4]);
   });
 
-  it('a job that adds a successor with its own id is told why it cannot', async () => {
+  it('a job that adds a successor with its own id gets an error that explains why it cannot', async () => {
     const queue = current().queue<number>('tx-steps');
     for (const options of [{ id: 'order-7' }, {}]) {
       const id = await queue.add(1, options);

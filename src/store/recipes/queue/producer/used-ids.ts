@@ -12,7 +12,7 @@ export type JobChange = 'cancel()' | 'changeDelay()';
 type JobAddition = 'add()' | 'add() with its debounceKey';
 type JobOperation = JobChange | JobAddition;
 
-/** The inner maps are by the key of a job's body. They are not fields, because a queue may have many objects. */
+/** Operations by transaction, and then by the job's body key. Module-level, because one queue may have many objects. */
 const operations = new WeakMap<OpenTransaction, Map<string, JobOperation>>();
 
 export class UsedIds {
@@ -34,7 +34,7 @@ export class UsedIds {
     for (const id of ids) this.#operations.set(this.#keys.body(id), operation);
   }
 
-  /** Frees the id of a change that has failed, and so writes nothing. */
+  /** Releases the id of a cancel or delay change that failed, and so writes nothing. */
   release(id: string): void {
     this.#operations.delete(this.#keys.body(id));
   }

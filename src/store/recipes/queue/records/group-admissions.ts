@@ -1,8 +1,9 @@
 /**
- * Moves the oldest blocked jobs of groups to the queue.
+ * Admits the oldest blocked jobs of groups to the queue.
  *
- * An admission compares only the keys of its jobs. Everybody admits a group's oldest job first, so two admissions that
- * count on the same free slot conflict on that job. Producers conflict only with `afterCheck`, which fails by itself.
+ * An admission compares only the keys of its jobs. Every dispatcher admits a group's oldest job first, so two
+ * admissions that rely on the same free slot conflict on that job. Producers conflict only with the nested transaction
+ * of `afterCheck`, which fails independently.
  */
 import { assert } from '../../../../kernel/assert.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
@@ -20,14 +21,17 @@ import { type Candidate, type QueueHead, toCandidate } from './queue-head.ts';
 
 /** Maximum number of jobs that one group admits in one transaction. */
 const ADMISSIONS_MAX = 8;
-/** Maximum number of jobs of one transaction among which etcd's sort by revision, which is not stable, may choose. */
+/**
+ * Maximum number of jobs with the same revision that are read to break ties, because etcd's sort by revision is not
+ * stable.
+ */
 const TIES_MAX = 128;
 
 /** A group as it was read at `revision`. */
 export interface GroupState {
   readonly name: string;
   readonly revision: number;
-  /** Negative if the group has more admitted jobs than its concurrency allows. */
+  /** Number of free slots. Negative if the group has more admitted jobs than its concurrency allows. */
   readonly freeSlots: number;
   /** The position of the job that was admitted last, and the revision of its admission. */
   readonly lastMicros: number;
@@ -40,16 +44,23 @@ export interface GroupState {
 
 export interface GroupsRead {
   readonly groups: readonly GroupState[];
-  /** Whether `groupsChecked` exists. It must before a job is admitted, because only then can a watch see its deletion. */
+  /**
+   * Whether the key `groupsChecked` exists. It must exist before a job is admitted, so that a watch can see its
+   * deletion.
+   */
   readonly hasCheckedKey: boolean;
 }
 
-/** A job with its state and position after its admission. Its key and revision are still those under `blocked/`. */
+/** An admitted job, with its new state and position. Its key and revision are still those under `blocked/`. */
 export interface Admission extends Candidate {
   readonly slot: Operation;
 }
 
-/** @param concurrency  the workers' option. Without it, that of each group's oldest blocked job applies. */
+/**
+ * Reads the slots and oldest blocked jobs of each group.
+ * @param concurrency  the workers' `groupConcurrency`. If undefined, the value stored in each group's oldest blocked
+ * job applies.
+ */
 export async function readGroups(
   store: KeyValueStore,
   keys: JobKeys,
@@ -79,7 +90,7 @@ export async function readGroups(
     const [slots, ...lanes] = results;
     const found = lanes.flatMap(keysRead).sort((a, b) => byPlace(keys, a, b));
     const count = slotCount(name, found[0]);
-    // A job with another concurrency is left for the next check.
+    // Stop at the first job with a different group concurrency, and leave it for the next check.
     const other = found.slice(0, limit).findIndex((kv, index) => index > 0 && slotCount(name, kv) !== count);
     return {
       name,
@@ -101,9 +112,11 @@ export async function readGroups(
   return { groups: [...groups.values()], hasCheckedKey: keysRead(quick.at(-1)).length > 0 };
 }
 
-/** The jobs go to the end of the queue, so that groups take turns. */
+/**
+ * Admits up to `count` blocked jobs of a group. They go to the end of the queue, so that groups are served round-robin.
+ */
 export function admit(clock: Clock, keys: JobKeys, head: QueueHead, group: GroupState, count: number): Admission[] {
-  // A slot holds its job's position, so that the next job goes behind it, whatever the dispatchers' clocks show.
+  // A slot stores its job's position, so that the next job is queued behind it despite clock skew between dispatchers.
   let micros = group.lastMicros;
   const lastWaiting = head.waiting.at(-1);
   const lastWaitingMicros = (): number => (lastWaiting ? microsIn(keys.parse(lastWaiting.keyText).ownerOrTime) : 0);
@@ -122,15 +135,16 @@ export function admit(clock: Clock, keys: JobKeys, head: QueueHead, group: Group
   });
 }
 
-/** Returns the writes for an admitted job that no worker claims at once, besides its slot. */
+/** Returns the writes that enqueue an admitted job that no worker claims immediately. They do not include its slot. */
 export function enqueue(keys: JobKeys, { key, state, ownerOrTime, id, progress }: Admission): Operation[] {
   return [op.delete(key), ...keys.putIndexed(state, ownerOrTime, id, progress)];
 }
 
 /**
- * Returns the writes that keep the invariant of `groups.ts` after a check of a group.
- * @param left  what the admissions leave: no blocked job, else no free slot, or else perhaps both
- * @param newRequest  the request for a slot that the same transaction frees, if it frees one
+ * Returns the writes that maintain the invariant of `groups.ts` after a check of a group.
+ * @param left  the group's state after the admissions: `noJob` if no job is blocked, else `noSlot` if no slot is free,
+ * else `both`
+ * @param newRequest  the check request for a slot that the same transaction frees, if any
  */
 export function afterCheck(
   keys: JobKeys,
@@ -141,14 +155,17 @@ export function afterCheck(
 ): readonly Operation[] {
   if (left === 'both') return newRequest;
   if (left === 'noSlot' && !hasRequest) return [];
-  // A producer writes no request if it sees one. So one that stays beside a free slot must not be left for a check
-  // that has seen the slot taken, and would delete it.
+  // A producer writes no check request if one exists. So if a request must stay while a slot is free, renew it:
+  // otherwise a concurrent check that saw the slot taken could delete it.
   const unchanged = left === 'noJob' ? keys.blocked(name) : keys.groupRequests(name);
   const compares = [compare.modRevision({ prefix: unchanged }).lessThan(revision + 1)];
   return [op.txn({ compares, success: [op.delete({ prefix: keys.groupRequests(name) })], failure: newRequest })];
 }
 
-/** If a job's own time is in the future, so is that of its producer's other jobs, and the clock's would overtake them all. */
+/**
+ * Returns the position at the end of the queue. If a job's own time is in the future, so are its producer's other jobs,
+ * and a wall-clock position would overtake them all.
+ */
 function endOfQueue(clock: Clock, addedMicros: number, lastWaitingMicros: () => number): number {
   const micros = wallMicros(clock);
   return isInFuture(addedMicros, micros) ? Math.max(addedMicros, lastWaitingMicros() + 1) : micros;

@@ -1,11 +1,12 @@
 /**
- * Order per key. The jobs of a group wait under `x/blocked/`, and at most `concurrency` of them are admitted to the
- * queue at a time. An admitted job has a slot until it completes, is cancelled or fails for good.
+ * Job groups, which give per-key ordering. The jobs of a group wait under `x/blocked/`, and at most `concurrency` of
+ * them are admitted to the queue at a time. An admitted job holds a slot until it completes, is cancelled or fails
+ * permanently.
  *
- * Invariant: a group with a blocked job has no free slot, or is paused, or has a request to check it, or `groupsChecked`
- * is not `CHECKED`. The group of a debounce key has one slot, whatever the `concurrency`.
+ * Invariant: a group with a blocked job has no free slot, or is paused, or has a pending check request, or
+ * `groupsChecked` is not `CHECKED`. The group of a debounce key has one slot, whatever the `concurrency`.
  *
- * A job in a group has priority 0, which counts only once it is admitted.
+ * A job in a group has priority 0, which takes effect only once it is admitted.
  */
 
 import { type JobProgress, progressFormat } from '../../../api/calls/job-record.ts';
@@ -16,13 +17,16 @@ import { compare, op } from '../../../client/kv/operations.ts';
 import { sortableTimestamp } from '../../names.ts';
 import { frontPosition, type JobKeys, type StateKey } from './job-keys.ts';
 
-/** The number of the last lane. Each producer whose clock is behind those of the others needs one more lane. */
+/**
+ * Index of a group's last lane. A lane is a time-ordered list of blocked jobs, and each producer whose clock lags the
+ * others needs one more.
+ */
 export const LAST_LANE = 4;
 export const CHECKED = 'checked';
 const REVISION_DIGITS = String(Number.MAX_SAFE_INTEGER).length;
 
 /**
- * Returns the writes that put a job at the end of its group. They need no read, so any transaction can have them.
+ * Returns the writes that append a job to its group. They need no read, so they can be part of any transaction.
  * @param lastLane  0 if the transaction itself requires `hasNoLaterTime` of the first lane
  */
 export function appendToGroup(
@@ -46,7 +50,7 @@ export function appendToGroup(
   return [...intoLane(0), op.txn({ compares: [hasNoRequest], success: [op.put(requests + id, '')] })];
 }
 
-/** Holds if the lane with this prefix has no job at or after a time. */
+/** Returns a compare that succeeds if the lane with this prefix has no job at or after `micros`. */
 export function hasNoLaterTime(prefix: string, micros: number): Compare {
   return compare.version({ from: prefix + sortableTimestamp(micros), to: `${prefix}~` }).equals(0);
 }
@@ -65,7 +69,10 @@ export function returnToGroup(keys: JobKeys, group: string, { id, ownerOrTime, p
   return [op.delete(keys.slots(group) + id), ...keys.withIndex(id, op.put(key, progressFormat.write(progress)))];
 }
 
-/** Returns a text by which a group's blocked jobs sort: first those that have returned, then the others by their commits. */
+/**
+ * Returns the sort key of a group's blocked job: jobs moved back by a pause come first, then the others in commit
+ * order.
+ */
 export function placeInGroup(keys: JobKeys, { keyText, createRevision }: KeyValue): string {
   const { ownerOrTime } = keys.parse(keyText);
   const hasReturned = rankOf(ownerOrTime).endsWith(`:0_${frontPosition('')}`);
@@ -77,8 +84,9 @@ export function timeIn(position: string): string {
 }
 
 /**
- * Makes sure that `groupsChecked` exists, because only then does its deletion wake a dispatcher. A producer needs this when it
- * blocks a job behind one that no dispatcher has admitted. Without blocked jobs there is nothing to repair.
+ * Ensures that the key `groupsChecked` exists, so that its deletion can wake a dispatcher. A producer needs this when
+ * it blocks a job behind one that no dispatcher admitted. If no job is blocked, the key is created as `CHECKED`,
+ * because there is nothing to repair.
  */
 export function keepGroupsChecked(keys: JobKeys): Operation {
   const key = keys.groupsChecked;
@@ -89,8 +97,8 @@ export function keepGroupsChecked(keys: JobKeys): Operation {
 }
 
 /**
- * Returns the writes that free a job's slot, if it has one.
- * @param isStoreFull  whether the writes must all be deletes
+ * Returns the writes that free a job's slot in its group, if it has one.
+ * @param isStoreFull  whether the store is over its quota, so that the writes must all be deletes
  */
 export function leaveGroup(keys: JobKeys, job: StateKey, isStoreFull: boolean = false): Operation[] {
   const { group } = job.progress;
@@ -101,8 +109,8 @@ export function leaveGroup(keys: JobKeys, job: StateKey, isStoreFull: boolean = 
 }
 
 /**
- * Requests a check of a group after a job has left its slot.
- * @param worker  the worker that has ended the job, if any. It has a free slot, so its turn comes first.
+ * Requests a check of a group after a job has freed its slot.
+ * @param worker  the worker that finished the job, if any. It has a free slot, so it gets the first turn.
  */
 export function requestCheck(keys: JobKeys, group: string, id: string, worker: string): Operation {
   return op.put(keys.groupRequests(group) + id, worker);

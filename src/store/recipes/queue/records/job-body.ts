@@ -1,9 +1,9 @@
 /**
- * The stored form of a job's value, and where its first state key is.
+ * The stored form of a job's value, which also encodes the position of its first state key.
  *
- * State keys sort by time, so finding a job by id needs the time at which it was queued. A generated id begins with that
- * time. For other jobs, the time and the priority follow the JSON text as whitespace, which every JSON parser skips. Only
- * a job that moves on gets an index key, which saves most jobs a write.
+ * State keys sort by time, so finding a job by id needs the time at which it was queued. A generated id begins with
+ * that time. For other jobs, the time and the priority follow the JSON text as whitespace, which every JSON parser
+ * skips. Only a job that is moved later gets an index key, which saves most jobs a write.
  */
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { microsInId } from './job-ids.ts';
@@ -29,7 +29,10 @@ export function firstPosition(id: string, { valueText }: Pick<KeyValue, 'valueTe
   return Number.isInteger(micros) && micros >= 0 ? { micros, priority } : null;
 }
 
-/** A large body has its size in the state key, so that workers can bound the response to a claim. */
+/**
+ * Returns the size of a large body, or undefined for a small one. The state key records it, so that workers can limit
+ * the size of a claim's response.
+ */
 export function largeBodyBytes({ length }: Uint8Array): number | undefined {
   return length > SMALL_BODY_BYTES_MAX ? length : undefined;
 }
@@ -39,7 +42,7 @@ export function jsonIn(body: string): string {
   return body.trimEnd();
 }
 
-/** Whether the body only keeps the id of a completed job, for deduplication. */
+/** Whether the body is only a deduplication record for a completed job's id. */
 export function isBlank(body: KeyValue): boolean {
   return body.value.length <= 1 && body.valueText.trim() === '';
 }

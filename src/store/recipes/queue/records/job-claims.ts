@@ -1,4 +1,4 @@
-/** The writes with which a step claims a job, and completes it. */
+/** The writes with which a dispatcher claims and completes jobs. */
 import { attemptsMaxOf, hasCrashedForGood, progressFormat } from '../../../api/calls/job-record.ts';
 import type { Completion, WorkerHello } from '../../../api/calls/queue-messages.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
@@ -10,7 +10,7 @@ import { completionWrites } from './job-outcomes.ts';
 import type { Candidate } from './queue-head.ts';
 
 const KEYS_PER_COMPLETION = 6;
-/** For one UTF-16 code unit. */
+/** Maximum UTF-8 bytes per UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3;
 
 export interface Claim {
@@ -19,11 +19,14 @@ export interface Claim {
   readonly progress: string;
   readonly parsed: JobProgress;
   readonly writes: readonly Operation[];
-  /** Reads what `valueIn` needs. It must be part of the claim's transaction, because a debounced job's value can change. */
+  /** Reads the job's body. Must be part of the claim's transaction, because a debounced job's value can change. */
   readonly read: Operation;
 }
 
-/** @param startedAtMs  on the wall clock */
+/**
+ * Returns the operations that claim a job for a worker.
+ * @param startedAtMs  wall-clock time of the claim
+ */
 export function claimJob(keys: JobKeys, job: Candidate, worker: WorkerHello, startedAtMs: number): Claim {
   const parsed = nextAttempt(job.progress, worker, startedAtMs);
   const progress = progressFormat.write(parsed);
@@ -31,17 +34,20 @@ export function claimJob(keys: JobKeys, job: Candidate, worker: WorkerHello, sta
   return { job, progress, parsed, writes: [op.delete(job.key), put], read: op.get(keys.body(job.id)) };
 }
 
-/** Returns null if the job has no value, because someone has deleted it. */
+/** Returns a job's JSON value, or null if its body was deleted or is blank. */
 export function valueIn(body: KeyValue | undefined): string | null {
   return body === undefined || isBlank(body) ? null : body.valueText;
 }
 
-/** Returns the key whose create revision is the completion's token, for as long as the worker holds the job. */
+/**
+ * Returns the job's key under `active/`. While the worker holds the job, that key's create revision is the completion's
+ * fencing token.
+ */
 export function claimKey(keys: JobKeys, worker: string, completion: Completion): string {
   return keys.stateKey('active', worker, completion.id, completion.isNewer);
 }
 
-/** The job's group needs a check afterwards. */
+/** Returns the writes that complete a job and free its group slot. The caller must arrange a check of the group. */
 export function completeJob(keys: JobKeys, worker: string, completion: Completion): Operation[] {
   const writes = completionWrites(keys, completion);
   writes.push(op.delete(claimKey(keys, worker, completion)));
@@ -49,12 +55,15 @@ export function completeJob(keys: JobKeys, worker: string, completion: Completio
   return writes;
 }
 
-/** Returns an upper estimate of what a completion adds to a message or a step. */
+/** Returns an upper estimate of the bytes that a completion adds to a message or a transaction. */
 export function completionBytes({ id, group, outcome }: Completion): number {
   return UTF8_BYTES_MAX * (KEYS_PER_COMPLETION * (id.length + (group?.length ?? 0)) + (outcome?.length ?? 0));
 }
 
-/** Steps store a worker's completions in order, so its receipt names only the last one. */
+/**
+ * Returns the receipt value that records a committed completion. A worker's completions commit in order, so its receipt
+ * names only the last one.
+ */
 export function receiptFor({ token, id }: Completion): string {
   return `${token}/${id}`;
 }

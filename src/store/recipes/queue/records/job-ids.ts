@@ -3,10 +3,10 @@ import { toKey } from '../../../client/kv/bytes.ts';
 import type { Clock } from '../../../client/kv/clock.ts';
 import { InvalidArgumentError } from '../../../client/kv/errors.ts';
 
-/** The length of a time in base 36, for the years 1974 to 2085. */
+/** Number of base-36 digits in a microsecond timestamp, for the years 1974 to 2085. */
 const TIME_LENGTH = 10;
 
-/** Returns the time in base 36, followed by random characters. */
+/** Generates a job id: the time in base 36, followed by random characters. */
 export function generateId(clock: Clock, micros: number): string {
   return `${micros.toString(36)}${clock.random().toString(36).slice(2, 10)}`;
 }

@@ -13,7 +13,7 @@ test('a job state key is read and written as the JSON that 0.2 stores', () => {
   }
 });
 
-test('newer fields are stored where a JSON parser of 0.3 does not see them', () => {
+test('fields added after release 0.3 are stored where its JSON parser does not see them', () => {
   const progress = { attempts: 2, error: 'a,\nb', group: 'g,\n', addedMicros: 7, stalls: 1 };
   const json = Buffer.from(keys.put('failed', '1', 'id', progress).value).toString();
   assert.equal(json, '{"attempts":{"group":"g,\\n","added":7,"stalls":1},\n"attempts":2,"error":"a,\\nb"}');

@@ -40,7 +40,7 @@ export class JobKeys extends QueueKeys {
     return `${this.prefix}_receipts/${worker}/${name}`;
   }
 
-  /** The receipt that dispatchers write. */
+  /** Returns the key in which dispatchers record the last completion that they committed for a worker. */
   stepReceipt(worker: string): string {
     return this.receipt(worker, 'steps');
   }
@@ -65,7 +65,10 @@ export class JobKeys extends QueueKeys {
     return op.put(this.stateKey(state, ownerOrTime, id, isNewer(progress)), progressFormat.write(progress));
   }
 
-  /** Like `put`, and records the key in the index. For every position but a job's first one and an active one. */
+  /**
+   * Like `put`, but also records the state key in the index. Use it for every position except a job's first one and an
+   * active one.
+   */
   putIndexed(state: JobState, time: string, id: string, progress: JobProgress): PutRequest[] {
     return this.withIndex(id, this.put(state, time, id, progress));
   }
@@ -74,12 +77,15 @@ export class JobKeys extends QueueKeys {
     return this.isQueue ? [put, this.putIndex(id, put.key)] : [put];
   }
 
-  /** The index holds the state key without the queue's prefix, so that the queue's keys can be copied. */
+  /**
+   * Returns the put of a job's index key. It stores the state key without the queue's prefix, so that the queue's keys
+   * can be copied.
+   */
   putIndex(id: string, stateKey: Uint8Array): PutRequest {
     return op.put(this.index(id), stateKey.subarray(this.prefix.length));
   }
 
-  /** Returns the state key that the value of an index key names. */
+  /** Returns the state key that an index key points to. */
   indexed({ value }: KeyValue): string {
     return this.prefix + toText(value);
   }
@@ -99,12 +105,17 @@ export class JobKeys extends QueueKeys {
     return { from: `${this.prefix}cancels/`, to: `${this.prefix}cancels0` };
   }
 
-  /** The range whose deletions show that jobs or attempts end. It covers the bodies and the active jobs. */
+  /**
+   * The range in which a deletion signals that a job or attempt has finished. It covers the bodies and the active jobs.
+   */
   get resultRange(): { readonly from: string; readonly to: string } {
     return { from: `${this.prefix}active/`, to: `${this.newer}active0` };
   }
 
-  /** Missing if a group may have a free slot although no check was requested. */
+  /**
+   * The key whose absence means that all groups must be rechecked: some group may have a free slot without a check
+   * request.
+   */
   get groupsChecked(): string {
     return `${this.prefix}x-checked`;
   }
@@ -131,7 +142,10 @@ export class JobKeys extends QueueKeys {
   }
 }
 
-/** Jobs with a group or a dead-letter queue have a second range of state keys, which release 0.4 added. */
+/**
+ * Whether a job's state keys are in the second range, `x/`, which release 0.4 added for jobs with a group or a
+ * dead-letter queue.
+ */
 export function isNewer({ group, deadLetter }: JobProgress): boolean {
   return group !== undefined || deadLetter !== undefined;
 }
@@ -140,7 +154,7 @@ export function isUnchanged({ key, revision }: StateKey): Compare {
   return compare.modRevision(key).equals(revision);
 }
 
-/** Like `isUnchanged`, but also holds after an active job has reported progress, which rewrites its key. */
+/** Like `isUnchanged`, but the compare still succeeds after an active job's progress report has rewritten its key. */
 export function hasNotMoved(job: StateKey): Compare {
   return job.state === 'active' ? compare.createRevision(job.key).equals(job.revision) : isUnchanged(job);
 }
@@ -176,7 +190,7 @@ export function priorityAt(position: string): number {
   return position.startsWith('~') ? -(Number.parseInt(position.slice(1), 10) || 0) : 0;
 }
 
-/** Returns the writes that put a job that was claimed ahead of the jobs that were not. */
+/** Returns the writes that requeue a claimed job at the front of its priority. */
 export function putBack(clock: Clock, keys: JobKeys, id: string, progress: JobProgress): Operation[] {
   const time = sortableTimestamp(progress.addedMicros ?? wallMicros(clock));
   return keys.putIndexed('waiting', frontPosition(time, progress.priority), id, progress);

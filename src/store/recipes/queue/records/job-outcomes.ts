@@ -9,17 +9,17 @@ import { trustingClocks } from '../../../client/kv/ttl.ts';
 import { describeFailure } from '../worker/job-failure.ts';
 import { isNewer, type JobKeys, type StateKey } from './job-keys.ts';
 
-/** How long the outcome of a job is kept by default. */
+/** Default retention of a job's outcome. */
 export const DEFAULT_KEEP_MS = 3_600_000;
 const DEDUPLICATION_MS = 3_600_000;
 export const RESULT_BYTES_MAX: number = 1024 * 1024;
 
-/** The deduplication record of a job that also left an outcome. It tells an expired result from no result. */
+/** The deduplication record of a job that also stored an outcome. It distinguishes an expired result from no result. */
 const BODY_WITH_OUTCOME = ' ';
 
 type JobEnd = Pick<JobOutcome, 'state' | 'result' | 'error'>;
 
-/** Stands in for a result that the store has refused. */
+/** Placeholder for a job result that the store rejected. */
 export class UnstorableResult {
   readonly reason: string;
 
@@ -32,13 +32,16 @@ export class JobOutcomes {
   readonly #keys: JobKeys;
   readonly #keepResultsMs: number;
 
-  /** @param keepResultsMs  can extend the time for jobs whose producer has the default */
+  /**
+   * @param keepResultsMs  this process's result retention, which can extend the retention of jobs whose producer used
+   * the default
+   */
   constructor(keys: JobKeys, keepResultsMs: number) {
     this.#keys = keys;
     this.#keepResultsMs = keepResultsMs;
   }
 
-  /** Returns all that `completionWrites` needs. */
+  /** Builds the `Completion` record from which `completionWrites` derives its writes. */
   toCompletion(job: StateKey, result: unknown): Completion {
     const { id, progress, revision: token } = job;
     const keepMs = this.#keepMs(job);
@@ -52,19 +55,25 @@ export class JobOutcomes {
   }
 
   /**
-   * Marks an unfinished debounced job whose key has a newer value. No reader looks at an outcome while its job has a body,
-   * and every release overwrites or deletes the outcome when it removes the job.
+   * Marks an unfinished debounced job as superseded by a newer value, by writing its outcome early. Readers ignore an
+   * outcome while its job has a body, and every release overwrites or deletes the outcome when it removes the job.
    */
   supersede(id: string): PutRequest {
     return op.put(this.#keys.outcome(id), outcomeFormat.write({ state: 'cancelled', attempts: 0 }));
   }
 
-  /** The outcome of the empty id applies to all jobs that its revision has removed. Only a waiting `result()` reads it. */
+  /**
+   * Returns the put of one shared `cancelled` outcome, stored under the empty id, for all jobs removed at the same
+   * revision. Only a pending `result()` call reads it.
+   */
   cancelBatch(): Operation {
     return putOutcome(this.#keys, '', outcomeFormat.write({ state: 'cancelled', attempts: 0 }), DEFAULT_KEEP_MS);
   }
 
-  /** A job that has no time of its own, as from release 0.3, is kept for the default time. */
+  /**
+   * Returns the retention of a job's outcome. A job that stores no `keepResultsMs`, as from release 0.3, gets the
+   * default.
+   */
   #keepMs({ progress: { keepResultsMs = DEFAULT_KEEP_MS } }: StateKey): number {
     return keepResultsMs === DEFAULT_KEEP_MS ? Math.max(keepResultsMs, this.#keepResultsMs) : keepResultsMs;
   }
@@ -91,7 +100,10 @@ function putOutcome(keys: JobKeys, id: string, outcome: string, ttlMs: number): 
   return trustingClocks(op.put(keys.outcome(id), outcome, { ttlMs }));
 }
 
-/** A handler may return anything, so a result that cannot be stored does not fail its job. */
+/**
+ * Converts a handler's result to its stored form. A handler may return anything, so an unstorable result is recorded as
+ * an error, and does not fail the job.
+ */
 function storable(result: unknown): Pick<JobOutcome, 'result' | 'error'> {
   if (result === undefined) return {};
   try {

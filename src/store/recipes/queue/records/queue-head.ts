@@ -1,4 +1,4 @@
-/** Reads the head of a queue: what a step must know for its claims. */
+/** Reads the head of a queue: the first waiting jobs, and the other state that a dispatcher needs to claim them. */
 import type { Compare } from '../../../api/kv_pb.ts';
 import { rankOf } from '../../../api/queue-keys.ts';
 import { prefixEnd, toKey } from '../../../client/kv/bytes.ts';
@@ -12,11 +12,14 @@ import { firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import { dueMs, type JobKeys, type StateKey } from './job-keys.ts';
 
-/** A claim has about this many keys as long as the job's: in a compare, a delete, a put and a read. */
+/** Number of times that a claim repeats a key about as long as the job's: in a compare, a delete, a put and a read. */
 const KEYS_PER_CLAIM = 4;
 
 export interface QueueHead {
-  /** Unless the head has just been `read`, a claim from it requires `isNotOvertaken`. */
+  /**
+   * Where the head came from. Unless it was just `read`, a claim based on it must include the `isNotOvertaken`
+   * compares.
+   */
   readonly source: 'read' | 'earlierRead' | 'watch';
   readonly revision: number;
   readonly isPaused: boolean;
@@ -24,11 +27,11 @@ export interface QueueHead {
   readonly waiting: readonly KeyValue[];
   /** Whether more jobs may be waiting. */
   readonly hasMore: boolean;
-  /** Includes the first delayed job of a queue. */
+  /** Delayed jobs. For a queue, this includes the one that is due first. */
   readonly delayed: readonly KeyValue[];
   /** A page of the requests to check a group. */
   readonly requests: readonly KeyValue[];
-  /** What the live workers of a cron are dedicated to. */
+  /** For each live worker of a cron, the id of the schedule that it serves. */
   readonly dedications: readonly string[];
 }
 
@@ -37,14 +40,14 @@ export interface HeadOptions {
   readonly limit: number;
   /** The group after which the page of requests starts, or null for the first page. */
   readonly afterGroup: string | null;
-  /** Gets the buckets of the queue's rate limits, which the same request then reads. */
+  /** If set, the same request also reads the buckets of the queue's rate limits, and passes them to this callback. */
   readonly onPermits: ((buckets: readonly KeyValue[]) => void) | null;
 }
 
 /** A job that a step may claim. */
 export interface Candidate extends StateKey {
   readonly keyText: string;
-  /** What the claim adds to a request and its response, which has the job's value. */
+  /** Bytes that claiming this job adds to the request and its response, including the job's value. */
   readonly bytes: number;
 }
 
@@ -101,9 +104,9 @@ export function toCandidate(keys: JobKeys, kv: KeyValue): Candidate {
 }
 
 /**
- * The conditions that nothing written after `head` must start before `job`: a waiting job, a job that is due, or one that a
- * check of its group would admit. The jobs of a watch are so new that those of concurrent producers may still arrive among
- * them, so there only a higher priority counts.
+ * Returns compares that fail if a job written after `head` should start before `job`: a waiting job, a due job, or one
+ * that a group check would admit. If the head comes from the watch, only a higher priority counts, because its jobs are
+ * so new that concurrent producers may still insert among them.
  */
 export function isNotOvertaken(keys: JobKeys, job: StateKey, head: QueueHead, nowMs: number): Compare[] {
   if (head.source === 'read') return [];

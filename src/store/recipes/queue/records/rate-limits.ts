@@ -6,16 +6,16 @@ const REREAD_MS_MIN = 1_000;
 const REREAD_SHARE = 1 / 16;
 
 export interface QueueRateLimit {
-  /** Equal for the limits that can share their `Permits`. */
+  /** Cache key. Limits with the same name can share one `Permits` object. */
   readonly name: string;
   readonly rate: RateLimit;
   createPermits(store: KeyValueStore): Permits;
 }
 
 /**
- * Returns the worker's limit, or else the one that the job carries. A worker's permits lie where 0.10 has them, and count
- * for every limit. Those of jobs have a folder for each window, because producers may differ, and a short window would
- * delete the permits of a long one.
+ * Returns the worker's rate limit, or else the one stored in the job. Permits of a worker's limit use the keys of
+ * release 0.10, and count against every limit. Permits of a job's limit have a key prefix per window length, because
+ * producers may differ, and a short window would delete the permits of a long one.
  */
 export function rateLimitOf(keys: JobKeys, own: RateLimit | undefined, job?: JobProgress): QueueRateLimit | null {
   const rate = own ?? job?.producer?.rateLimit;
@@ -28,7 +28,10 @@ export function rateLimitOf(keys: JobKeys, own: RateLimit | undefined, job?: Job
   };
 }
 
-/** Returns how long to wait while no permit is free. The store can free one sooner than its clients can know. */
+/**
+ * Returns how long to wait before rechecking an exhausted rate limit. The wait is capped, because the store can free a
+ * permit sooner than clients predict.
+ */
 export function untilNextPermitMs({ retryAfterMs, rate }: Permits): number {
   return Math.min(retryAfterMs, Math.max(REREAD_MS_MIN, rate.windowMs * REREAD_SHARE));
 }

@@ -1,9 +1,9 @@
 /**
- * Counts the jobs that end, in all and in each minute. The versions of `_totals/KIND/N` and `_totals/minutes/MINUTE/KIND/N`
- * are the number of times that N jobs of that kind ended together, so workers count without a read or a conflict.
+ * Counts finished jobs, in total and per minute. The versions of `_totals/KIND/N` and `_totals/minutes/MINUTE/KIND/N`
+ * are the number of times that N jobs of that kind finished together, so workers count without a read or a conflict.
  *
- * A transaction across shards locks the keys that it writes, so completions that shared one counter would take turns. Those
- * that have writes of their own, and so may cross shards, use a striped counter: `…/completed/1/STRIPE`.
+ * A cross-shard transaction locks the keys that it writes, so completions that shared one counter would be serialized.
+ * Completions with writes of their own, which may cross shards, use a striped counter: `…/completed/1/STRIPE`.
  */
 import type { Operation } from '../../../api/kv_pb.ts';
 import { preferredWorker } from '../../../api/queue-keys.ts';
@@ -15,7 +15,10 @@ import type { JobKeys } from './job-keys.ts';
 
 export const MINUTE_MS = 60_000;
 export const MINUTES_KEPT = 60;
-/** The totals must stay within `TOTAL_KEYS_MAX` of `queue-stats.ts`. */
+/**
+ * Number of stripes of the completion counter. All counter keys together must stay within `TOTAL_KEYS_MAX` of
+ * `queue-stats.ts`.
+ */
 export const STRIPES = 16;
 
 type Kind = 'completed' | 'failed';
@@ -25,10 +28,13 @@ function minutePrefix(keys: JobKeys, timeMs: number): string {
   return `${keys.minutes}${new Date(timeMs).toISOString().slice(0, 16)}Z/`;
 }
 
-/** One for each worker. */
+/** Builds the counter writes for finished jobs. Each worker has its own instance. */
 export class ThroughputCounter {
   readonly #keys: JobKeys;
-  /** The minute of the last count. The first count of each minute deletes the old ones. */
+  /**
+   * The minute of the latest count, and its key prefix. The first count in each minute deletes the expired minutes'
+   * keys.
+   */
   #minute = { number: Number.NaN, prefix: '' };
   #stripe: number;
 
@@ -37,13 +43,13 @@ export class ThroughputCounter {
     this.#stripe = preferredWorker(worker, STRIPES);
   }
 
-  /** A worker takes the stripes in turn, starting from a hash of its name. */
+  /** Returns the next counter stripe. A worker cycles through the stripes, starting from a hash of its name. */
   nextStripe(): number {
     this.#stripe = (this.#stripe + 1) % STRIPES;
     return this.#stripe;
   }
 
-  /** Returns the writes that count `jobs` endings. */
+  /** Returns the writes that add `jobs` finished jobs to the counters. */
   count(kind: Kind, jobs: number, nowMs: number, stripe: number | null = null): Operation[] {
     const number = Math.floor(nowMs / MINUTE_MS);
     const isNewMinute = number !== this.#minute.number;
@@ -57,11 +63,11 @@ export class ThroughputCounter {
 }
 
 export interface Throughput {
-  /** Oldest first, ending with the current minute. Null for a minute of which nothing is known. */
+  /** Counts per minute, oldest first, ending with the current minute. Null for a minute without data. */
   readonly minutes: readonly (MinuteCounts | null)[];
-  /** When the first of `minutes` began. */
+  /** Start time of the first element of `minutes`. */
   readonly startMs: number;
-  /** Whether minutes are null because they have too many keys to read. */
+  /** Whether the read hit its key limit, so that the oldest minutes are null. */
   readonly isCut: boolean;
 }
 
@@ -76,7 +82,7 @@ export async function readThroughput(
   const from = minutePrefix(keys, startMs);
   const { results } = await store.commit({
     success: [
-      // A worker whose clock is slightly ahead counts towards the current minute.
+      // Read one minute ahead: counts of a worker whose clock is slightly fast are added to the current minute.
       firstKeys({ from, to: minutePrefix(keys, startMs + (length + 1) * MINUTE_MS) }, keysMax, {
         keysOnly: true,
         order: 'descend',

@@ -30,7 +30,7 @@ for (const [where, place] of [
   }
 }
 
-test('a worker whose last job ends while it closes still hands back the job of a lost step', (t) =>
+test('a closing worker returns a job whose claim response was lost, even if its last job finishes first', (t) =>
   calm(async ({ store, connect }) => {
     for (const delayMs of [0, 25, 50, 75]) {
       const name = `q${delayMs}`;

@@ -1,8 +1,9 @@
 /**
  * A worker's end of the stream to its dispatcher, for the lifetime of one lease.
  *
- * Once a stream has ended, a step may still commit its completions or claim jobs. So the worker ignores that stream, and
- * opens the next one only after it has rewritten its key, and `settle`d the completions by their receipt.
+ * After a stream has closed, a dispatch step in flight may still commit its completions or claim jobs. So the worker
+ * ignores that stream, and opens the next one only after it has rewritten its key and resolved the pending completions
+ * from its receipt (`settle`).
  */
 import type { Completion, QueueStream, StepResult, ToWorker, WorkerHello } from '../../../api/calls/queue-messages.ts';
 import { BackedKeyValueStore } from '../../../client/kv/backed-key-value-store.ts';
@@ -17,19 +18,22 @@ import { unknownOutcome } from './attempt/ending-request.ts';
 
 /** Maximum number of completions, and of ids, in one message. */
 const MESSAGE_ITEMS_MAX = 1_000;
-/** The completions and the ids of a message each have this share of `LIMITS.batchBytes`. */
+/** Maximum size of a message's completions, and of its ids, each as a fraction of `LIMITS.batchBytes`. */
 const MESSAGE_BYTES_SHARE = 1 / 2;
 
 export interface DispatcherListener {
-  /** Called when the dispatcher has stored a job's completion, and so counts on its slot. */
+  /** Called when the dispatcher has committed a job's completion, and so considers the job's slot free. */
   onCompleted(id: string): void;
   onJobs(step: StepResult): void;
-  /** Called when the worker should read its claims. */
+  /** Called when one of the worker's jobs was cancelled, so that the worker rereads its claims. */
   onCancelled(): void;
   /** Called when `isClosed` has become true. */
   onClosed(): void;
   onError(error: unknown): void;
-  /** @param error  null if the worker may reconnect at once */
+  /**
+   * Called when the stream has closed.
+   * @param error  null if the worker may reconnect at once
+   */
   onEnded(error: unknown): void;
 }
 
@@ -37,7 +41,7 @@ interface Connection {
   readonly stream: QueueStream;
   readonly wakeUp: WakeUp;
   readonly inbox: ToWorker[];
-  /** What the next message has. */
+  /** Completions buffered for the next message. */
   readonly completions: Completion[];
   readonly freed: string[];
   state: 'open' | 'mustClose' | 'closing' | 'closed';
@@ -47,7 +51,7 @@ export class DispatcherClient {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
   readonly #listener: DispatcherListener;
-  /** The completions that were given to a stream and have no answer, oldest first. */
+  /** Completions sent to the dispatcher and not yet acknowledged, oldest first. */
   readonly #unanswered: { readonly completion: Completion; readonly stored: PromiseWithResolvers<boolean> }[] = [];
   #connection: Connection | null = null;
   /** Whether the worker has given up its lease. */
@@ -71,7 +75,7 @@ export class DispatcherClient {
       inbox.push(message);
       wakeUp.wake();
     };
-    // A member would not follow a test's fake timers.
+    // Use a local dispatcher under a test's fake timers, which a dispatcher on a member would not follow.
     const mayBeRemote = isQueue && store instanceof BackedKeyValueStore && !store.clock.isFaked?.();
     const remote = mayBeRemote ? store.openQueue(prefix, hello, send) : null;
     const stream = remote ?? attachWorker(store, prefix, hello, { isLocal: true, send });
@@ -82,7 +86,7 @@ export class DispatcherClient {
 
   /**
    * Resolves with true once the dispatcher has stored the completion, and with false if it never will.
-   * @throws UnknownOutcomeError if the worker loses both its stream and its lease before an answer
+   * @throws UnknownOutcomeError if the worker loses both its stream and its lease before an acknowledgement
    */
   complete(completion: Completion): Promise<boolean> | false {
     const connection = this.#connection;
@@ -94,7 +98,7 @@ export class DispatcherClient {
     return stored.promise;
   }
 
-  /** Called when a job has left its slot without a completion by the dispatcher. */
+  /** Notifies the dispatcher that a job has freed its slot without being completed through the dispatcher. */
   free(id: string): void {
     this.#connection?.freed.push(id);
     this.#connection?.wakeUp.wake();
@@ -108,7 +112,8 @@ export class DispatcherClient {
   }
 
   /**
-   * Called when no step of an earlier stream can commit any more.
+   * Resolves the unacknowledged completions from the worker's receipt. Call it once no step of an earlier stream can
+   * commit.
    * @param receipt  the value of the worker's receipt, if it has one
    */
   settle(receipt: string | undefined): void {
@@ -116,14 +121,16 @@ export class DispatcherClient {
     for (const { stored } of this.#unanswered.splice(0)) stored.resolve(false);
   }
 
-  /** Called when the worker gives up its lease. The stream stays until the completions in flight have their answer. */
+  /**
+   * Called when the worker gives up its lease. The stream stays open until the completions in flight are acknowledged.
+   */
   finish(): void {
     this.#isFinished = true;
     this.stopClaims();
     if (this.#connection === null || this.#unanswered.length === 0) this.#onEnded(null);
   }
 
-  /** The handlers start from this loop, so that they run in their own worker's async context. */
+  /** The receive loop. Handlers start from here, so that they run in their own worker's async context. */
   async #run(connection: Connection): Promise<void> {
     for (await connection.wakeUp.sleep(); this.#connection === connection; await connection.wakeUp.sleep()) {
       let isPinged = false;

@@ -46,7 +46,10 @@ export class JobEvents<T> {
   }
 }
 
-/** It does not await the listener, which could deadlock by closing the worker. */
+/**
+ * Calls a listener, and turns its errors into warnings. Does not await it, because a listener that closes the worker
+ * would deadlock.
+ */
 export function callListener(name: string, listener: () => unknown): void {
   const call = async (): Promise<unknown> => inNewTrace(listener);
   call().catch((thrown: unknown) => warnOfFailure('workerFailed', `${name} threw`, thrown));

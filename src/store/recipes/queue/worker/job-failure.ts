@@ -12,7 +12,10 @@ export interface JobFailure {
 const STACK_LENGTH_MAX = 2_000;
 const CAUSES_MAX = 5;
 
-/** Never throws. Other properties of an error are left out, because HTTP clients put credentials there. */
+/**
+ * Extracts the messages and stacks of a thrown value and its causes. Never throws. Omits other properties, because HTTP
+ * clients put credentials there.
+ */
 export function describeFailure(thrown: unknown): JobFailure {
   try {
     const chain = causeChain(thrown);

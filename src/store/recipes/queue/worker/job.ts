@@ -8,7 +8,10 @@ import type { Held } from '../../lock/lock.ts';
  * aborts if the lease is lost, the job is cancelled, released or times out, or the deadline of `worker.close()` passes.
  */
 export interface Job<T, Result = unknown> extends Held {
-  /** Not an idempotency key for other services: after a restore, a job that is added again gets a new generated id. */
+  /**
+   * The job's id. Not an idempotency key for other services: after a restore, a job that is added again gets a new
+   * generated id.
+   */
   readonly id: string;
   readonly value: T;
   /** Number of this attempt, starting at 1. Attempts that a crash or an outage ended count too. */

@@ -18,7 +18,7 @@ const STARTS = {
 
 for (const [what, start] of Object.entries(STARTS)) {
   for (const [how, complete] of Object.entries(COMPLETIONS)) {
-    test(`a ${what} has completed if its handler throws after ${how}`, async (t) => {
+    test(`a ${what} stays completed if its handler throws after ${how}`, async (t) => {
       const warnings = collectWarnings(t);
       await using store = await open(':memory:');
       const [worker, add] = await start(store, async (job) => {
@@ -37,7 +37,7 @@ for (const [what, start] of Object.entries(STARTS)) {
   }
 }
 
-test('a job has not failed if its handler throws after retryAfter()', async (t) => {
+test('a job does not fail if its handler throws after retryAfter()', async (t) => {
   const warnings = collectWarnings(t);
   await using store = await open(':memory:');
   await store.queue('q').add(1);

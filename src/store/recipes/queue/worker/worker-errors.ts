@@ -10,10 +10,10 @@ import {
 import { StoppedError } from '../../../client/kv/stopped.ts';
 import { isTransient } from '../../retry.ts';
 
-/** How long to wait after an error that may pass at any moment, and after any other. */
+/** Retry delay after a transient error, and after any other error. */
 const RETRY_DELAY_MS = { transient: 100, lasting: 1_000 };
 
-/** The refusals that last until the program or its user's roles are changed. */
+/** Error codes that persist until the program or its user's roles are changed. */
 const FATAL: ReadonlySet<StoreErrorCode> = new Set([
   'authOff',
   'noUser',
@@ -23,7 +23,7 @@ const FATAL: ReadonlySet<StoreErrorCode> = new Set([
   'leaseTtlTooLarge',
 ]);
 
-/** Whether the error stops the worker. It survives all others. */
+/** Whether the error stops the worker. The worker keeps running after all other errors. */
 export function isFatal(error: unknown): boolean {
   if (error instanceof RefusedError) return FATAL.has(error.code);
   return error instanceof ClosedError || error instanceof StoppedError;
@@ -33,7 +33,10 @@ export function retryDelayMs(error: unknown): number {
   return RETRY_DELAY_MS[isTransient(error) ? 'transient' : 'lasting'];
 }
 
-/** The store can reject a request with `leaseNotFound` before the client has noticed that its lease expired. */
+/**
+ * Whether an error means that the lease has expired. The store can return `leaseNotFound` before the client has noticed
+ * the expiry.
+ */
 export function isLeaseGone(error: unknown): boolean {
   return error instanceof LeaseLostError || (error instanceof RefusedError && error.code === 'leaseNotFound');
 }

@@ -2,9 +2,9 @@
  * A worker for the lifetime of one lease. It starts the jobs that its dispatcher sends, and keeps checking that it runs
  * exactly the jobs that it holds in the store.
  *
- * Each step of a dispatcher requires the mod revision of the worker's key. So the worker **registers** before each stream:
- * it rewrites that key, which makes the late steps of earlier streams fail. The same transaction reads the worker's receipt
- * and `active/WORKER/`, which show what those streams have done.
+ * Each dispatch step compares the mod revision of the worker's key. So the worker **registers** before each stream: it
+ * rewrites that key, which fences the delayed steps of earlier streams. The same transaction reads the worker's receipt
+ * and `active/WORKER/`, which show what those streams have committed.
  */
 import { assert } from '../../../../kernel/assert.ts';
 import { progressFormat } from '../../../api/calls/job-record.ts';
@@ -31,7 +31,10 @@ import { aloneMs } from './recovery/isolation.ts';
 import { isFatal, isLeaseGone, isStoreFull, retryDelayMs } from './worker-errors.ts';
 import { workerName } from './worker-name.ts';
 
-/** How often a worker with jobs reads its claims. A cancellation on a full store leaves no notice. */
+/**
+ * How often a worker with running jobs polls its claims. Needed because a cancellation writes no notice when the store
+ * is over its quota.
+ */
 const CHECK_INTERVAL_MS = 1_000;
 /** The time that a worker has to report an outage, in TTLs after the end of its lease. */
 const GRACE_TTLS = 2;
@@ -44,7 +47,7 @@ export interface WorkerSessionOptions<T> {
   readonly batchCompletions: boolean;
   /** The id of the one job that the worker is meant to run, or '' if it takes any job. */
   readonly dedicatedTo: string;
-  /** The jobs that take up the worker's slots, by id. A handler may outlive the lease under which it began. */
+  /** The jobs that occupy the worker's slots, by id. A handler may outlive the lease under which it began. */
   readonly running: Map<string, HeldJob<T>>;
   /** Aborts when the worker must start no more jobs. */
   readonly closing: AbortSignal;
@@ -53,14 +56,14 @@ export interface WorkerSessionOptions<T> {
   readonly isAfterOutage: boolean;
   /** Adds the job to `running`, and passes it to `JobRunner.run`. */
   start(job: HeldJob<T>, limiter: QueueLimiter | null): void;
-  /** Called with each error of the store. A fatal one stops the worker, before its jobs learn of it. */
+  /** Called with each error of the store. A fatal error stops the worker before its jobs see the error. */
   onError(error: unknown): void;
 }
 
 export class WorkerSession<T> {
-  /** New for each lease. */
+  /** The worker's name, which is new for each lease. */
   readonly name: string;
-  /** The jobs whose failure by their own fault has not been stored. */
+  /** Ids of jobs that failed through their own fault, and whose failure has not been stored yet. */
   readonly failedIds: Set<string> = new Set();
   readonly #options: WorkerSessionOptions<T>;
   readonly #context: JobContext;
@@ -68,9 +71,12 @@ export class WorkerSession<T> {
   readonly #roundTrips: RoundTrips;
   readonly #wakeUp: WakeUp;
   readonly #startedAtMs: number;
-  /** `broken` from the end of a stream until the next registration. Meanwhile the worker may hold jobs that it does not know. */
+  /**
+   * Registration state. It is `broken` from the close of a stream until the next registration, during which the worker
+   * may hold claims that it does not know about.
+   */
   #state: 'new' | 'registered' | 'broken' = 'new';
-  /** For the jobs whose claims have arrived late. */
+  /** Acquires new rate-limit permits for jobs whose claim response arrived late. Null until needed. */
   #limiter: QueueLimiter | null = null;
   #checkAtMs = Number.NEGATIVE_INFINITY;
   /** When the store last confirmed the worker's claims. */
@@ -115,30 +121,36 @@ export class WorkerSession<T> {
     }
   }
 
-  /** Called when the worker begins to close, and after each job that ends later, because that job may be its last. */
+  /**
+   * Tells the dispatcher to stop claiming. Called when the worker begins to close, and after each job that finishes
+   * later, because that job may be its last.
+   */
   stopClaims(): void {
     this.#dispatcher.stopClaims();
     if (this.#state === 'broken') this.#checkIn(0);
     this.#wakeUp.wake();
   }
 
-  /** Called when a job has left its slot without a completion by the dispatcher. */
+  /** Called when a job has freed its slot without being completed through the dispatcher. */
   onSlotFreed(id: string): void {
     this.#dispatcher.free(id);
     if (this.#options.closing.aborted) this.stopClaims();
   }
 
-  /** Revokes the lease, so that all jobs taken under it become available again. After an outage, its report comes first. */
+  /**
+   * Revokes the lease, so that all jobs claimed under it become available again. Does nothing after an outage, which
+   * must be reported first.
+   */
   async endLease(): Promise<void> {
     if (!this.hadOutage) await this.#context.lease.close();
   }
 
-  /** Whether the lease was lost because the store did not answer, although the event loop kept running. */
+  /** Whether the lease was lost because the store did not respond, although the event loop kept running. */
   get hadOutage(): boolean {
     return isOutageOf(this.#context.store, this.#context.lease.signal.reason);
   }
 
-  /** Whether a worker with jobs is getting no answers, although its event loop is running. */
+  /** Whether a worker with jobs is getting no responses from the store, although its event loop is running. */
   get isCutOff(): boolean {
     const { store, lease } = this.#context;
     return store.clock.now() - this.#confirmedAtMs > 2 * CHECK_INTERVAL_MS && ClientLease.couldRenew(lease);
@@ -147,7 +159,7 @@ export class WorkerSession<T> {
   #isOver(): boolean {
     const { store, lease } = this.#context;
     const { closing, running } = this.#options;
-    // A closing worker makes one more attempt to learn what a broken stream has claimed.
+    // A closing worker tries once more to find the jobs that were claimed for it on a broken stream.
     const mayGetJob = this.#state === 'broken' ? this.#checkAtMs <= store.clock.now() : !this.#dispatcher.isClosed;
     return lease.signal.aborted || (closing.aborted && running.size === 0 && !mayGetJob);
   }
@@ -163,7 +175,7 @@ export class WorkerSession<T> {
     this.#roundTrips.onAnswer(sentAtMs);
     if (closing.aborted) this.#wakeUp.wake();
     if (jobs.length === 0) return;
-    // A claim for a worker that keeps no other job is as good as a check.
+    // If the worker has no other job, a successful claim confirms its state, so the next poll of its claims can wait.
     if (running.size === 0) {
       this.#confirmedAtMs = store.clock.now();
       this.#checkIn(CHECK_INTERVAL_MS);
@@ -184,9 +196,12 @@ export class WorkerSession<T> {
     }
   }
 
-  /** @param sentAtMs  when the claim was sent, or -Infinity if that is unknown */
+  /**
+   * Starts a claimed job.
+   * @param sentAtMs  when the claim was sent, or -Infinity if that is unknown
+   */
   #start(claimed: ClaimedJob, sentAtMs: number): void {
-    if (this.#context.lease.signal.aborted) return; // the end of the lease returns the job
+    if (this.#context.lease.signal.aborted) return; // the lease's expiry requeues the job
     assert(
       !this.#options.running.has(claimed.stateKey.id),
       `job ${claimed.stateKey.id} was claimed while its handler is running`,
@@ -221,7 +236,8 @@ export class WorkerSession<T> {
     } catch (error) {
       this.#options.onError(error);
       if (isFatal(error) || isLeaseGone(error)) throw error;
-      // A full store refuses the registration, but running jobs can still be cancelled.
+      // A store over its quota rejects the registration, but still poll the claims, because running jobs can be
+      // cancelled.
       if (isStoreFull(error) && this.#options.running.size > 0) await this.#readClaims(false).catch(() => {});
       this.#checkIn(retryDelayMs(error));
     }
@@ -250,13 +266,16 @@ export class WorkerSession<T> {
       rateLimit,
       running: Array.from(running.values(), (job) => ({ id: job.id, aloneMs: stillAloneMs(job) })),
       hasLostLease: hasLostLease && isFirst,
-      // The store keeps the leases of an outage for up to a TTL after it.
+      // After an outage, the store may keep the other workers' leases for up to one more TTL.
       outageMs: isAfterOutage ? Math.max(0, this.#startedAtMs + ttlMs - nowMs) : 0,
       sentAtMs: nowMs,
     });
   }
 
-  /** Aborts the running jobs whose claim is gone. Resolves with the claims of the jobs that were not running. */
+  /**
+   * Reads the worker's claims, and aborts the running jobs whose claim is gone. Resolves with the claims for which no
+   * job is running.
+   */
   async #readClaims(rewritesKey: boolean): Promise<{ readonly revision: number; readonly unknown: KeyValue[] }> {
     const { store, keys, lease } = this.#context;
     const key = keys.worker(this.name);
@@ -285,7 +304,7 @@ export class WorkerSession<T> {
     return { revision, unknown: [...claims.values()] };
   }
 
-  /** Resolves with null if the claim is gone. */
+  /** Reads a claimed job and its body. Resolves with null if the claim is gone. */
   async #readJob({ key, keyText }: KeyValue): Promise<ClaimedJob | null> {
     const { store, keys } = this.#context;
     const { results } = await store.commit({ success: [op.get(key), op.get(keys.body(keys.parse(keyText).id))] });

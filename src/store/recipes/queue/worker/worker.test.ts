@@ -46,7 +46,7 @@ for (const [what, [thrown, expected]] of Object.entries(THROWN)) {
   });
 }
 
-test('without onError a failure is a warning, and the stack and its cause are stored', async (t) => {
+test('without onError, a failure emits a warning, and its stack and cause are stored', async (t) => {
   const warnings = collectWarnings(t);
   await using store = await open(':memory:');
   const queue = store.queue('mail', { attempts: 1 });
@@ -86,7 +86,7 @@ test('a missing permission stops the worker, and is reported', async (t) => {
   assert.deepEqual(reported, [[worker.signal.reason, undefined]]);
 });
 
-test('damaged keys hold up no other job', async () => {
+test('damaged keys block no other job', async () => {
   await using store = await open(':memory:');
   const time = '2020-01-01T00:00:00.000000Z';
   const damaged = [`waiting/${time}/gone`, `waiting/${time}/kept`, 'waiting/!', 'delayed/!/gone too', 'active/!'];
@@ -103,7 +103,7 @@ test('damaged keys hold up no other job', async () => {
   assert.deepEqual(reported, Array(3).fill('jobNotFound'));
 });
 
-test('each job has its own signal, which stays open after job.done()', async () => {
+test('each job has its own signal, which is not aborted by job.done()', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   for (const value of [1, 2]) await queue.add(value);
@@ -154,7 +154,7 @@ test('a released job is started again only when its handler has returned', async
   });
 });
 
-test('a worker whose lease ends before it has registered takes another lease', async (t) => {
+test('a worker whose lease expires before it has registered gets a new lease', async (t) => {
   await using store = await open(':memory:');
   const grant = store.lease.bind(store);
   const expired = async (ttlSeconds) => {
@@ -170,7 +170,7 @@ test('a worker whose lease ends before it has registered takes another lease', a
   assert.equal(await promise, 'job');
 });
 
-test('a job runs exactly at its due time under fake timers, whatever fraction the monotonic clock shows', async (t) => {
+test('under fake timers, a job runs exactly at its due time even if the monotonic clock is fractional', async (t) => {
   const realSetImmediate = setImmediate;
   const settle = () => new Promise((resolve) => realSetImmediate(resolve));
   const startMs = Date.parse('2030-01-01');
@@ -192,7 +192,7 @@ test('a job runs exactly at its due time under fake timers, whatever fraction th
   }
 });
 
-test("a listener of the job's signal cannot overtake the retryAfter() that aborts it", () =>
+test("a write from the job's abort listener cannot overtake the retryAfter() that aborted it", () =>
   simulate({ seed: 1, members: 1, faults: [], shrink: false }, async ({ store }) => {
     const queue = store.queue('q');
     const id = await queue.add(null);

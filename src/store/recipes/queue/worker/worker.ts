@@ -73,9 +73,9 @@ export interface WorkerConfig<T> extends RunnerConfig<T> {
 
 const CLOSE_OPTIONS: OptionTypes<CloseOptions> = { timeoutMs: 'number', signal: 'signal' };
 const RETRY_DELAY_MS = 100;
-/** An error that the worker survives is reported again after this time. */
+/** Minimum interval between reports of the same non-fatal error. */
 const REPORT_INTERVAL_MS = 60_000;
-/** How long `close()` waits after its deadline for the store to take the jobs back. */
+/** How long `close()` waits after its deadline for the abandoned jobs to be requeued. */
 const HAND_BACK_MS = 1_000;
 
 export class QueueWorker<T> implements Worker<T> {
@@ -92,7 +92,7 @@ export class QueueWorker<T> implements Worker<T> {
   readonly #events: JobEvents<T>;
   readonly #runner: JobRunner<T>;
   readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
-  /** When each error that the worker survived was last reported, by its message. */
+  /** Time at which each non-fatal error was last reported, by its message. */
   readonly #reportedAtMs: Map<string, number> = new Map();
   #isPastDeadline = false;
   #session: WorkerSession<T> | null = null;
@@ -175,7 +175,10 @@ export class QueueWorker<T> implements Worker<T> {
     await this.#store.clock.wait(RETRY_DELAY_MS, this.#stopping.signal).catch(() => {});
   }
 
-  /** Stops the worker or reports the error. An outage is not reported: the store's client is there to ride it out. */
+  /**
+   * Stops the worker on a fatal error, and reports other errors. Outages are not reported, because the store's client
+   * retries through them.
+   */
   #onStoreError(error: unknown): void {
     if (isFatal(error)) return this.#fail(error);
     if (isUnanswered(error) || isLeaseGone(error)) return;
@@ -188,7 +191,7 @@ export class QueueWorker<T> implements Worker<T> {
     this.#report(error);
   }
 
-  /** Interrupts the running jobs. If the store does not take them back in time, the end of the lease returns them. */
+  /** Interrupts the running jobs. If they cannot be requeued in time, the end of the lease requeues them. */
   #abandonJobs(): void {
     if (this.#isPastDeadline) return;
     this.#isPastDeadline = true;
@@ -202,7 +205,8 @@ export class QueueWorker<T> implements Worker<T> {
   }
 
   #fail(error: unknown): void {
-    // The jobs of a closing worker must still learn that the store was closed, or they would report their lost endings.
+    // A closing worker must still propagate a closed store to its jobs, or they would report their failed final writes
+    // as errors.
     if (this.isClosing && !isClosedByCaller(error)) return;
     this.#stopping.abort();
     this.#stopped.abort(error);
@@ -246,7 +250,7 @@ export class QueueWorker<T> implements Worker<T> {
     try {
       await session.run();
     } finally {
-      // The report comes first, because other workers requeue the jobs as soon as the lease is revoked.
+      // Report the outage before revoking the lease, because other workers requeue the jobs as soon as it is revoked.
       const report = () => reportOutage(this.#store, this.#keys, session.name, session.failedIds);
       const reported = session.hadOutage ? retryTransient(this.#store.clock, closing, report) : Promise.resolve();
       await reported.then(
@@ -256,7 +260,7 @@ export class QueueWorker<T> implements Worker<T> {
     }
   }
 
-  /** Keeps one of the worker's slots for the job until its attempt is over. */
+  /** Runs a job, which occupies one of the worker's slots until its attempt is over. */
   async #runInSlot(job: HeldJob<T>, session: WorkerSession<T>, limiter: QueueLimiter | null): Promise<void> {
     this.#running.set(job.id, job);
     try {
@@ -280,7 +284,10 @@ export class QueueWorker<T> implements Worker<T> {
   }
 }
 
-/** False for what a listener gets, such as the name of a signal, an exit code, an event or an error. */
+/**
+ * Whether the argument is an options object, and not an event listener's argument such as a signal name, exit code,
+ * event or error.
+ */
 function isCloseOptions(given: unknown): given is CloseOptions {
   return isObject(given) && ((given.constructor?.name ?? 'Object') === 'Object' || 'timeoutMs' in given);
 }

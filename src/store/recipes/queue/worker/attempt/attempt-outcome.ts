@@ -18,34 +18,34 @@ import { UnstorableResult } from '../../records/job-outcomes.ts';
 import type { JobFailure } from '../job-failure.ts';
 import type { Ending } from './ending-request.ts';
 
-/** The length to which an error is cut if the store refuses the whole. */
+/** Length to which an error message is truncated if the store rejects the full write as too large. */
 const SHORT_ERROR_LENGTH = 200;
 
 export type AttemptOutcome =
   | { readonly type: 'completed'; readonly result: unknown }
   | Failed
   | Excused
-  /** The worker itself got no answers from the store. */
+  /** The worker itself could not reach the store. */
   | { readonly type: 'cutOff' }
   /** The handler called `release`. */
   | { readonly type: 'released' }
   /** The handler called `retryAfter`. */
   | { readonly type: 'postponed'; readonly delayMs: number }
-  /** The worker is closing, and undoes the claim. */
+  /** The worker is closing, and returns the job to the queue without counting the attempt. */
   | { readonly type: 'handedBack' }
-  /** The job has no value, so what is left of it is deleted. */
+  /** The job's body is missing, so its remaining keys are deleted. */
   | { readonly type: 'dropped' };
 
-/** The only outcome that uses up an attempt. */
+/** The attempt failed. This is the only outcome that counts against the job's attempt limit. */
 interface Failed {
   readonly type: 'failed';
   readonly failure: JobFailure;
   readonly isFinal: boolean;
-  /** Set if the cause is an outage that has lasted too long to excuse the failure. */
+  /** Set if the cause is a store outage that has lasted so long that failures count against the attempt limit again. */
   readonly outage: OutageStreak | undefined;
 }
 
-/** The handler failed because the store did not answer it. */
+/** The handler failed because the store was unavailable. The attempt does not count against the limit. */
 interface Excused {
   readonly type: 'excused';
   readonly failure: JobFailure;
@@ -60,20 +60,30 @@ interface Excused {
 export interface CompletionPolicy {
   /** The worker's maximum number of attempts per job, if it has one. See `attemptsMaxOf`. */
   readonly attempts: number | undefined;
-  /** Replaces that maximum for a job that has failed. Infinity if the job is retried, and its last attempt is not known. */
+  /**
+   * Overrides `attempts` for a job that has failed. Returns infinity if the job is retried, and its last attempt is not
+   * yet known.
+   */
   attemptsAfter?(job: FailedAttempt): number;
-  /** @param body  the job's value as stored, in JSON */
+  /**
+   * Returns the writes that complete a job.
+   * @param body  the job's value as stored, in JSON
+   */
   done(job: StateKey, body: string, result: unknown): Operation[];
-  /** The same as `done`, for a dispatcher to write. Without it, the worker writes every completion itself. */
+  /**
+   * Like `done`, but returns a completion for a dispatcher to write. If absent, the worker writes every completion
+   * itself.
+   */
   toCompletion?(job: StateKey, result: unknown): Completion;
   /**
+   * Returns the writes that record a failed attempt.
    * @param isFinal  whether the job must not be retried
-   * @param isMinimal  whether to leave out large writes, because the store has refused them
+   * @param isMinimal  whether to leave out large writes, because the store has rejected them
    */
   failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean, isMinimal: boolean): Operation[];
 }
 
-/** See `HeldJob`. */
+/** The fields of a `HeldJob` that decide whether a failed job is retried. */
 export interface FailedAttempt {
   readonly id: string;
   readonly token: number;
@@ -88,12 +98,12 @@ export interface OutcomeContext {
   readonly completion: CompletionPolicy;
 }
 
-/** An attempt that is over, with all that is to be stored about it. */
+/** A finished attempt, with the data to store about it. */
 export interface EndedAttempt {
   readonly job: StateKey;
   readonly body: string;
   readonly outcome: AttemptOutcome;
-  /** See `shrink`. */
+  /** How much detail to store. Reduced by `shrink` when the store rejects the writes as too large. */
   readonly size: 'full' | 'short' | 'minimal';
 }
 
@@ -144,8 +154,8 @@ export function totalOf(outcome: AttemptOutcome): Ending['total'] {
 }
 
 /**
- * Returns what to store instead after the store has refused an attempt's writes as too large, or null if nothing more can
- * be left out. The `short` form lacks the progress, the result and most of the error, and `minimal` also the dead letter.
+ * Returns a smaller version of an attempt whose writes the store rejected as too large, or null if nothing more can be
+ * omitted. The `short` form omits the progress, the result and most of the error, and `minimal` also the dead letter.
  */
 export function shrink(attempt: EndedAttempt, refusal: unknown): EndedAttempt | null {
   const { job, body, outcome, size } = attempt;

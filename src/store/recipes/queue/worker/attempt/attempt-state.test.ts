@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextState, RUNNING } from './attempt-state.ts';
 
-/** Returns the state's name, and the event that has set its fence. */
+/** Applies the events, and returns the resulting state's name and the event that fenced the handler. */
 function after(...types) {
   const { name, fence } = types.reduce((state, type) => nextState(state, { type, reason: type }), RUNNING);
   return [name, fence];
@@ -13,12 +13,12 @@ test('a lost lease does not fence the handler, whose write may still be stored',
   assert.deepEqual(after('loseLease', 'stored'), ['ended', null]);
 });
 
-test('the first of a timeout and an abandonment decides, whenever the lease is lost', () => {
+test('the first of a timeout and an abandonment decides the state, regardless of when the lease is lost', () => {
   assert.deepEqual(after('timeOut', 'abandon', 'loseLease'), ['timedOut', 'timeOut']);
   assert.deepEqual(after('loseLease', 'abandon', 'timeOut'), ['abandoned', 'abandon']);
 });
 
-test('a cancellation replaces any other interruption', () => {
+test('a cancellation overrides any other interruption', () => {
   for (const type of ['loseLease', 'timeOut', 'abandon'])
     assert.deepEqual(after(type, 'cancel', type), ['cancelled', 'cancel']);
 });
@@ -27,7 +27,7 @@ test('a handler that has timed out stays fenced after its failure is stored', ()
   assert.deepEqual(after('timeOut', 'stored', 'abandon'), ['ended', 'timeOut']);
 });
 
-test('an attempt ends once', () => {
+test('an attempt can end only once', () => {
   assert.throws(() => after('stored', 'stored'), /ended cannot have the event stored/);
   assert.throws(() => after('cancel', 'stored'), /cancelled cannot have the event stored/);
 });

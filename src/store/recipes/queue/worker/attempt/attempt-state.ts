@@ -5,20 +5,26 @@ import type { AttemptOutcome } from './attempt-outcome.ts';
 
 type StateName =
   | 'running'
-  /** Another worker may have the job. The handler may still try to end the attempt, and the store decides. */
+  /**
+   * The worker's lease is lost, so another worker may have the job. The handler may still try to finish the attempt,
+   * and the store's compare decides.
+   */
   | 'leaseLost'
-  /** The worker no longer waits for the handler, and is to store a failure. */
+  /** The attempt timed out. The worker no longer waits for the handler, and must store a failure. */
   | 'timedOut'
-  /** The worker is closing. It no longer waits for the handler, and is to hand the job back. */
+  /** The worker is closing. It no longer waits for the handler, and must return the job to the queue. */
   | 'abandoned'
-  /** Someone has removed the job, so there is nothing to store. */
+  /** The job was cancelled, so there is no outcome to store. */
   | 'cancelled'
   /** The outcome is stored, and the claim is gone. */
   | 'ended';
 
 export interface AttemptState {
   readonly name: StateName;
-  /** The error for the handler's writes after a timeout, an abandonment or a cancellation. It outlasts the end. */
+  /**
+   * The error with which the handler's writes are rejected after a timeout, an abandonment or a cancellation. Remains
+   * set in the `ended` state.
+   */
   readonly fence: JobError | null;
   /** Null unless the attempt has `ended`. */
   readonly outcome: AttemptOutcome | null;
@@ -31,7 +37,7 @@ export type AttemptEvent =
 
 export const RUNNING: AttemptState = { name: 'running', fence: null, outcome: null };
 
-/** Null marks what cannot happen. */
+/** Next state for each state and event. Null marks an impossible transition. */
 // biome-ignore format: a table
 const TRANSITIONS: Record<StateName, Record<AttemptEvent['type'], StateName | null>> = {
   running:   { stored: 'ended', loseLease: 'leaseLost', timeOut: 'timedOut',  abandon: 'abandoned', cancel: 'cancelled' },

@@ -45,7 +45,7 @@ async function runJobs(t, store, end, onBatch = (send) => send()) {
   };
   const worker = queue.work(handler, { concurrency: JOBS, batchCompletions: true, onError: () => {} });
   await allEnded.promise;
-  await store.clock.wait(2_000); // late requests arrive
+  await store.clock.wait(2_000); // let delayed requests arrive
   await worker.close();
   let total = 0;
   for await (const { keyText, version } of store.range({ prefix: 'queue/q/_totals/completed/' }))
@@ -74,7 +74,7 @@ for (const [ending, end, counter] of [
   ['job.done without writes', (job) => job.done(), /^1$/],
   ['job.done with a write', (job) => job.done(op.put('paid', '')), /^1\/\d+$/],
 ]) {
-  test(`only a completion with writes of its own is counted in a stripe: ${ending}`, () =>
+  test(`only a completion with its own writes uses a striped counter: ${ending}`, () =>
     calm(async ({ store }) => {
       const queue = store.queue('q');
       await using _worker = queue.work(end);
@@ -96,7 +96,7 @@ const READS = {
 };
 
 for (const [what, count] of Object.entries(READS)) {
-  test(`a completion sees the writes of the others to the ${what} that it has read`, (t) =>
+  test(`a completion sees other completions' writes to the ${what} that it has read`, (t) =>
     calm(async ({ store }) => {
       await runJobs(t, store, (job, together) =>
         job.transact(async (tx) => {
@@ -149,7 +149,7 @@ test('the values of compares count towards the size of a batch', (t) =>
     assert.deepEqual(sizes, [1, 1, 1, 1, 1, 1]);
   }));
 
-test('after a conflict only that function runs again, and the others still share a transaction', (t) =>
+test('after a conflict only the conflicting callback reruns, and the other completions still share a transaction', (t) =>
   calm(async ({ store }) => {
     const runs = VALUES.map(() => 0);
     const end = (job, together) =>
@@ -163,7 +163,7 @@ test('after a conflict only that function runs again, and the others still share
     assert.ok(sizes.length <= 4, `transactions of ${sizes}`);
   }));
 
-test('a cancelled job fails alone', (t) =>
+test('a cancelled job does not fail the other completions in its batch', (t) =>
   calm(async ({ store }) => {
     const cancelFirst = (send) => store.queue('q').cancel('job-3').then(send);
     const { outcomes } = await runJobs(t, store, incrementOwnKey, cancelFirst);
@@ -175,7 +175,7 @@ for (const [what, keyOf] of [
   ['their own keys', (value) => `stock/${value}`],
   ['one key', () => 'stock/0'],
 ]) {
-  test(`if completions add to ${what}, only the one that passes its bound fails`, (t) =>
+  test(`if batched completions add to ${what}, only the one that exceeds its bound fails`, (t) =>
     calm(async ({ store }) => {
       for (const value of VALUES.slice(0, -1)) await store.increment(keyOf(value));
       const { outcomes } = await runJobs(t, store, (job, together) =>
@@ -198,7 +198,7 @@ const REFUSED = {
 };
 
 for (const [code, operations] of Object.entries(REFUSED)) {
-  test(`a completion that is refused with ${code} fails alone`, (t) =>
+  test(`a completion that is rejected with ${code} does not fail the others in its batch`, (t) =>
     calm(async ({ store }) => {
       const { outcomes } = await runJobs(t, store, async (job, together) => {
         await together();

@@ -2,8 +2,8 @@
  * Groups the completions of `job.transact` and `job.done` into batches, as group commit does. Across shards, a batch
  * costs about as many commands as a single completion.
  *
- * A completion is sent at once unless a batch is in flight. It then waits for the answer, but only briefly, because that
- * batch may need a shard that is down.
+ * A completion is sent at once unless a batch is in flight. It then waits for that batch's response, but only briefly,
+ * because the batch may need a shard that is down.
  *
  * The compares of nested transactions see the state before the first write. So no completion in a batch may write a key
  * that another reads or writes. Completions of one hot key can never share a batch, and do not wait for each other.
@@ -23,14 +23,17 @@ import { LockSet, locksOf } from './lock-set.ts';
  */
 const BATCH_COMPLETIONS_MAX = 63;
 const COMPLETION_LOCKS_MAX = 56;
-/** A shard takes quadratic time to compare the locks of two transactions. */
+/** Maximum number of key locks in a batch. A shard takes quadratic time to compare the locks of two transactions. */
 const BATCH_LOCKS_MAX = 1_024;
-/** A batch has this share of `LIMITS.batchBytes`, so that it is not taken for a blocked one on a slow link. */
+/**
+ * Maximum batch size as a fraction of `LIMITS.batchBytes`. Kept small, so that a batch on a slow link is not mistaken
+ * for a blocked one.
+ */
 const BYTES_SHARE = 1 / 4;
 
 export interface BatcherOptions<Completion, Outcome> {
   readonly clock: Clock;
-  /** Returns how long a batch in flight holds up the next one, in milliseconds. */
+  /** Returns the maximum time that the next batch waits for a batch in flight, in milliseconds. */
   waitMs(): number;
   commit(completions: readonly [Completion, ...Completion[]]): Promise<Outcome>;
 }
@@ -47,11 +50,11 @@ interface Batch<Completion, Outcome> {
 
 export class CompletionBatcher<Completion, Outcome> {
   readonly #options: BatcherOptions<Completion, Outcome>;
-  /** The batch that takes new completions, or null. */
+  /** The batch that accepts new completions, or null. */
   #open: Batch<Completion, Outcome> | null = null;
   /** The batch in flight for which `#open` waits, or null. */
   #awaited: Batch<Completion, Outcome> | null = null;
-  /** Never grows again under this lease. */
+  /** Maximum completions per batch. Once reduced, it never grows again under this lease. */
   readonly #size: BatchSize = new BatchSize(Math.min(BATCH_COMPLETIONS_MAX, LIMITS.batchJobs));
 
   constructor(options: BatcherOptions<Completion, Outcome>) {

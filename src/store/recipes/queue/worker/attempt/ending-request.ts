@@ -1,17 +1,17 @@
 /**
- * The transaction that ends one or more attempts, all or none. It deletes their keys under `active/`, and commits their
+ * The transaction that atomically ends one or more attempts. It deletes their keys under `active/`, and commits their
  * other writes and the queue's totals.
  *
- * The transaction requires the claims, so it applies at most once, and can be repeated until the store answers. It also
- * writes a receipt under the worker's lease. If a repetition finds a claim gone, there are three cases:
+ * The transaction compares the claims, so it applies at most once, and can be retried until the store responds. It also
+ * writes a receipt under the worker's lease. If a retry finds a claim gone, there are three cases:
  *
- * - The receipt exists: an earlier copy has committed.
+ * - The receipt exists: an earlier send has committed.
  * - The worker's key exists, so the receipt would too: nothing was written, and the job was cancelled.
- * - The lease has ended: nothing was written, unless a copy was left without an answer. Then the outcome is unknown.
+ * - The lease has expired: nothing was written, unless a send got no response. Then the outcome is unknown.
  *
- * The store refuses the ending of `job.transact` after a conflict. A copy that was left without an answer could still
- * commit later, if a key that the body found missing is deleted again. So that copy is revoked before the body runs again:
- * the transaction requires that its receipt's key is unchanged, and the revocation overwrites that key.
+ * The store rejects the transaction of `job.transact` after a conflict. A send that got no response could still commit
+ * later, if a key that the callback found missing is deleted again. So that send is revoked before the callback runs
+ * again: the transaction requires that its receipt's key is unchanged, and the revocation overwrites that key.
  */
 import type { Compare, Operation, TxnRequest } from '../../../../api/kv_pb.ts';
 import { LeaseLostError, RefusedError, UnknownOutcomeError } from '../../../../client/kv/errors.ts';
@@ -36,13 +36,16 @@ export interface Ending {
   readonly writes: readonly Operation[];
   /** The writes that the handler passed to `done()`. */
   readonly operations: readonly Operation[];
-  /** The compares with which `guarded` has built `operations`, whose refusal may then be a conflict. */
+  /**
+   * The read-set compares that `guarded` wrapped around `operations`. If there are any, a rejection may mean a
+   * conflict.
+   */
   readonly guards: readonly Compare[];
-  /** The total that counts this ending, if any. */
+  /** The queue counter that this attempt's outcome increments, if any. */
   readonly total: 'completed' | 'failed' | null;
 }
 
-/** What the requests of a worker under one lease share. */
+/** State shared by all of a worker's requests under one lease. */
 export interface EndingRequestContext {
   readonly store: KeyValueStore;
   readonly keys: JobKeys;
@@ -50,7 +53,7 @@ export interface EndingRequestContext {
   readonly worker: string;
   readonly receipts: ReceiptKeys;
   readonly throughput: ThroughputCounter;
-  /** Called with each error after which a transaction is repeated. */
+  /** Called with each transient error before the transaction is retried. */
   onError(error: unknown): void;
 }
 
@@ -58,14 +61,14 @@ export class EndingRequest {
   readonly txn: TxnRequest;
   readonly #context: EndingRequestContext;
   readonly #receipt: ReceiptKey;
-  /** The receipt's value. */
+  /** Unique value that this request writes to its receipt key. */
   readonly #serial: string;
-  /** One of the compares of `txn`. */
+  /** The compare in `txn` that fails once the request has been revoked. */
   readonly #isNotRevoked: Compare;
   readonly #isGuarded: boolean;
-  /** Whether a copy was left without an answer. */
+  /** Whether some send of the transaction had an unknown outcome. */
   #isInDoubt = false;
-  /** Whether the store has executed a copy, or the revocation. No other copy can commit afterwards. */
+  /** Whether the store has executed the transaction or its revocation. No delayed duplicate can commit afterwards. */
   #isAnswered = false;
 
   constructor(context: EndingRequestContext, endings: readonly Ending[]) {
@@ -85,7 +88,7 @@ export class EndingRequest {
   }
 
   /**
-   * Repeats the transaction until the store answers, and releases the receipt's key. Resolves with true if it has
+   * Retries the transaction until the store responds, and releases the receipt's key. Resolves with true if it
    * committed, and with false if a job was cancelled.
    * @throws LeaseLostError or RefusedError if nothing was written, and UnknownOutcomeError if that cannot be known
    */
@@ -103,13 +106,16 @@ export class EndingRequest {
     }
   }
 
-  /** Sends one copy. The caller must `revoke` it if no answer arrives, and release the receipt's key in the end. */
+  /**
+   * Sends the transaction once. The caller must `revoke` it if no response arrives, and must finally release the
+   * receipt's key.
+   */
   async sendOnce(): Promise<TxnResult> {
     return this.#noteAnswer(await this.#context.store.commit(this.txn));
   }
 
   /**
-   * Resolves once no unanswered copy can commit any more, with whether one has.
+   * Fences any send that is still in flight, so that it cannot commit. Resolves with whether one had already committed.
    * @throws UnknownOutcomeError
    */
   async revoke(): Promise<boolean> {
@@ -128,7 +134,7 @@ export class EndingRequest {
     this.#context.receipts.release(this.#receipt);
   }
 
-  /** Gives up when the lease ends. */
+  /** Retries a transaction on transient errors until the store responds, or the lease ends. */
   async #repeatUntilAnswered(txn: TxnRequest): Promise<TxnResult> {
     const { store, lease, onError } = this.#context;
     for (;;) {
@@ -149,7 +155,10 @@ export class EndingRequest {
     return result;
   }
 
-  /** Distinguishes the three cases in which a claim is gone. */
+  /**
+   * After a failed compare, returns true if an earlier send committed, and false if a job was cancelled. Throws if the
+   * lease is lost.
+   */
   #hasReceipt({ results }: TxnResult): boolean {
     const [[receipt] = [], [workerKey] = []] = results.map(keysRead);
     if (receipt?.valueText === this.#serial) return true;
@@ -157,7 +166,7 @@ export class EndingRequest {
     throw this.#leaseLost();
   }
 
-  /** The lease that the store did not find may also be one in the handler's own writes. */
+  /** Whether a `leaseNotFound` error refers to the worker's lease, and not to a lease in the handler's own writes. */
   async #isLeaseGone(error: unknown): Promise<boolean> {
     if (!(error instanceof RefusedError && error.code === 'leaseNotFound')) return false;
     const { store, keys, worker } = this.#context;
@@ -184,7 +193,9 @@ function countTotals(context: EndingRequestContext, endings: readonly Ending[]):
   return writes;
 }
 
-/** Returns the operations that end the attempts, beside the transaction's `own` receipt and totals. */
+/**
+ * Returns the success branch that ends the attempts, together with `own`: the transaction's receipt and counter writes.
+ */
 function successOf(endings: readonly Ending[], own: readonly Operation[]): readonly Operation[] {
   const operations: Operation[] = [];
   const writes = [...own];
@@ -193,11 +204,12 @@ function successOf(endings: readonly Ending[], own: readonly Operation[]): reado
     writes.push(...ending.writes);
   }
   if (operations.length > 0 && endings.length > 1) return [...endings.map(sharedPart), op.txn({ success: own })];
-  // With two nested lists, the store's limit on operations leaves the most for the handler.
+  // Nest the handler's and the worker's operations separately, which leaves the handler most of the store's limit on
+  // operations.
   return operations.length === 0 ? inChunks(writes) : [op.txn({ success: operations }), op.txn({ success: writes })];
 }
 
-/** Returns all that an ending reads and writes in a transaction that it shares. */
+/** Returns one attempt's reads and writes as a nested transaction, for use in a batch. */
 export function sharedPart({ operations, writes }: Ending): Operation {
   return op.txn({ success: [...operations, ...writes] });
 }

@@ -23,25 +23,25 @@ const WRAPPERS = {
   'suppressed by a disposal': (error) => new SuppressedError(new Error(), error),
 };
 for (const [how, wrap] of Object.entries(WRAPPERS)) {
-  test(`an unanswered call ${how} is excused only if it went to this store`, async () => {
+  test(`a store outage error thrown ${how} costs no attempt only if it came from the queue's store`, async () => {
     assert.equal(judge(await wrap(own)).type, 'excused');
     assert.equal(judge(await wrap(foreign)).type, 'charged');
   });
 }
 
-test('refusals, timeouts, NonRetryableErrors and endless causes are charged', () => {
+test('rejections, timeouts, NonRetryableErrors and endless cause chains use up an attempt', () => {
   const endless = () => Object.defineProperty(new Error(), 'cause', { get: endless });
   for (const error of [new RefusedError('noSpace', ''), new NonRetryableError('', { cause: own }), endless()])
     assert.equal(judge(error).type, 'charged');
   assert.equal(judge(own, { name: 'timedOut', isCutOff: true }).type, 'charged');
 });
 
-test('excused attempts back off from a second to a minute', () => {
+test('retries after an outage back off from a second to a minute', () => {
   const delaysMs = [0, 1, 5, 6, 2_000].map((attempts) => judge(own, { outage: { sinceMs: NOW_MS, attempts } }).delayMs);
   assert.deepEqual(delaysMs, [1_000, 2_000, 32_000, 60_000, 60_000]);
 });
 
-test('the excuse ends after an hour, but not for a worker that is cut off or has lost its lease', () => {
+test('outage errors use up attempts after an hour, unless the worker is cut off or lost its lease', () => {
   const outage = { sinceMs: NOW_MS - HOUR_MS, attempts: 1 };
   assert.equal(judge(own, { outage: { ...outage, sinceMs: outage.sinceMs + 1 } }).type, 'excused');
   assert.equal(judge(own, { outage }).type, 'charged');
@@ -49,6 +49,6 @@ test('the excuse ends after an hour, but not for a worker that is cut off or has
   assert.equal(judge(new Error(), { outage, name: 'leaseLost' }).type, 'leaseLost');
 });
 
-test('a clock that was ahead does not extend the hour', () => {
+test("a previous worker's fast clock does not extend the hour of free outage retries", () => {
   assert.equal(judge(own, { outage: { sinceMs: 2 * NOW_MS, attempts: 1 } }).outage.sinceMs, NOW_MS);
 });

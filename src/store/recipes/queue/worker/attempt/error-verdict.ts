@@ -7,23 +7,32 @@ import type { KeyValueStore } from '../../../../client/kv/key-value-store.ts';
 import { isOutageOf, isUnanswered } from '../../../../client/kv/outage-errors.ts';
 import type { HeldJob } from './held-job.ts';
 
-/** A request of the job's own that always times out looks like an outage, so an outage is an excuse only for this long. */
+/**
+ * How long store outages do not count against a job's attempts. Limited, because a job whose own request always times
+ * out looks like an outage.
+ */
 const EXCUSED_FOR_MS = 3_600_000;
-/** Not the queue's own backoff, which may be 0, or keep a job waiting for an hour after the store is back. */
+/**
+ * Retry backoff after an outage. The queue's own backoff is not used: it may be 0, or delay a job for an hour after the
+ * store is back.
+ */
 const OUTAGE_BACKOFF_MS = { first: 1_000, max: 60_000 };
-/** Getters can make a chain of causes endless. */
+/** Maximum number of wrapped errors to inspect, because getters can make a chain of causes endless. */
 const WRAPPED_ERRORS_MAX = 10_000;
 
 export type ErrorVerdict =
   /** The worker has lost its lease. Whether that was a crash or an outage is decided when the job is requeued. */
   | { readonly type: 'leaseLost' }
-  /** The worker gets no answers either, so the job runs again as soon as it does, any number of times. */
+  /** The worker cannot reach the store either. The job is retried as soon as it can, any number of times. */
   | { readonly type: 'cutOff' }
-  /** The store did not answer the handler: a shard is down, or an outage was over before the error arrived. */
+  /**
+   * Only the handler could not reach the store: a shard is down, or an outage ended before the error arrived. The
+   * attempt does not count.
+   */
   | { readonly type: 'excused'; readonly outage: OutageStreak; readonly delayMs: number }
   | Charged;
 
-/** The error uses up an attempt. */
+/** The error counts against the job's attempt limit. */
 export interface Charged {
   readonly type: 'charged';
   readonly isRetryable: boolean;
@@ -32,7 +41,10 @@ export interface Charged {
   readonly outage?: OutageStreak;
 }
 
-/** @param isCutOff  whether the worker's own requests are getting no answers */
+/**
+ * Classifies a handler's error, to decide whether the attempt counts against the limit.
+ * @param isCutOff  whether the worker's own requests are getting no responses
+ */
 export function judgeError(
   store: KeyValueStore,
   job: Pick<HeldJob<unknown>, 'state' | 'outage'>,
@@ -42,7 +54,7 @@ export function judgeError(
   const isRetryable = !matches(error, (thrown) => thrown instanceof NonRetryableError);
   if (!isRetryable || job.state.name === 'timedOut') return { type: 'charged', isRetryable, isCertain: true };
 
-  // Handlers wrap the reason of an abort in many ways, so any later error is taken for its effect.
+  // Handlers wrap an abort's reason in many ways, so attribute any error after a lost lease to that loss.
   if (job.state.name === 'leaseLost') return { type: 'leaseLost' };
 
   const hadNoAnswer = wraps(error, isUnanswered);
@@ -62,7 +74,10 @@ export function judgeError(
   };
 }
 
-/** Tests what a handler threw. That may be a revoked Proxy, for which even `instanceof` throws. */
+/**
+ * Applies a predicate to a thrown value, and returns false if the predicate throws. Even `instanceof` throws for a
+ * revoked Proxy.
+ */
 export function matches(thrown: unknown, test: (thrown: unknown) => boolean): boolean {
   try {
     return test(thrown);

@@ -1,5 +1,5 @@
 // Slow: the quick run omits this file.
-/** Handlers that meet an outage while their worker keeps its lease. */
+/** Handlers whose store calls fail in an outage, while their worker keeps its lease. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../../../exports/testing.ts';
@@ -35,7 +35,7 @@ async function failedAmong(store, handlers) {
   return (await Array.fromAsync(queue.list('failed'), ({ value }) => value)).sort();
 }
 
-test('after a pause of the store, only the errors that it has caused are excused', () =>
+test('after a store pause, only errors caused by the pause cost no attempt', () =>
   run([pause('a')], async ({ store, connect }) => {
     const other = connect('other');
     const inPause = (call) => () => store.clock.wait(3_000).then(call);
@@ -67,7 +67,7 @@ test('after a pause of the store, only the errors that it has caused are excused
     assert.deepEqual(await failedAmong(store, { ...excused, ...charged }), Object.keys(charged));
   }));
 
-test("an outage excuses the errors of all views of the queue's store", () =>
+test("outage errors cost no attempt, whichever view of the queue's store they came through", () =>
   run([pause('a')], async ({ store, connect }) => {
     const [sibling, other] = [store.namespace('b/'), connect('other').namespace('a/')];
     const readInPause = (view) => () => store.clock.wait(3_000).then(() => view.get('k'));
@@ -80,13 +80,13 @@ test("an outage excuses the errors of all views of the queue's store", () =>
     assert.deepEqual(await failedAmong(store.namespace('a/'), handlers), ['otherStore']);
   }));
 
-test('a lock that was lost to a blocked event loop uses up the attempt', () =>
+test('losing a lock because the handler blocked the event loop uses up the attempt', () =>
   run([pause('own')], async ({ connect }) => {
     const own = connect('own');
     assert.deepEqual(await failedAmong(own, { lock: () => own.lock('l', (lock) => untilLost(own, lock)) }), ['lock']);
   }));
 
-test('a lease that was revoked uses up the attempt', () =>
+test('an error from a revoked lease uses up the attempt', () =>
   run([], async ({ store }) => {
     const revoked = async () => {
       const lease = await store.lease(5);
@@ -96,7 +96,7 @@ test('a lease that was revoked uses up the attempt', () =>
     assert.deepEqual(await failedAmong(store, { revoked }), ['revoked']);
   }));
 
-/** Runs a new worker for two seconds, with a wall clock that shows `minutes` more. */
+/** Runs a new worker for two seconds, with its wall clock advanced by `minutes`. */
 async function workAt(t, { store, connect }, minutes, handler = unanswered) {
   const own = withOwnDispatcher(connect(`at-${minutes}`));
   t.mock.method(own.clock, 'date', () => new Date(store.clock.date().getTime() + minutes * MINUTE_MS));
@@ -104,7 +104,7 @@ async function workAt(t, { store, connect }, minutes, handler = unanswered) {
   await store.clock.wait(2_000);
 }
 
-test('the free hour and the backoff go on with each new worker, and start again after retry()', (t) =>
+test('the hour of free outage retries and their backoff persist across workers, and retry() resets them', (t) =>
   run([], async (world) => {
     const queue = world.store.queue('q');
     const id = await queue.add(null, { group: 'g' });
@@ -120,7 +120,7 @@ test('the free hour and the backoff go on with each new worker, and start again 
     assert.deepEqual(await statusAt(62), ['delayed', 2, 'injected']);
   }));
 
-test('a later outage has its own hour, once an attempt has ended in another way', (t) =>
+test('a later outage gets a new hour of free retries, once an attempt has ended for another reason', (t) =>
   run([], async (world) => {
     const queue = world.store.queue('q');
     const id = await queue.add(null);
@@ -130,7 +130,7 @@ test('a later outage has its own hour, once an attempt has ended in another way'
     assert.equal((await queue.get(id)).state, 'delayed');
   }));
 
-test("a cron's run keeps its time through more excused attempts than it has", () =>
+test('a cron run keeps its scheduled time through more outage retries than its attempt limit', () =>
   run([], async ({ store }) => {
     const times = [];
     const work = ({ at }) => times.push(at.getTime()) < 7 && unanswered(store);

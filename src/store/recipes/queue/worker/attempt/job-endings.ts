@@ -1,20 +1,22 @@
 /**
- * Ends the attempts that a worker writes itself, which are all but the plain completions that its dispatcher stores. The
- * methods follow in the order of the steps:
+ * Commits the **endings** that a worker writes itself. An ending is the write that finishes an attempt. The worker
+ * writes all of them except the plain completions that its dispatcher stores. The methods appear in the order of the
+ * steps:
  *
- * 1. **Route** the ending. It goes in one of three ways:
- *    - **In order** with the others, one batch at a time, if the handler has returned or thrown. Such an ending has none of
- *      the handler's writes. The order is that of a group's dead letters.
- *    - **Shared** with other completions (`completion-batcher.ts`), if the handler completes the job without writes of its
- *      own, or the worker has `batchCompletions`.
- *    - **Alone** otherwise. So a handler's writes get their own revision, on which feeds rely that resume from the next.
- * 2. **Send** one transaction (`ending-request.ts`). A batch commits all or none, so that the totals stay exact. The
- *    transaction is repeated until the store answers, except that a shared one is revoked instead (`shared-commit.ts`).
- * 3. **Settle** each ending of a batch. If the batch has not committed, and never will, the ending goes on alone, and so
- *    fails alone. It joins another batch only if a read shows that another ending was at fault.
+ * 1. **Route** the ending in one of three ways:
+ *    - **In order** with the others, one batch at a time, if the handler has returned or thrown. Such an ending has
+ *      none of the handler's writes. The order keeps a group's dead letters in sequence.
+ *    - **Shared** with other completions (`completion-batcher.ts`), if the handler completes the job without writes
+ *      of its own, or the worker has `batchCompletions`.
+ *    - **Alone** otherwise. So a handler's writes get their own revision, which change feeds need if they resume
+ *      from the next revision.
+ * 2. **Send** one transaction (`ending-request.ts`). A batch is atomic, so that the totals stay exact. The
+ *    transaction is retried until the store responds, except that a shared one is revoked (`shared-commit.ts`).
+ * 3. **Settle** each ending of a batch. If the batch has not committed, and never will, the ending is retried alone,
+ *    and so fails alone. It joins another batch only if a read shows that another ending was at fault.
  *
- * An ending is in at most one transaction that can still commit. If the outcome of that transaction cannot be known, the
- * ending rejects with `UnknownOutcomeError`, and is not sent again.
+ * An ending is in at most one transaction that can still commit. If the outcome of that transaction cannot be known,
+ * the ending rejects with `UnknownOutcomeError`, and is not sent again.
  */
 import { RefusedError } from '../../../../client/kv/errors.ts';
 import { commitIf } from '../../../../client/kv/transact/commit-if.ts';
@@ -28,12 +30,15 @@ import { type Ending, EndingRequest, type EndingRequestContext, sharedPart } fro
 import { ReceiptKeys } from './receipt-keys.ts';
 import { type BatchFailure, SharedCommit } from './shared-commit.ts';
 
-/** A shared transaction is revoked after this many times `RoundTrips.waitMs` without an answer. */
+/** A batched transaction is revoked after this many times `RoundTrips.waitMs` without a response. */
 const REVOKE_AFTER_WAITS = 8;
 /** A completion commits alone after this many shared transactions have failed, so that others cannot starve it. */
 const SHARED_ATTEMPTS_MAX = 3;
 
-/** True if a batch has committed. False if its only ending was sent alone, and that job was cancelled. */
+/**
+ * True if the batch committed. False if it held a single job, which was cancelled. Otherwise the reason for its
+ * failure.
+ */
 type BatchOutcome = boolean | BatchFailure;
 
 interface Pending {
@@ -50,9 +55,12 @@ export interface EndingsOptions extends Omit<EndingRequestContext, 'receipts' | 
 export class Endings {
   readonly #context: EndingsOptions & EndingRequestContext;
   readonly #batcher: CompletionBatcher<Ending, BatchOutcome>;
-  /** The endings that wait for the next batch in order, or null if no such batch is on its way. */
+  /** Attempt outcomes queued for the next ordered batch, or null if no ordered batch is in flight. */
   #pending: Pending[] | null = null;
-  /** Halves after a batch in order that was too large, and grows by one after each other. */
+  /**
+   * Maximum size of an ordered batch. Halves after a batch that was too large, and grows by one after each accepted
+   * batch.
+   */
   readonly #size: BatchSize = new BatchSize(LIMITS.batchJobs);
 
   constructor(options: EndingsOptions) {
@@ -69,10 +77,10 @@ export class Endings {
     });
   }
 
-  // 1. Route
+  // 1. Choose how to send: ordered, batched or alone
 
   /**
-   * Resolves with false if the job was cancelled.
+   * Commits the outcome of an attempt. Resolves with false if the job was cancelled.
    * @throws LeaseLostError or RefusedError if nothing was written, and UnknownOutcomeError if that cannot be known
    */
   commit(ending: Ending): Promise<boolean> {
@@ -117,9 +125,12 @@ export class Endings {
     return new EndingRequest(this.#context, [ending]).commit();
   }
 
-  // 3. Settle
+  // 3. Settle each attempt of a batch
 
-  /** A refusal or a cancellation may be due to any one of the endings. */
+  /**
+   * Settles an ordered batch. If it fails, it is split, because any one of its jobs may have caused the rejection or
+   * been cancelled.
+   */
   async #settleInOrder(batch: readonly Pending[], committed: Promise<boolean>): Promise<void> {
     const mustSplit = await committed.then(
       (isCommitted) => {
@@ -135,7 +146,10 @@ export class Endings {
       resolve(mustSplit && batch.length > 1 ? this.#sendAlone(ending) : committed);
   }
 
-  /** @param attemptsLeft  the number of shared transactions that the ending may still join */
+  /**
+   * Settles one attempt of a shared batch, and retries it if the batch failed.
+   * @param attemptsLeft  the number of shared transactions that it may still join
+   */
   #settleShared(ending: Ending, outcome: BatchOutcome, attemptsLeft: number): boolean | Promise<boolean> {
     if (typeof outcome === 'boolean') return outcome;
     if (outcome.cause === 'other') return this.#sendAlone(ending);
@@ -145,9 +159,9 @@ export class Endings {
   }
 
   /**
-   * Whether a read shows that another ending has made the shared transaction fail. Across shards, that is much cheaper
-   * than to commit each ending alone.
-   * @throws the transaction's error if this ending has a conflict
+   * Checks with a read whether another job caused the shared transaction to fail. Across shards, that is much cheaper
+   * than committing each job alone.
+   * @throws the transaction's error if this job has a conflict
    */
   async #isAnotherAtFault({ holds, guards }: Ending, failure: BatchFailure): Promise<boolean> {
     const compares = failure.cause === 'conflict' ? guards : [holds];

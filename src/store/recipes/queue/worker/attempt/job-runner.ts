@@ -34,7 +34,7 @@ export interface RunnerConfig<T> {
   readonly completion: CompletionPolicy;
   /** Time limit for the attempts of jobs that have none of their own. */
   readonly timeoutMs?: number | undefined;
-  /** Makes each call of the handler a span. */
+  /** Traces each call of the handler as a span. */
   readonly spans?: JobSpans;
 }
 
@@ -58,7 +58,10 @@ export class JobRunner<T> {
     this.#worker = worker;
   }
 
-  /** @param limiter  null unless the handler must first wait for a new permit of the rate limit */
+  /**
+   * Runs one attempt of a claimed job.
+   * @param limiter  null unless the handler must first wait for a new permit of the rate limit
+   */
   async run(job: HeldJob<T>, session: WorkerSession<T>, limiter: QueueLimiter | null): Promise<void> {
     const { events } = this.#worker;
     if (job.stalls > 0) events.emit('stalled', job);
@@ -91,13 +94,13 @@ export class JobRunner<T> {
     throw new JobError('jobNotFound', job.id, 'was removed from the queue, because its value has been deleted');
   }
 
-  /** A job whose last attempt has stalled runs again only if the stall turns out to have been an outage. */
+  /** Fails a job whose last attempt stalled, unless the stall turns out to have been an outage. */
   async #requireWithdrawnStall(job: HeldJob<T>): Promise<void> {
     await job.reviewStall();
     if (job.hasCrashedForGood) throw new Error("the job's worker died during its last attempt");
   }
 
-  /** Abandons the job if the worker closes first. */
+  /** Waits for a rate-limit permit. Abandons the job if the worker closes first. */
   async #acquirePermit(job: HeldJob<T>, limiter: QueueLimiter): Promise<void> {
     const { closing } = this.#worker;
     try {
@@ -153,7 +156,7 @@ export class JobRunner<T> {
     if (job.stalls > 0 && !job.hasCrashedForGood) await job.reviewStall();
     const isFinal = job.chargedAttempt >= this.#attemptsOf(job) || !verdict.isRetryable;
     const described = describeFailure(error);
-    // The stack of a crash would only show this file.
+    // Omit the stack for a crash, because it would show only this file.
     const failure = job.hasCrashedForGood ? { ...described, stack: undefined } : described;
     await job.end({ type: 'failed', failure, isFinal, outage: verdict.outage }, { isHandlerOver: true });
     session.failedIds.delete(job.id);
@@ -169,7 +172,7 @@ export class JobRunner<T> {
       session.failedIds.delete(job.id);
     } else if (!(error instanceof ClosedError)) {
       this.#worker.onStoreError(error);
-      // Otherwise the job would stay active for as long as the lease is renewed.
+      // Give up the lease, or the job would stay active for as long as the lease is renewed.
       await session.endLease();
     }
   }

@@ -19,9 +19,9 @@ function widenToTopic(lock: Lock): Lock {
   return { span: spanOf(toKeyRange({ prefix: namePrefix('topic', name) })), isExclusive: true };
 }
 
-/** The keys and ranges that some operations use. */
+/** The combined read/write set of several operations. */
 export class LockSet {
-  /** Whether each single key is written. */
+  /** The single keys in the set. The value is true if the key is written, and false if it is only read. */
   readonly #keys: Map<string, boolean> = new Map();
   readonly #ranges: Lock[] = [];
   readonly #all: Lock[] = [];
@@ -39,7 +39,7 @@ export class LockSet {
     }
   }
 
-  /** Whether one side writes a key that the other side reads or writes. */
+  /** Whether `locks` and this set conflict: one of them writes a key that the other reads or writes. */
   conflictsWith(locks: readonly Lock[]): boolean {
     return locks.some(({ span, isExclusive }) => {
       const isWritten = span.single ? this.#keys.get(span.from) : undefined;

@@ -1,4 +1,4 @@
-/** What a handler cannot do to its own job in the transaction that completes the job. */
+/** Rejects a handler's attempts to re-add or cancel its own job in the transaction that completes the job. */
 import { compareBytes } from '../../../../api/byte-string.ts';
 import type { Operation } from '../../../../api/kv_pb.ts';
 import { toKey } from '../../../../client/kv/bytes.ts';
@@ -6,8 +6,8 @@ import { RefusedError } from '../../../../client/kv/errors.ts';
 import type { JobKeys } from '../../records/job-keys.ts';
 
 /**
- * The job still has its id when the operations run, so a successor with that id would be dropped as a duplicate. A
- * cancellation would give the job a second outcome.
+ * Throws if the operations add or cancel a job with this job's id. The id is still in use when they run, so a new job
+ * would be dropped as a duplicate, and a cancellation would give the job a second outcome.
  */
 export function refuseOwnId(keys: JobKeys, id: string, operations: readonly Operation[]): void {
   if (operations.length === 0) return;

@@ -1,7 +1,7 @@
 /**
- * A worker's part in a queue's rate limit. A claim takes its permits in the same transaction, so no window has more
- * claims than the limit. If the response to a claim is late, the permit no longer says when the handler starts, so the
- * job takes a new permit first.
+ * The worker's side of a queue's rate limit. A claim takes its permits in the same transaction, so no window has more
+ * claims than the limit. If the response to a claim is late, the permit no longer reflects when the handler starts, so
+ * the job takes a new permit first.
  */
 
 import { untilAborted } from '../../../../api/calls/until-aborted.ts';
@@ -14,13 +14,15 @@ const RETRY_DELAY_MS = 100;
 const LATE_MS_MIN = 250;
 const LATE_SHARE = 1 / 10;
 
-/** Returns how long after the request for its permit a handler may start. */
+/**
+ * Returns the maximum delay between requesting a permit and starting the handler, after which a new permit is needed.
+ */
 export function lateMs({ windowMs }: RateLimit): number {
   return Math.max(LATE_MS_MIN, windowMs * LATE_SHARE);
 }
 
 export class QueueLimiter {
-  /** That of its `QueueRateLimit`. */
+  /** Name of the `QueueRateLimit` that this limiter enforces. */
   readonly name: string;
   readonly #permits: Permits;
   readonly #store: KeyValueStore;
@@ -34,7 +36,7 @@ export class QueueLimiter {
     this.#permits = limit.createPermits(store);
   }
 
-  /** Waits for a permit that arrives in time. Concurrent calls share their requests, so that they do not race. */
+  /** Waits for a permit whose response is not late. Concurrent calls share their requests, so that they do not race. */
   async acquire(signal: AbortSignal): Promise<void> {
     const granted = Promise.withResolvers<void>();
     this.#waiters.add(granted);
@@ -42,7 +44,10 @@ export class QueueLimiter {
     await untilAborted(granted.promise, signal).finally(() => this.#waiters.delete(granted));
   }
 
-  /** The tolerance doubles with each late response, in case the store is always slow. */
+  /**
+   * Acquires permits for all waiters. The tolerated response delay doubles after each late response, in case the store
+   * is always slow.
+   */
   async #grant(): Promise<void> {
     const { clock } = this.#store;
     let toleranceMs = lateMs(this.#permits.rate);
@@ -77,7 +82,7 @@ export class QueueLimiter {
     return first;
   }
 
-  /** Unlike `clock.wait`, it does not keep the process alive after the worker has closed. */
+  /** Sleeps. Unlike `clock.wait`, it does not keep the process alive after the worker has closed. */
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => this.#store.clock.after(ms, resolve));
   }

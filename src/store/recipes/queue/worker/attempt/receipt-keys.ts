@@ -5,13 +5,16 @@ import type { JobKeys } from '../../records/job-keys.ts';
 
 export interface ReceiptKey {
   readonly key: Uint8Array;
-  /** Reads this key, and then the worker's key. */
+  /** Reads of the receipt key and then of the worker's key. */
   readonly reads: readonly Operation[];
-  /** The revision of the latest answer to a request with this key, which is at least the key's mod revision. */
+  /** Revision of the latest response to a request that used this key. At least the key's mod revision. */
   revision: number;
 }
 
-/** A pool of the keys for a worker's receipts. Each key belongs to at most one request that can still commit. */
+/**
+ * A pool of receipt keys, in which a worker records that a request committed. Each key belongs to at most one request
+ * that can still commit.
+ */
 export class ReceiptKeys {
   readonly #keys: JobKeys;
   readonly #worker: string;
@@ -28,13 +31,13 @@ export class ReceiptKeys {
     return this.#free.pop() ?? this.#newKey();
   }
 
-  /** Returns a unique value for a receipt, because its key is used again. */
+  /** Returns a unique value for a receipt, because receipt keys are reused. */
   nextSerial(): string {
     this.#receiptCount += 1;
     return String(this.#receiptCount);
   }
 
-  /** Call it only once no copy of the request can write the key. */
+  /** Returns a key to the pool. Call it only once no in-flight duplicate of the request can write the key. */
   release(receiptKey: ReceiptKey): void {
     this.#free.push(receiptKey);
   }

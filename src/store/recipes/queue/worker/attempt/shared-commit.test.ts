@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { RefusedError, UnknownOutcomeError } from '../../../../client/kv/errors.ts';
 import { SharedCommit } from './shared-commit.ts';
 
-/** Returns each event, followed by its effects in brackets. */
+/** Feeds the events to a shared commit, and returns each event followed by its effects in brackets. */
 async function play(events) {
   const [answer, revocation] = [Promise.withResolvers(), Promise.withResolvers()];
   const effects = [];
@@ -46,25 +46,25 @@ async function play(events) {
 }
 
 const RUNS = {
-  'that is answered in time is not revoked': [
+  'that gets a response in time is not revoked': [
     ['committed [release, true]', 'timeout []'],
     ['failed [release, claimGone]'],
     ['guardFailed [report, release, conflict]'],
     ['tooLarge [report, release, other]'],
   ],
-  'without an answer is revoked once, and the revocation decides': [
+  'without a response is revoked once, and the revocation decides its outcome': [
     ['lost [revoke]', 'timeout []', 'revoked [release, other]'],
     ['timeout [revoke]', 'lost []', 'receiptFound [release, true]'],
     ['timeout [revoke]', 'revoked [release, other]', 'tooLarge [report]'],
     ['timeout [revoke]', 'receiptFound [release, true]', 'lost []'],
   ],
-  "is decided by a late answer, but keeps its receipt's key while the revocation may write it": [
+  'is settled by a late response, but keeps its receipt key while the revocation may write it': [
     ['timeout [revoke]', 'committed [true]', 'receiptFound [release]'],
     ['timeout [revoke]', 'failed [other]', 'revoked [release]'],
     ['timeout [revoke]', 'committed [true]', 'revocationFailed []'],
     ['timeout [revoke]', 'revocationFailed []', 'committed [true]'],
   ],
-  'has an unknown outcome only if both answers are lost': [
+  'has an unknown outcome only if the responses to both it and its revocation are lost': [
     ['lost [revoke]', 'revocationFailed [unknown]'],
     ['timeout [revoke]', 'lost []', 'revocationFailed [unknown]'],
     ['timeout [revoke]', 'revocationFailed []', 'lost [unknown]'],

@@ -1,11 +1,11 @@
 /**
- * Sends the transaction that several completions share. It may need a shard that is down, which must not hold up the
- * completions that do not need that shard. So it is never repeated. If its answer is lost or overdue, it is revoked, which
- * needs only the queue's shard.
+ * Sends the transaction that several completions share. It may need a shard that is down, which must not block the
+ * completions that do not need that shard. So it is never retried. If its response is lost or overdue, it is revoked,
+ * which needs only the queue's shard.
  *
- * An answer to the transaction or to its revocation decides the outcome, in any state. The other events are:
+ * A response to the transaction or to its revocation decides the outcome, in any state. The other events are:
  *
- * | state       | timeout         | the answer is lost     | the revocation fails   |
+ * | state       | timeout         | the response is lost   | the revocation fails   |
  * | ----------- | --------------- | ---------------------- | ---------------------- |
  * | sent        | revoke; overdue | revoke; lost           |                        |
  * | overdue     |                 | lost                   | irrevocable            |
@@ -17,7 +17,7 @@ import { isGuardFailure } from '../../../../client/kv/transact/commit-if.ts';
 import { isOutcomeUnknown } from '../worker-errors.ts';
 import type { EndingRequest } from './ending-request.ts';
 
-/** Why a batch of endings has not committed, and never will. */
+/** Why a batch of job completions has not committed, and never will. */
 export type BatchFailure =
   | { readonly cause: 'claimGone' }
   | { readonly cause: 'conflict'; readonly error: unknown }
@@ -40,11 +40,12 @@ export class SharedCommit {
   }
 
   /**
-   * Resolves with true if the transaction has committed.
-   * @throws UnknownOutcomeError if neither the transaction nor its revocation is answered
+   * Sends the transaction, and resolves with true if it committed, or else with the reason.
+   * @throws UnknownOutcomeError if neither the transaction nor its revocation gets a response
    */
   run(clock: Clock, timeoutMs: number): Promise<true | BatchFailure> {
-    // Unlike the callback of a simulated timer, that of a promise runs in the caller's async context.
+    // Route the timeout through a promise, whose callback runs in the caller's async context, unlike that of a
+    // simulated timer.
     const timeout = Promise.withResolvers<void>();
     const stopTimer = clock.after(timeoutMs, timeout.resolve);
     void timeout.promise.then(() => this.#onTimeout());
@@ -55,7 +56,7 @@ export class SharedCommit {
   async #send(): Promise<void> {
     try {
       const { succeeded } = await this.#request.sendOnce();
-      // After a revocation the claims may all be there, but the transaction has failed as well.
+      // A failed compare means that a claim is gone, unless a revocation was sent, which also makes the compare fail.
       this.#onAnswer(succeeded || { cause: this.#state.name === 'sent' ? 'claimGone' : 'other' });
     } catch (error) {
       if (isOutcomeUnknown(error)) return this.#onAnswerLost();
@@ -65,7 +66,7 @@ export class SharedCommit {
   }
 
   #onAnswer(outcome: true | BatchFailure): void {
-    // In the other states the receipt's key belongs to the revocation, which may still write it.
+    // Release the receipt key only if no revocation was sent, because a revocation may still write it.
     if (this.#state.name === 'sent') this.#request.releaseReceipt();
     this.#resolve(outcome);
   }
@@ -98,7 +99,7 @@ export class SharedCommit {
     else if (this.#state.name === 'lost') this.#reject(error);
   }
 
-  /** Only the first outcome counts. */
+  /** Settles the commit. Calls after the first have no effect on the outcome. */
   #resolve(outcome: true | BatchFailure): void {
     this.#state = { name: 'settled' };
     this.#outcome.resolve(outcome);

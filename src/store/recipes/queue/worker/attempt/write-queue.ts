@@ -1,4 +1,4 @@
-/** Sends the writes of one job one at a time, so that each knows what became of the earlier ones. */
+/** Serializes the writes of one job, so that each write sees the outcome of the earlier ones. */
 export class WriteQueue {
   /** Resolves when the last write has succeeded or failed. Null before the first. */
   #last: Promise<unknown> | null = null;
@@ -11,17 +11,20 @@ export class WriteQueue {
     return this.#endings > 0;
   }
 
-  /** Never calls `write` synchronously. */
+  /** Enqueues a write. Never calls `write` synchronously. */
   add(write: () => Promise<void>): Promise<void> {
     const written = (this.#last ?? Promise.resolve()).then(write);
     this.#last = written.catch(() => {});
     return written;
   }
 
-  /** @param write  is called at once if it is the first, and must not throw synchronously */
+  /**
+   * Enqueues a write that ends the attempt.
+   * @param write  is called synchronously if it is the job's first write, and must not throw synchronously
+   */
   addEnding(write: () => Promise<void>): Promise<void> {
     this.#endings += 1;
-    // The write takes its place first, because it may abort the job's signal, whose listeners can add another write.
+    // Enqueue before calling `write`, because it may abort the job's signal, whose listeners can add another write.
     const previous = this.#last;
     const settled = Promise.withResolvers<void>();
     this.#last = settled.promise;
@@ -40,7 +43,7 @@ export class WriteQueue {
     else call();
   }
 
-  /** Has `settled` also wait for work that may yet add a write. */
+  /** Makes `settled` also wait for work that may still enqueue a write. */
   expect(work: Promise<unknown>): void {
     this.#expected = Promise.allSettled([this.#expected, work]);
   }

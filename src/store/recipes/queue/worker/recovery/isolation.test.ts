@@ -18,7 +18,7 @@ function chosenBy(rule, jobs) {
   return taken.join('');
 }
 
-/** Returns what one worker chooses at each of the times. */
+/** Returns the jobs that one worker takes at each of the given times. */
 function choices(role, staying, jobs, timesMs = [0]) {
   let nowMs = 0;
   const isolation = new Isolation({ now: () => nowMs }, 5);
@@ -28,7 +28,7 @@ function choices(role, staying, jobs, timesMs = [0]) {
   });
 }
 
-test('a stall is charged to a job that ran alone, and a culprit also pays for its earlier stalls', () => {
+test('a stall uses up an attempt if the job ran alone, and a crash in isolation also counts earlier stalls', () => {
   const charged = (progress, wasAlone) => chargedAttempts(afterStall(progress, 'w', wasAlone));
   assert.equal(charged({ attempts: 1 }, false), 0);
   assert.equal(charged({ attempts: 1 }, true), 1);
@@ -36,31 +36,31 @@ test('a stall is charged to a job that ran alone, and a culprit also pays for it
   assert.equal(charged({ attempts: 11, uncharged: 10, stalls: 10 }, false), 1);
 });
 
-test('a culprit does not pay for the attempts that an outage has excused before its stalls', () => {
+test('attempts lost to an outage do not count against a crashing job', () => {
   const progress = { attempts: 8, uncharged: 5, stalls: 2, outage: { sinceMs: 0, attempts: 5 } };
   assert.equal(chargedAttempts(afterStall(progress, 'w', true)), 3);
 });
 
-test('a senior claims a suspect alone, unless that has no attempt left', () => {
+test('a senior worker runs a crash suspect alone, unless that job has no attempts left', () => {
   assert.deepEqual(choices('senior', IDLE, { a: {}, s: SUSPECT, b: {} }), ['a']);
   assert.deepEqual(choices('senior', IDLE, { s: SUSPECT, b: {} }), ['s']);
   assert.deepEqual(choices('senior', IDLE, { s: { attempts: 5, stalls: 2 }, b: {} }), ['sb']);
 });
 
-test('a senior waits for its other jobs for 30 seconds', () => {
+test('a senior worker waits up to 30 seconds for its other jobs before starting a crash suspect', () => {
   assert.deepEqual(choices('senior', running(0), { s: SUSPECT, b: {} }, [0, 29_999, 30_000]), ['', '', 's']);
 });
 
-test("a suspect keeps a senior's other jobs out for twice as long after each stall", () => {
+test('the time for which a crash suspect runs alone doubles with each stall', () => {
   assert.deepEqual(choices('senior', running(2), { a: {} }, [29_999, 30_000]), ['', 'a']);
   assert.deepEqual(choices('senior', running(3), { a: {} }, [59_999, 60_000]), ['', 'a']);
 });
 
-test('a junior passes over a suspect for a minute', () => {
+test('a junior worker leaves a crash suspect to senior workers for a minute', () => {
   assert.deepEqual(choices('junior', running(0), { s: SUSPECT, b: {} }, [0, 59_999, 60_000]), ['b', 'b', 's']);
 });
 
-test('only an empty junior takes a suspect as its last resort', () => {
+test('a junior worker takes a crash suspect as a last resort only if it is idle', () => {
   const lastResort = (staying) => {
     const rule = new Isolation({ now: () => 0 }, 5).juniorRule(staying, 100);
     chosenBy(rule, { s: SUSPECT });

@@ -36,7 +36,7 @@ const HANDLERS = {
 };
 
 for (const [what, fault] of Object.entries(OUTAGES)) {
-  test(`no handler loses its only attempt when ${what}`, () =>
+  test(`no job loses its only attempt when ${what}`, () =>
     run([fault], async ({ store, connect }) => {
       const clients = ['one', 'two'].map(connect);
       const check = async ([name, handler], ttlSeconds) => {
@@ -53,7 +53,7 @@ for (const [what, fault] of Object.entries(OUTAGES)) {
     }));
 }
 
-test('a timeout and an own error during an outage use up the attempt', () =>
+test("a timeout or the handler's own error uses up the attempt, even during an outage", () =>
   run([cut(1_000, 'one')], async ({ store, connect }) => {
     const own = connect('one');
     const check = async (name, options, handler) => {
@@ -67,7 +67,7 @@ test('a timeout and an own error during an outage use up the attempt', () =>
     ]);
   }));
 
-test('a job that was taken over in an outage still has all its attempts', () =>
+test('a job taken over by another worker during an outage keeps all its attempts', () =>
   run([cut(3_000, 'one')], async ({ store, connect }) => {
     const id = await store.queue('q').add(null);
     const work = (own) =>
@@ -78,7 +78,7 @@ test('a job that was taken over in an outage still has all its attempts', () =>
     await assert.rejects(store.queue('q').result(id), /failed at attempt 3/);
   }));
 
-test('jobs are not isolated after their workers were cut off in turn', () =>
+test('jobs are not isolated as crash suspects after their workers were partitioned in turn', () =>
   run([cut(3_000, 'one'), cut(33_000, 'two')], async ({ store, connect }) => {
     await store.queue('q').addMany(jobs([1, 2, 3, 4]));
     const work = (own) =>
@@ -92,7 +92,7 @@ test('jobs are not isolated after their workers were cut off in turn', () =>
   }));
 
 for (const names of [['one'], ['one', 'two']]) {
-  test(`a job that always blocks beyond the TTL fails, and its neighbours do not, on ${names.length} workers`, () =>
+  test(`a job that always blocks the event loop beyond the TTL fails, and other jobs do not, on ${names.length} workers`, () =>
     run([], async ({ store, connect, simulation }) => {
       const queue = store.queue('q');
       const ids = await queue.addMany(jobs(['blocks', 1, 2, 3]));
@@ -111,7 +111,7 @@ for (const names of [['one'], ['one', 'two']]) {
     }));
 }
 
-test('one of two workers keeps taking new jobs while hundreds of suspects wait', () =>
+test('one of two workers keeps taking new jobs while hundreds of crash suspects wait', () =>
   run([], async ({ store, connect }) => {
     const queue = store.queue('q');
     await queue.addMany(jobs(Array(300).fill('long')));
@@ -131,7 +131,7 @@ test('one of two workers keeps taking new jobs while hundreds of suspects wait',
     await Promise.all(workers.map((worker) => worker.close({ timeoutMs: 0 })));
   }));
 
-test('a newer worker that is never empty takes the suspects while the older one stays full', () =>
+test('a busy newer worker eventually takes the crash suspects if the older worker has no free slot', () =>
   run([], async ({ store, connect }) => {
     const [queue, forever] = [store.queue('q'), () => new Promise(() => {})];
     const handler = ({ value }) => value ?? forever();
@@ -153,7 +153,7 @@ test('a newer worker that is never empty takes the suspects while the older one 
     await Promise.all([older, newer].map((worker) => worker.close({ timeoutMs: 0 })));
   }));
 
-test('close() waits for one unanswered request in an outage', () =>
+test('in an outage, close() waits for at most one request timeout', () =>
   run([{ ...cut(1_000, 'one'), forMs: 100_000 }], async ({ store, connect }) => {
     const worker = connect('one')
       .queue('q')
@@ -164,7 +164,7 @@ test('close() waits for one unanswered request in an outage', () =>
     assert.ok(store.clock.now() - startMs <= 7_000);
   }));
 
-test("a requeue that fails halfway leaves no job to be taken for its worker's only one", (t) => {
+test('a partly failed requeue never leaves a single job that would look as if it had run alone', (t) => {
   t.mock.property(LIMITS, 'batchBytes', 1);
   return run([], async ({ store, connect }) => {
     const [queue, dead, own] = [store.queue('q'), connect('dead'), withOwnDispatcher(connect('own'))];
@@ -186,7 +186,7 @@ test("a requeue that fails halfway leaves no job to be taken for its worker's on
   });
 });
 
-test('close() resolves once the worker has learnt that an unanswered claim took no job', (t) =>
+test('close() resolves once the worker finds that a claim with an unknown outcome took no job', (t) =>
   run([], async ({ store, connect }) => {
     const own = withOwnDispatcher(connect('own'));
     const worker = own.queue('q').work(() => {}, QUIET);

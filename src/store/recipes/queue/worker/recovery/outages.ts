@@ -14,7 +14,10 @@ import type { JobKeys } from '../../records/job-keys.ts';
 
 const REPORT_TTL_MS = 86_400_000;
 
-/** @param failedIds  the jobs whose attempt had failed by itself, which the report does not cover */
+/**
+ * Records that a worker lost its lease in an outage and did not crash.
+ * @param failedIds  the jobs whose attempt had failed through their own fault, which the report does not excuse
+ */
 export async function reportOutage(
   store: KeyValueStore,
   keys: JobKeys,
@@ -24,7 +27,7 @@ export async function reportOutage(
   await store.put(keys.outage(worker), [...failedIds].map(encodeURIComponent).join(), { ttlMs: REPORT_TTL_MS });
 }
 
-/** Reads the reports of workers, each at most once. */
+/** Reads and caches the workers' outage reports. */
 export class OutageReports {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
@@ -35,7 +38,7 @@ export class OutageReports {
     this.#keys = keys;
   }
 
-  /** Whether an outage ended the job's attempt on that worker. Null if the worker has reported none. */
+  /** Whether the job's attempt on this worker was ended by an outage. Null if the worker has reported no outage. */
   async covers(worker: string, id: string): Promise<boolean | null> {
     if (!this.#failedIds.has(worker))
       this.#failedIds.set(worker, (await this.#store.get(this.#keys.outage(worker)))?.valueText.split(','));
@@ -43,7 +46,7 @@ export class OutageReports {
     return failedIds === undefined ? null : !failedIds.includes(encodeURIComponent(id));
   }
 
-  /** Withdraws the job's latest stall, if that was an outage. */
+  /** Returns the job's progress without its latest stall, if that stall was caused by an outage. */
   async review(id: string, progress: JobProgress): Promise<JobProgress> {
     const { lastStall, stalls = 1, uncharged = 0 } = progress;
     if (lastStall === undefined || !(await this.covers(lastStall.worker, id))) return progress;

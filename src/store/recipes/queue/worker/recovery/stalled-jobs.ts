@@ -25,7 +25,7 @@ import { afterStall } from './isolation.ts';
 import { OutageReports } from './outages.ts';
 
 /**
- * Moves a page of the jobs of a dead worker. Resolves with false if there was none.
+ * Requeues one page of a dead worker's jobs. Resolves with false if no dead worker has jobs.
  * @param isAfterOutage  whether the caller has just had an outage, and so assumes the same of a worker without a report
  */
 export async function requeueStalledJobs(
@@ -36,7 +36,7 @@ export async function requeueStalledJobs(
 ): Promise<boolean> {
   const worker = await findDeadWorker(store, keys);
   if (worker === null) return false;
-  // One job is never left behind, because the next call would take it for its worker's only job.
+  // Never leave exactly one job for the next page, because the next call would mistake it for its worker's only job.
   const limit = LIMITS.pageKeys + 2;
   const isDead = compare.version(keys.worker(worker)).equals(0);
   const reads = keys.stateRanges('active', worker).map((range) => firstKeys(range, limit));
@@ -46,12 +46,14 @@ export async function requeueStalledJobs(
   const moves: Operation[] = [];
   for (const job of jobs) {
     const reviewed = await reports.review(job.id, job.progress);
-    // The reported progress may have nearly filled a request, and the move is larger. The next claim would drop it anyway.
+    // Drop the reported progress: it may nearly fill a request, and the requeue is larger. The next claim would drop it
+    // anyway.
     const { graceMs, ...before } = { ...reviewed, worker, reported: undefined };
     const isReportedOutage = await reports.covers(worker, job.id);
     const isOutage = isReportedOutage ?? isAfterOutage;
     const progress = isOutage ? withoutCharge(before) : afterStall(before, worker, found.length === 1);
-    // A failure cannot be withdrawn, so it waits for the worker's report.
+    // A permanent failure cannot be undone, so delay the job for a grace period in which its worker may report an
+    // outage.
     const awaitsReport =
       isReportedOutage === null && graceMs !== undefined && hasCrashedForGood(progress, workerAttempts);
     const writes = awaitsReport
@@ -59,7 +61,8 @@ export async function requeueStalledJobs(
       : putBack(store.clock, keys, job.id, progress);
     moves.push(move(job, writes, isDead));
   }
-  // The batch may be split, so the last two move together.
+  // The batch may be split, so requeue the last two jobs atomically. A single leftover job would look like its worker's
+  // only one.
   await commitEach(store, [...moves.slice(0, -2), op.txn({ success: moves.slice(-2) })]);
   return true;
 }
