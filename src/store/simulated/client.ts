@@ -11,7 +11,10 @@ import { clientAddress } from './member.ts';
 import { nativeTransport } from './native-transport.ts';
 import { trackWrites } from './points/store-writes.ts';
 
-/** The host to which clients connect if there are no members. Their clocks work, and their errors name this host. */
+/**
+ * Placeholder host that clients connect to when the simulation has no members. Their clocks still work, and their
+ * errors name this host.
+ */
 const NO_STORE = 'no-store-is-simulated';
 
 /** Returns the client that `connect()` returns, on the clock and network of a simulated machine. */

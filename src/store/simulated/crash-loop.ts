@@ -3,16 +3,19 @@
 /** One start of a program. Its times are virtual. */
 export interface Start {
   readonly atMs: number;
-  /** Null while the program runs. */
+  /** Virtual time at which the program ended, or null while it runs. */
   endedAtMs: number | null;
-  /** Whether the program has outlived its entry file and its first thread-pool work, or has exited without an error or as the test expects. */
+  /**
+   * Whether the start succeeded: the program survived its entry file and its first thread-pool work, or exited cleanly
+   * or as the test expected.
+   */
   hasLoaded: boolean;
   /** The uncaught error that has ended the program, unless the test expected it or a fault was stopping the program. */
   error?: unknown;
 }
 
 const LIFETIME_MARGIN_MS = 1_000;
-/** No program loads for longer. A connect times out after about 2 minutes. */
+/** Upper limit on the time that a program can take to load. A TCP connect times out after about 2 minutes. */
 const LOADING_MS_MAX = 180_000;
 
 /**

@@ -25,7 +25,7 @@ const START_OPTIONS: OptionTypes<StartOptions> = {
   restart: 'boolean',
 };
 const RESTART_DELAY_MS = 1_000;
-/** Thread-pool work that goes on for longer is no longer part of a program's start. */
+/** Maximum time for which a program's initial thread-pool work counts as part of its startup. */
 const FIRST_WORK_MS_MAX = 5_000;
 const ENDING_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGKILL'] as const;
 const PORT_MAX = 65_535;
@@ -35,15 +35,20 @@ export class FileProgram implements SimulatedProgram {
   readonly #context: RunContext;
   readonly #options: StartOptions;
   #exit: PromiseWithResolvers<void> | null = null;
-  /** Why the program has ended for good, or null if it has not or if it succeeded. */
+  /** Why the program has exited permanently, or null if it is still running or succeeded. */
   #failure: Error | null = null;
-  /** The program that has finished its first turn, and the one whose entry file is evaluated. They lag after a reboot. */
+  /**
+   * The latest program instance to have finished its first event-loop turn. `#evaluated` is the latest whose entry file
+   * has been evaluated. Both lag after a reboot.
+   */
   #started: Program | null = null;
   #evaluated: Program | null = null;
   #signalled: Program | null = null;
-  /** The signal with which the test has asked the program to end, until it ends other than by a fault. */
+  /**
+   * The termination signal that the test has sent. Retained until the program exits for a reason other than a fault.
+   */
   #endingSignal: NodeJS.Signals | undefined;
-  /** The latest kill or stop that a fault has begun. */
+  /** The latest kill or graceful stop that a fault has injected. */
   #stop: { readonly program: Program; readonly downMs: number } | null = null;
   readonly #starts: Start[] = [];
 
@@ -74,7 +79,7 @@ export class FileProgram implements SimulatedProgram {
     return this.#exit.promise;
   }
 
-  /** The failure of a program whose `exited` the test has not asked for. */
+  /** The program's failure, unless the test has accessed `exited` and so handles the failure itself. */
   get unhandledFailure(): Error | null {
     return this.#exit === null ? this.#failure : null;
   }
@@ -84,7 +89,7 @@ export class FileProgram implements SimulatedProgram {
     return crashLoopError(this.#starts, this.#context.simulation.nowMs);
   }
 
-  /** Whether a start that began after a time has ended, or the machine is down. */
+  /** Whether a start attempt that began after `sinceMs` has ended, or the machine is down. */
   hasTriedSince(sinceMs: number): boolean {
     return (
       this.machine.incarnation.isCrashed ||
@@ -97,7 +102,7 @@ export class FileProgram implements SimulatedProgram {
     const { program } = this.machine;
     const { port } = this.#options;
     if (this.#isOver) return true;
-    // A machine that the test has crashed by hand may never come back.
+    // A machine that the test has crashed manually may never restart, so do not wait for it.
     if (port === undefined && this.machine.incarnation.isCrashed) return this.#started !== null;
     if (this.#stop?.program === program) return false;
     if (port === undefined) return this.#started === program && !this.#isAtFirstWork;
@@ -154,7 +159,7 @@ export class FileProgram implements SimulatedProgram {
       if (this.#options.restart === true) this.#endingSignal = undefined;
       return;
     }
-    // A fault has restarted the program whose end the test awaits.
+    // A fault restarted the program while the test was waiting for its exit, so send the signal again.
     this.#signalled = program;
     sendSignal(program, this.#endingSignal);
   }
@@ -198,7 +203,10 @@ export class FileProgram implements SimulatedProgram {
     this.machine.restartAfter(RESTART_DELAY_MS);
   }
 
-  /** Counts in true time. A paused machine would begin to count only after its pause, and outlast the faults. */
+  /**
+   * Schedules the restart on the simulation's clock. A paused machine's own timer would start only after the pause, and
+   * outlast the faults.
+   */
   #restartAfterStop(downMs: number): void {
     const { machine } = this;
     const { program } = machine;

@@ -30,7 +30,7 @@ type CallResponse =
 
 export type ClientFrame =
   | { readonly type: 'call'; readonly id: number; readonly request: CallRequest }
-  /** A further message of a watch. */
+  /** A subsequent request message on an open watch stream. */
   | { readonly type: 'message'; readonly id: number; readonly body: Uint8Array }
   | { readonly type: 'cancel'; readonly id: number }
   | { readonly type: 'ping' };
@@ -261,7 +261,7 @@ export class SimulatedEndpoint implements Endpoint {
     listener?.(response);
   }
 
-  /** Returns false if the call is not open. */
+  /** Removes an open call, and stops the pings if it was the last. Returns false if the call is not open. */
   #remove(id: number): boolean {
     if (!this.#calls.delete(id)) return false;
     if (this.#calls.size === 0) {

@@ -56,7 +56,7 @@ test('a misused history fails the run, even if the test ignores the error', asyn
   await assert.rejects(running, /must be plain data/);
 });
 
-test('a report has the counterexample of the shrunk run once, and the stale read at both of its ends', async () => {
+test("a report shows the shrunk run's counterexample once, and the stale read at both client and server", async () => {
   const faults = [{ type: 'pause', nodes: ['cache'], atMs: 50, forMs: 300 }];
   const error = await simulate({ ...CALM, faults }, async ({ recordHistory, run }) => {
     const record = recordHistory(register);

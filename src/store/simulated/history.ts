@@ -14,11 +14,12 @@ export class HistoryError extends Error {
   constructor(message: string, operation: Operation) {
     super(message);
     this.#operation = operation;
-    // Node prints the stack of a cause, right below the report that already has the counterexample.
+    // Omit the counterexample from the stack: Node prints a cause's stack right below the report, which already
+    // contains it.
     this.stack = String(this.stack).replace(message, () => message.split('\n', 1).join());
   }
 
-  /** The operation that no order of the others makes legal. */
+  /** The operation that is illegal in every possible linearization. */
   get operation(): Operation {
     return this.#operation;
   }
@@ -69,8 +70,9 @@ export class Histories {
   }
 
   /**
-   * Code takes no virtual time, so a client's next operation starts at the very time at which its last one ended, and
-   * the checker would let the two swap places. A nanosecond between them keeps their order.
+   * Returns a strictly increasing timestamp. Code takes no virtual time, so a client's next operation would start
+   * exactly when its last one ended, and the checker could reorder the two. A nanosecond between them keeps their
+   * order.
    */
   #nextTimeMs(): number {
     this.#lastTimeNs = Math.max(Math.round(this.#nowMs() * NS_PER_MS), this.#lastTimeNs + 1);
@@ -88,7 +90,10 @@ export class Histories {
     }
   }
 
-  /** Tests ignore the errors of operations, so a misuse also fails the check. Otherwise an empty history would pass. */
+  /**
+   * Throws a usage error, and also records it to fail the check. Tests ignore the errors of operations, so an empty
+   * history would otherwise pass.
+   */
   #reject(message: string): never {
     this.#misuse ??= new TypeError(message);
     throw this.#misuse;

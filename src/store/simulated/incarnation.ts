@@ -47,7 +47,7 @@ export class Incarnation implements HostedCode {
    * Default: drops them.
    */
   onExternalMessage: (event: Extract<IoEvent, { type: 'external' }>) => void = () => undefined;
-  /** Null unless the node's calls are fault points. */
+  /** Tracks the node's calls as fault points, or null if fault points are not in use. */
   tracker: MachineTracker | null = null;
   isCrashed = false;
   /** Wall-clock time at the start of the run. */
@@ -126,7 +126,9 @@ export class Incarnation implements HostedCode {
     };
   }
 
-  /** Makes the node's requests fault points, and the writes of the store clients that are created from now on. */
+  /**
+   * Starts tracking fault points: the node's requests, and the writes of store clients that are created from now on.
+   */
   trackCalls(tracker: MachineTracker): void {
     this.tracker = tracker;
     this.#requests = new RequestTracker(this.wire, tracker.track);
@@ -179,7 +181,7 @@ export class Incarnation implements HostedCode {
     else this.#call(() => this.connections.receive(from, packet));
   }
 
-  /** Calls the code of a member or of a store client. */
+  /** Runs a callback of a member or a store client, inside the node's program if it has one. */
   #call(callback: () => void): void {
     if (this.program === null) callback();
     else this.program.call(callback);

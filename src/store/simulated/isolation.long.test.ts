@@ -25,7 +25,7 @@ function node(args) {
   });
 }
 
-describe('what a program installs in Node', () => {
+describe('hooks and patches that a program installs in Node', () => {
   const wrap = (owner, key) => `const real = ${owner}.${key};
     Object.defineProperty(${owner}, '${key}', { configurable: true, writable: true, value(...args) { calls++; return real.apply(this, args); } })`;
   for (const [name, install, use] of [
@@ -73,7 +73,7 @@ describe('what a program installs in Node', () => {
       'http.globalAgent.getName({})',
     ],
   ]) {
-    it(`stays its own: ${name}`, async () => {
+    it(`what a program installs affects no other program: ${name}`, async () => {
       const path = file(`import dc from 'node:diagnostics_channel'; import hooks from 'node:async_hooks';
         import fs from 'node:fs/promises'; import http from 'node:http'; import { setTimeout as sleep } from 'node:timers/promises';
         import v8 from 'node:v8';
@@ -104,7 +104,7 @@ it("a program's changes to Node's defaults end with the run", async () => {
   assert.equal(await printed(path), 'false 16 2');
 });
 
-it('a patch that comes too late to be isolated gives a warning, and ends with its program', async (t) => {
+it('a patch that comes too late to be isolated causes a warning, and is undone when its program ends', async (t) => {
   const warn = t.mock.method(process, 'emitWarning', () => {});
   const path = file(`import fs from 'node:fs/promises';
     for (let i = 0; i < 99; i++) await new Promise(setImmediate);
@@ -114,8 +114,8 @@ it('a patch that comes too late to be isolated gives a warning, and ends with it
   assert.match(warn.mock.calls[0].arguments[0], /has patched Node's "glob"/);
 });
 
-describe("a program's surroundings", () => {
-  it("have the time zone in its TZ, or UTC, and never the host's", async (t) => {
+describe("a program's environment", () => {
+  it("a program's time zone is its TZ or UTC, and never the host's", async (t) => {
     const { TZ } = process.env;
     t.after(() => (TZ === undefined ? delete process.env.TZ : Object.assign(process.env, { TZ })));
     process.env.TZ = 'America/New_York';
@@ -128,13 +128,13 @@ describe("a program's surroundings", () => {
   });
 
   if ('Temporal' in globalThis) {
-    it('have a virtual Temporal.Now', async () => {
+    it("a program's Temporal.Now shows virtual time", async () => {
       const path = file('console.log(String([Temporal.Now.instant(), Temporal.Now.plainTimeISO()]));');
       assert.equal(await printed(path, { env: { TZ: 'Asia/Tokyo' } }), '2026-01-01T00:00:00Z,09:00:00');
     });
   }
 
-  it('have a working directory and preloaded modules', async (t) => {
+  it('a program can have a working directory and preloaded modules', async (t) => {
     const warn = t.mock.method(process, 'emitWarning', () => {});
     for (const name of ['a b.cjs', 'c.mjs', 'd.mjs']) file(`console.log('${name}');`, `app/${name}`);
     file('x', 'app/data/deep/x');
@@ -154,7 +154,7 @@ describe("a program's surroundings", () => {
     await assert.rejects(printed('main.mjs', { cwd: join(cwd, 'absent') }), /cwd must be a directory/);
   });
 
-  it('warn of a version of Node that has not been tested', async (t) => {
+  it('an untested version of Node causes a warning', async (t) => {
     const warn = t.mock.method(process, 'emitWarning', () => {});
     const { node: value } = process.versions;
     t.after(() => Object.defineProperty(process.versions, 'node', { value }));
@@ -163,7 +163,7 @@ describe("a program's surroundings", () => {
     assert.match(warn.mock.calls.map((call) => call.arguments[0]).join('\n'), /^.*not been tested on Node 99.*$/);
   });
 
-  it('give the coverage that a real process gives', () => {
+  it('a simulated program reports the same code coverage as a real process', () => {
     const body = `\nfunction unused() {\n  return sep;\n}\n${'sep, '.repeat(20)}sep;\nif (!sep) {\n  unused();\n}\nsep;\n`;
     file(`const { sep } = require('path');${body}`, 'covered.cjs');
     file(`import { sep } from 'path'; import './covered.cjs'; export { unused };${body}`, 'covered.mts');

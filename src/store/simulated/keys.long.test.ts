@@ -1,4 +1,6 @@
-/** TTLs, counters and rate limits in virtual time. Each check is also run against a mistake that it must catch. */
+/**
+ * TTLs, counters and rate limits in virtual time. Each check is also run against an injected bug that it must catch.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Store } from '../../exports/coterie.ts';
@@ -51,9 +53,9 @@ describe('increment', () => {
     assert.ok(total <= values.length + unknown, 'an increment was applied twice');
   };
 
-  it('is applied once under faults', () => underFaults(check((store) => store.increment('n'))));
+  it('increment is applied exactly once under faults', () => underFaults(check((store) => store.increment('n'))));
 
-  it('is caught if the client sends it again after a timeout', async () => {
+  it('the check catches a client that resends an increment after a timeout', async () => {
     const impatient = (store: Store): Promise<number> =>
       Promise.race([store.increment('n'), store.clock.wait(300).then(() => null)]).then(
         (value) => value ?? store.increment('n'),
@@ -61,7 +63,7 @@ describe('increment', () => {
     await assert.rejects(underFaults(check(impatient)), /applied twice/);
   });
 
-  it('takes one round trip under contention', () =>
+  it('increment takes one round trip under contention', () =>
     simulate(CALM, async ({ connect, simulation }) => {
       const stores = CLIENTS.map(connect);
       await Promise.all(stores.map((store) => store.increment('n')));
@@ -80,7 +82,7 @@ describe('a TTL', () => {
   type Put = (store: Store, key: string) => Promise<unknown>;
   const withTtl: Put = (store, key) => store.put(key, '', { ttlMs: TTL_MS });
 
-  /** Notes when each key under `t/` is seen to be written and deleted. */
+  /** Records when each key under `t/` is seen to be written and deleted. */
   function observe({ store, simulation }: SimulatedCluster) {
     const times = new Map<string, number[]>();
     void (async () => {
@@ -116,12 +118,12 @@ describe('a TTL', () => {
     assert.equal(await observer.count({ prefix: 't/' }), 0);
   };
 
-  it('does not end early under faults', () => underFaults(check(withTtl)));
+  it('a TTL never expires early under faults', () => underFaults(check(withTtl)));
 
-  it('does not end early under faults with shared leases', () =>
+  it('a TTL never expires early under faults with shared leases', () =>
     underFaults(check((store, key) => withTtl(withoutDeadlines(store), key))));
 
-  it('is caught if keys share a lease without slack', async () => {
+  it('the check catches early expiry when keys share a lease without a safety margin', async () => {
     const leases = new Map<string, bigint>();
     const naive: Put = async (store, key) => {
       const second = String(Math.floor(store.clock.now() / 1_000));
@@ -132,7 +134,7 @@ describe('a TTL', () => {
     await assert.rejects(simulate(CALM, check(naive)), /expired early/);
   });
 
-  it('ends within its bound after the client has closed, with few leases', () =>
+  it('keys expire within a bounded delay after their client has closed, and share few leases', () =>
     simulate(CALM, async (cluster) => {
       const lifetime = observe(cluster);
       const store = withoutDeadlines(cluster.connect('ann'));
@@ -148,7 +150,7 @@ describe('a TTL', () => {
       }
     }));
 
-  it("counts from the write, when that is delayed or the client's clock stands still", async () => {
+  it("a TTL counts from the write, even if that is delayed or the client's clock is frozen", async () => {
     for (const delayMs of [1_000, 2_000, 3_000, 3_500, 5_000]) {
       const atMs = 5_000;
       const faults = [
@@ -202,12 +204,12 @@ describe('a rate limiter', () => {
       store.rateLimiter('api', { limit, windowMs }).take();
 
   for (const limit of [4, 50])
-    it(`keeps a limit of ${limit} under faults`, () => underFaults(check(limit, limited(limit))));
+    it(`a rate limiter keeps a limit of ${limit} under faults`, () => underFaults(check(limit, limited(limit))));
 
-  it('is caught if its window is too short', () =>
+  it('the check catches a rate limiter whose window is too short', () =>
     assert.rejects(underFaults(check(4, limited(4, WINDOW_MS * 0.8))), /exceeded/));
 
-  it('grants a permit after retryAfterMs, and leaves no keys behind', async () => {
+  it('a rate limiter grants a permit after retryAfterMs, and leaves no keys behind', async () => {
     for (const windowMs of [100, 20_000])
       await simulate(CALM, async ({ connect, store }) => {
         const [ann, bob] = ['ann', 'bob'].map((name) => connect(name).rateLimiter('api', { limit: 1, windowMs }));
@@ -222,7 +224,7 @@ describe('a rate limiter', () => {
       });
   });
 
-  it('serves all contending clients, exactly up to a large limit, with few keys', () =>
+  it('a rate limiter grants contending clients exactly a large limit, using few keys', () =>
     simulate(CALM, async ({ connect, store }) => {
       const limit = 600;
       const shares = await Promise.all(

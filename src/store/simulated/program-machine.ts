@@ -32,12 +32,12 @@ export interface RunContext {
   readonly members: readonly NodeId[];
   /** Wall-clock time at the start of the run. */
   readonly startMs: number;
-  /** Whether this is the seed's first run, in which functions also print for real. */
+  /** Whether this is the seed's first run, in which the output of test functions also goes to the real console. */
   readonly isFirst: boolean;
   readonly wake: () => void;
   readonly record: (happening: Happening) => void;
   readonly recordManualFault: (call: string) => void;
-  /** Runs code as the test, so that the test is charged with a rejection that nothing handles. */
+  /** Runs code in the test's context, so that an unhandled rejection is attributed to the test. */
   readonly asTest: (code: () => void) => void;
 }
 
@@ -45,7 +45,7 @@ export interface MachineCode {
   readonly file: ProgramFile | null;
   /** See `ProgramOptions.parent`. */
   readonly parent?: Program;
-  /** Called as the program, after every boot. */
+  /** Called in the program's context, after every boot. */
   readonly start: (program: Program) => void;
   readonly onExit: (code: number, error: unknown) => void;
 }
@@ -125,7 +125,7 @@ export class ProgramMachine {
     incarnation.host.setTimer(delayMs, () => loop.enqueue(reboot));
   }
 
-  /** Ends the machine's own program without a report. */
+  /** Ends the machine's own program without reporting an exit. */
   end(): void {
     this.#finishLines();
     if (!(this.#code instanceof ProgramMachine)) this.program.end();

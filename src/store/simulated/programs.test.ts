@@ -28,7 +28,7 @@ function texts({ output }: SimulatedCluster, machine: string): string[] {
 }
 
 describe('a program that starts from a file', () => {
-  it('has its own environment, arguments, host name and output', async () => {
+  it('a program has its own environment, arguments, host name and output', async () => {
     const path = file(`
       import imported, { env } from 'node:process';
       import { hostname } from 'node:os';
@@ -51,7 +51,7 @@ describe('a program that starts from a file', () => {
     assert.equal(process.env.COUNT, undefined);
   });
 
-  it('loses its timers and memory in a crash, and starts again', async () => {
+  it('a program loses its timers and memory in a crash, and is restarted', async () => {
     const path = file('let count = 0; setInterval(() => console.log(++count), 1000);');
     const faults = [{ type: 'crash', atMs: 2_500, forMs: 5_000, nodes: ['web'] }] as const;
     await simulate({ ...CALM, faults }, async (cluster) => {
@@ -71,7 +71,7 @@ describe('a program that starts from a file', () => {
     ['process.exitCode', 'process.exitCode = 4', 4],
     ['an await that never settles', 'await new Promise(() => {})', 13],
   ] as const) {
-    it(`ends alone at ${how}, which fails the run unless the test handles it`, async () => {
+    it(`${how} ends only the program, and fails the run unless the test handles it`, async () => {
       const path = file(source);
       const message = exitCode === 1 ? /"web" ended with an uncaught error: Error: boom/ : /"web" exited with code/;
       await simulate(CALM, async (cluster) => {
@@ -90,7 +90,7 @@ describe('a program that starts from a file', () => {
     });
   }
 
-  it('cannot catch its own exit, which would keep a loop running', async () => {
+  it('a program cannot catch its own process.exit(), which would keep a loop running', async () => {
     const source = 'for (let left = 3; left > 0; left -= 1) try { process.exit(0) } catch {counts.caught += 1}';
     const counts = { caught: 0 };
     Reflect.set(globalThis, 'counts', counts);
@@ -100,7 +100,7 @@ describe('a program that starts from a file', () => {
     assert.equal(counts.caught, 0);
   });
 
-  it('may handle its uncaught errors and its exit', async () => {
+  it('a program can handle its uncaught errors and its exit event', async () => {
     const path = file(`
       process.on('uncaughtException', (error) => console.log('caught', error.message));
       process.on('unhandledRejection', (error) => console.log('rejected', error.message));
@@ -116,7 +116,7 @@ describe('a program that starts from a file', () => {
     });
   });
 
-  it('receives signals, and is started again only with the option restart', async () => {
+  it('a program receives signals, and is restarted only with the option restart', async () => {
     const graceful = file(`
       const timer = setInterval(() => {}, 1000);
       process.on('SIGTERM', () => { console.log('closing'); clearInterval(timer); });
@@ -137,7 +137,7 @@ describe('a program that starts from a file', () => {
     });
   });
 
-  it('counts as started even if it exits at once after every restart', async () => {
+  it('a program counts as started even if it exits at once after every restart', async () => {
     await simulate({ ...CALM, trace, withinMs: 9_000 }, async (cluster) => {
       await cluster.start('job', file('console.log("ran")'), { restart: true });
       await sleep(1_500);
@@ -145,7 +145,7 @@ describe('a program that starts from a file', () => {
     });
   });
 
-  it('handles a signal only after its pause', async () => {
+  it('a paused program handles a signal only after the pause', async () => {
     const path = file(`setInterval(() => {}, 1000); process.on('SIGTERM', () => process.exit());`);
     await simulate({ ...CALM, trace }, async ({ start, simulation }) => {
       const { kill, exited } = await start('web', path);
@@ -157,7 +157,7 @@ describe('a program that starts from a file', () => {
     });
   });
 
-  it("keeps an environment file and its settings of Node out of the test's process", async () => {
+  it("a program's env file and Node settings do not leak into the test's process", async () => {
     const variables = JSON.stringify(file('GIVEN=file\nONLY_IN_FILE=file'));
     const path = file(`
       import { EventEmitter } from 'node:events';
@@ -185,7 +185,7 @@ describe('a program that starts from a file', () => {
     );
   });
 
-  it('connects to the store, and its lock is released when it exits', async () => {
+  it('a program connects to the store, and its lock is released when it exits', async () => {
     const path = file(`
       import { connect } from ${CLIENT};
       const store = connect(process.env.ENDPOINTS.split(',')[1]);
@@ -199,7 +199,7 @@ describe('a program that starts from a file', () => {
     });
   });
 
-  it('is waited for until it listens on its port', async () => {
+  it('start() waits until the program listens on its port', async () => {
     const path = file(`
       import { createServer } from 'node:http';
       setTimeout(() => createServer((_, response) => response.end('hello')).listen(80), 3000);
@@ -217,7 +217,7 @@ describe('a program that starts from a file', () => {
 });
 
 describe('a machine that starts from a function', () => {
-  it('has a Date that agrees with the clock of its store, and differs from that of others', async () => {
+  it("a machine's Date agrees with its store client's clock, and differs from other machines'", async () => {
     const offsets = new Set<number>();
     await simulate({ seeds: 12, members: 0, faultKinds: ['clocks'] }, async ({ run }) => {
       const read = async ({ clock }) => {
@@ -231,7 +231,7 @@ describe('a machine that starts from a function', () => {
     assert.ok(offsets.size > 2, [...offsets].join());
   });
 
-  it('rejects run at a throw, an uncaught error or an exit', async () => {
+  it('run() rejects on a throw, an uncaught error or an exit', async () => {
     const error = new Error('boom');
     await simulate(CALM, async ({ run }) => {
       await assert.rejects(
@@ -254,7 +254,7 @@ describe('a machine that starts from a function', () => {
     await assert.rejects(late, /"late" ended with an uncaught error: .*too late/);
   });
 
-  it('prints a throw that comes after a restart, too late to reject run', async () => {
+  it('an error thrown after a restart, too late to reject run(), is printed', async () => {
     await simulate(CALM, async (cluster) => {
       const { run, simulation } = cluster;
       await run('web', async () => assert.ok(simulation.life('web') === 1, 'boom'));
@@ -265,7 +265,7 @@ describe('a machine that starts from a function', () => {
     });
   });
 
-  it('is told where the members are if it connects to another address', async () => {
+  it("connecting to a wrong address prints the members' real endpoints", async () => {
     await simulate({ seed: 1, faults: [] }, async ({ run, endpoints, output }) => {
       await run('right', () => connect(endpoints).put('key', 'value'));
       const wrong = run('wrong', () => connect('store:2379', { timeoutMs: 500 }).get('key'));
@@ -274,7 +274,7 @@ describe('a machine that starts from a function', () => {
     });
   });
 
-  it("gives its uncaught errors to the test's listener, but not to one that has been removed", async () => {
+  it("a function's uncaught errors go to the test's listener, but not to a removed one", async () => {
     const stray = async () => {
       void Promise.reject(new Error('boom'));
       await sleep(1);
@@ -291,7 +291,7 @@ describe('a machine that starts from a function', () => {
     });
   });
 
-  it('handles its own signals, in virtual time', async () => {
+  it('a function handles its own signals, in virtual time', async () => {
     await simulate({ ...CALM, trace }, async ({ run }) => {
       const senders = { kills: () => process.kill(process.pid, 'SIGHUP'), emits: () => process.emit('SIGHUP') };
       for (const [name, send] of Object.entries(senders)) {
@@ -304,7 +304,7 @@ describe('a machine that starts from a function', () => {
     });
   });
 
-  it('leaves no signal listener behind', async () => {
+  it('a function leaves no signal listener behind', async () => {
     const before = process.listenerCount('SIGTERM');
     await simulate(CALM, ({ run }) => run('web', async () => void process.once('SIGTERM', () => {})));
     assert.equal(process.listenerCount('SIGTERM'), before);
@@ -312,7 +312,7 @@ describe('a machine that starts from a function', () => {
 });
 
 describe('the faults of a simulation', () => {
-  it('begin after the setup', async () => {
+  it('faults begin after the setup', async () => {
     const put = ({ store }: SimulatedCluster) => store.put('key', 'value');
     await simulate({ seed: 1, seeds: 12, setup: put }, async ({ simulation }) => {
       const { crashes, pauses, lost, fullDisks } = simulation.statistics;
@@ -325,7 +325,7 @@ describe('the faults of a simulation', () => {
     });
   });
 
-  it('skip what is past for a machine of any name', async () => {
+  it('a machine added after faultsUntilMs gets no faults, whatever its name', async () => {
     await simulate({ seeds: 3, members: 0, faultsUntilMs: 20_000, trace }, async ({ run, simulation }) => {
       await sleep(21_000);
       for (const name of ['given', 'members', 'programs']) await assert.doesNotReject(run(name, async () => {}));
@@ -335,7 +335,7 @@ describe('the faults of a simulation', () => {
     });
   });
 
-  it('lose no packet once they have healed', async () => {
+  it('no packet is lost once the faults have healed', async () => {
     await simulate({ seeds: 8, members: 0, faultKinds: ['drops'], trace }, async ({ run, healed, simulation }) => {
       await run('receiver', async () => void createSocket('udp4').bind(53));
       await run('sender', async () => {
@@ -349,7 +349,7 @@ describe('the faults of a simulation', () => {
     });
   });
 
-  it('are only of the chosen kinds', async () => {
+  it('only faults of the chosen kinds are injected', async () => {
     const totals = async (faultKinds) => {
       const sums = { crashes: 0, pauses: 0, cut: 0, fullDisks: 0 };
       await simulate({ seeds: 6, members: 2, faultKinds, faultsUntilMs: 3_000 }, async ({ healed, simulation }) => {
@@ -363,7 +363,7 @@ describe('the faults of a simulation', () => {
     assert.deepEqual(await totals([]), []);
   });
 
-  it('reset TCP connections at both ends, and only those between the named machines', async () => {
+  it('a disconnect resets TCP connections at both ends, and only between the named machines', async () => {
     const server = file(`
       import { createServer } from 'node:net';
       createServer((socket) => socket.on('error', ({ code }) => console.log(code))).listen(80);
@@ -384,7 +384,7 @@ describe('the faults of a simulation', () => {
     });
   });
 
-  it('strike between a write and its reply', async () => {
+  it('faults can hit between a write and its reply', async () => {
     let unanswered = 0;
     const setup = ({ store }: SimulatedCluster) => store.put('ready', '');
     await simulate({ seeds: 10, members: 1, faultKinds: ['crashes'], setup }, async ({ run, simulation }) => {
@@ -402,7 +402,7 @@ describe('the faults of a simulation', () => {
   });
 });
 
-it('simulate refuses bad arguments by name', async () => {
+it('simulate rejects invalid arguments, and names them in the error', async () => {
   const test = async () => {};
   await assert.rejects(simulate({ seeds: 0 }, test), /seeds must be/);
   await assert.rejects(simulate({ members: -1 }, test), /members must be/);

@@ -30,8 +30,8 @@ interface WrongClock {
 }
 
 /**
- * A weakness of one machine. `amount` is the duration of each start, or the mean duration of small work on the thread
- * pool, both in milliseconds, or the share of lookups that fail.
+ * A persistent degradation of one machine. `amount` is the duration of each start, or the mean duration of small work
+ * on the thread pool, both in milliseconds, or the fraction of DNS lookups that fail.
  */
 export interface Weakness {
   readonly type: 'slowStarts' | 'slowThreadPool' | 'failingLookups';
@@ -39,10 +39,13 @@ export interface Weakness {
   readonly amount: number;
 }
 
-/** A fault that has neither a time nor a trigger. */
+/** A standing fault, which has neither a start time nor a trigger. */
 export type Condition = UnreliableNetwork | SkewedClocks | WrongClock | Weakness;
 
-/** A `crash` with `graceMs` ends only the program: with `SIGTERM`, and `SIGKILL` that much later. 0 sends no `SIGTERM`. */
+/**
+ * A fault with an optional grace period. A `crash` with `graceMs` ends only the program: with `SIGTERM`, and `SIGKILL`
+ * that much later. 0 sends no `SIGTERM`.
+ */
 export type MachineFault<F = Fault> = F & { readonly graceMs?: number };
 
 /**
@@ -62,10 +65,10 @@ export type PlannedFault = (MachineFault<Fault | TriggeredFault> | Condition) & 
 /** A packet that a program's machine sends or receives. The sender's and the receiver's events share the object. */
 export type AnyPacket = Packet | NetworkPacket;
 
-/** What passes between a program and its embedded store. No packet carries it. */
+/** A message between a program and its embedded store, which no packet carries. */
 export type EmbeddedMessage =
   | { readonly role: 'request' | 'message'; readonly content: Content }
-  /** `request` is the object in the request's own event. */
+  /** A response. `request` is the same object as in the request's own event. */
   | { readonly role: 'response'; readonly content: Content; readonly request: EmbeddedMessage };
 
 export type Happening = {
@@ -101,7 +104,7 @@ export interface ManualFault {
   readonly call: string;
 }
 
-/** What a run with the option `faultPoints` has found. */
+/** The calls and machines tracked in a run with the option `faultPoints`. */
 export type TrackedRun = Readonly<Omit<CallTracker, 'addMachine' | 'forMachine' | typeof Symbol.dispose>>;
 
 export interface RunRecord {
@@ -110,12 +113,12 @@ export interface RunRecord {
   /** All faults that were planned, including those whose time or trigger never came. */
   readonly faults: readonly PlannedFault[];
   readonly manualFaults?: readonly ManualFault[];
-  /** What to do about the things that programs have asked for in vain. */
+  /** Hints for the report, about things that the programs requested but did not get. */
   readonly advice?: readonly string[];
   readonly events: readonly RunEvent[];
-  /** Null without the option `faultPoints`. */
+  /** The tracked calls, or null without the option `faultPoints`. */
   readonly tracked?: TrackedRun | null;
-  /** Whether the test's function has returned before the faults were over. */
+  /** Whether the test function returned before the faults were over. */
   readonly hasReturnedEarly?: boolean;
   /** Null if the run passed. */
   readonly failure: RunFailure | null;

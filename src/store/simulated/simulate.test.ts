@@ -33,19 +33,19 @@ describe('a simulated cluster', () => {
     return seen;
   }
 
-  it('does the same from the same seed, and something else from another', async () => {
+  it('the same seed gives the same run, and another seed a different one', async () => {
     const first = await history(1);
     assert.ok(first.length > 20, first.join('\n'));
     assert.deepEqual(await history(1), first);
     assert.notDeepEqual(await history(2), first);
   });
 
-  it('gives the same runs when simulations are interleaved in one process', async () => {
+  it('simulations interleaved in one process give the same runs', async () => {
     const alone = [await history(3), await history(4)];
     assert.deepEqual(await Promise.all([history(3), history(4), history(3)]), [...alone, alone[0]]);
   });
 
-  it('executes a write once, and answers it, whenever the leader crashes while it is in flight', async () => {
+  it('a write is applied once and acknowledged, wherever in its flight the leader crashes', async () => {
     let crashesInFlight = 0;
     for (let delayMs = 0; delayMs < 6; delayMs += 0.5) {
       await simulate({ seed: 1, faults: [] }, async ({ connect, store, simulation }) => {
@@ -67,7 +67,7 @@ describe('a simulated cluster', () => {
     assert.ok(crashesInFlight >= 4, `only ${crashesInFlight} crashes hit the write`);
   });
 
-  it('delivers every change to a watch once and in order, under random faults', async () => {
+  it('a watch gets every change once and in order, under random faults', async () => {
     for (let seed = 1; seed <= 5; seed += 1) {
       await simulate({ seed, faultsUntilMs: 8_000 }, async ({ connect, store, healed }) => {
         const seen: number[] = [];
@@ -92,7 +92,7 @@ describe('a simulated cluster', () => {
     }
   });
 
-  it('delivers a change without waiting for another event', async () => {
+  it('a watch gets a change without waiting for another event', async () => {
     await simulate({ seed: 1, faults: [], members: 1 }, async ({ store, connect }) => {
       const { revision } = await store.put('key', 'first');
       const changes = store.watch('key', { revision })[Symbol.asyncIterator]();
@@ -103,7 +103,7 @@ describe('a simulated cluster', () => {
     });
   });
 
-  it('fetches a response that is too large for the native protocol over gRPC', async () => {
+  it('a response that is too large for the native protocol is fetched over gRPC', async () => {
     await simulate({ seed: 1, faults: [] }, async ({ store }) => {
       const value = 'x'.repeat(500_000);
       for (let index = 0; index < 6; index += 1) await store.put(`big/${index}`, value);
@@ -115,7 +115,7 @@ describe('a simulated cluster', () => {
     });
   });
 
-  it('refuses watches as the real Watch service does', async () => {
+  it('simulated members reject the same watches as the real Watch service', async () => {
     await simulate({ seed: 1, faults: [] }, async ({ store, simulation }) => {
       // `Store` checks ranges itself and hides failovers, so this test uses a bare endpoint.
       const incarnation = new Incarnation('bare', 1, simulation, () => {});
@@ -138,7 +138,7 @@ describe('a simulated cluster', () => {
     });
   });
 
-  it("drops a crashed member's services and timers", async () => {
+  it("a crash discards a member's services and timers", async () => {
     await simulate({ seed: 1, faults: [] }, async ({ store, simulation }) => {
       await store.put('key', 'value');
       await store.close();
@@ -150,7 +150,7 @@ describe('a simulated cluster', () => {
     });
   });
 
-  it('says how to repeat a run in which the program fails', async () => {
+  it("a failure's message says how to reproduce the run", async () => {
     const mistake = new Error('a mistake');
     const failing = simulate({ seed: 7, faults: [] }, async ({ store }) => {
       await store.put('a', '1');
@@ -166,14 +166,14 @@ describe('a simulated cluster', () => {
     });
   });
 
-  it('says so when a program waits for something that never comes', async () => {
+  it('a program that never finishes is reported', async () => {
     const forEver = simulate({ seed: 1, withinMs: 30_000 }, async ({ store }) => {
       for await (const _ of store.watch('never')) return;
     });
     await assert.rejects(forEver, { code: 'simulationFailed', message: /not done after 30000 ms of virtual time/ });
   });
 
-  it('calls a service again when its machine has crashed, and nothing comes of what it did before', async () => {
+  it('run() calls its function again after a crash, and the abandoned call has no further effect', async () => {
     const faults = [{ type: 'crash', atMs: 3_000, forMs: 2_000, nodes: ['service'] }] as const;
     const events = await simulate({ seed: 1, faults }, async ({ run, store }) => {
       const lives: string[] = [];
@@ -189,13 +189,14 @@ describe('a simulated cluster', () => {
     assert.deepEqual(events, ['begins', 'begins', 'ends', 'life/1', 'life/2']);
   });
 
-  it('keeps the shortest lease alive while the member hangs that its holder talks to', async () => {
+  it('the shortest lease stays alive while the follower that its holder uses is paused', async () => {
     let hanging = 0;
     for (let seed = 1; seed <= 5; seed += 1) {
       await simulate({ seed, faults: [] }, async ({ connect, simulation }) => {
         const own = connect('holder');
         const lease = await own.lease(2);
-        if ((await own.status()).leader === 'a') return; // nobody can know of a lease until there is another leader
+        // if the leader pauses, no renewal can succeed until a new one is elected
+        if ((await own.status()).leader === 'a') return;
         simulation.pause('a', 10_000);
         hanging += 1;
         await own.clock.wait(9_000);
@@ -205,12 +206,12 @@ describe('a simulated cluster', () => {
     assert.ok(hanging > 0);
   });
 
-  it('makes a late holder of a client that is paused, whose writes are refused', async () => {
+  it('a paused client loses its lock, and its fenced writes then fail', async () => {
     const faults = [{ type: 'pause', atMs: 5_000, forMs: 20_000, nodes: ['late'] }] as const;
     const outcome = await simulate({ seed: 1, faults }, async ({ connect, store }) => {
       const late = connect('late');
       const lock = await late.lock('l', { ttlSeconds: 2 });
-      await late.clock.wait(5_500 - late.clock.now()); // it sleeps on, and somebody else gets the lock
+      await late.clock.wait(5_500 - late.clock.now()); // the client is paused beyond this wait, so its lock expires
       const isAborted = lock.signal.aborted;
       const { succeeded } = await late.txn().if(lock.holds).commit();
       await using next = await store.lock('l');
@@ -221,7 +222,7 @@ describe('a simulated cluster', () => {
 });
 
 describe('a finished run', () => {
-  it('leaves no listener on a combined signal, with which Node would keep its memory', async () => {
+  it('a finished run leaves no listener on a combined signal, which would leak its memory', async () => {
     const signal = await simulate({ seed: 1, members: 0, faults: [] }, async () => {
       const combined = AbortSignal.any([new AbortController().signal]);
       combined.addEventListener('abort', () => {});

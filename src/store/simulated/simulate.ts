@@ -109,7 +109,7 @@ export async function simulate<R>(
   return result as R;
 }
 
-/** Runs a test once, with Node's functions replaced. */
+/** Runs a test once, with Node's built-in functions replaced by simulated ones. */
 export const runReplaced: typeof runOnce = async (options, program, repetition) => {
   using _platform = replacePlatform((replacements) => {
     const get = () => {
@@ -157,7 +157,10 @@ function hasFaultStarted({ fault }: FaultPoint, { events }: RunRecord): boolean 
   return fault === 'lateCall' || fault === 'overtakenCall' ? struck.includes('lateArrival') : struck.length > 0;
 }
 
-/** Explains a failed run. A run with a fault point is not shrunk, as the point's number would then mean another call. */
+/**
+ * Builds the error that explains a failed run. A run with a fault point is not shrunk, because the point's number would
+ * then refer to a different call.
+ */
 async function errorOf(
   record: RunRecord,
   options: SimulateOptions,
@@ -178,7 +181,10 @@ async function errorOf(
   return new SimulationError([headline, ...note, ...explanation].join('\n'), replay, failure.cause);
 }
 
-/** The text can be pasted from a failure's message, and the test cannot change it between two runs. */
+/**
+ * Normalizes `startDate` to an ISO string, which can be pasted from a failure's message, and which the test cannot
+ * mutate between runs.
+ */
 function withStartAsText(options: Partial<SimulateOptions>): Partial<SimulateOptions> {
   const { startDate } = options;
   return startDate === undefined ? options : { ...options, startDate: toDate(startDate, 'startDate').toISOString() };

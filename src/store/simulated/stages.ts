@@ -7,7 +7,9 @@ const DEFAULT_SEED_COUNT = 50;
 
 /** Consecutive seeds with the same options. */
 export interface Stage {
-  /** With a seed, these are also the options that replay a failure, so they alone must determine a run. */
+  /**
+   * The stage's options. Together with a seed they are printed to replay a failure, so they alone must determine a run.
+   */
   readonly options: Partial<SimulateOptions>;
   readonly seedCount: number;
   /** Null if the stage tries no fault points. */

@@ -32,7 +32,7 @@ test('startDate is a Date of any realm, a time with its zone, or a day in UTC', 
   assert.equal(await simulate({ ...CALM, members: 0 }, async () => Date.now()), Date.UTC(2026, 0));
 });
 
-test('a startDate that is invalid, or depends on the machine, is refused', async () => {
+test('a startDate that is invalid, or depends on the local time zone, is rejected', async () => {
   for (const startDate of [
     new Date(Number.NaN),
     new Date(0),

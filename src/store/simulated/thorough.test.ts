@@ -14,7 +14,10 @@ const { trace } = temporaryProject();
 const verdictOf = verdictsWith({ thorough: true, members: 0, trace });
 const post = (host) => fetch(`http://${host}/`, { method: 'POST', signal: AbortSignal.timeout(2_000) });
 
-/** A sender gives a mail up after `attempts`, which are two seconds apart. With `isOnce`, the mail must not be repeated. */
+/**
+ * A sender that abandons a mail after `attempts` tries, two seconds apart. With `isOnce`, the mail must not be
+ * duplicated.
+ */
 function mailing({ attempts = Number.POSITIVE_INFINITY, isOnce = false, host = 'mail' } = {}) {
   return async ({ run, healed, simulation }) => {
     let count = 0;
@@ -44,7 +47,7 @@ async function withSeeds(t, options, test) {
 }
 
 describe('a thorough test', () => {
-  it('tries all kinds of fault point, and then 50 seeds, under one verdict', async (t) => {
+  it('thorough tries all kinds of fault point, then 50 seeds, and prints one verdict', async (t) => {
     const log = t.mock.method(console, 'log', () => {});
     assert.equal(await simulate({ thorough: true, members: 0 }, mailing()), 50);
     assert.deepEqual(
@@ -58,7 +61,7 @@ describe('a thorough test', () => {
     );
   });
 
-  it('says that it has left out the points of other seeds, if several machines make calls', async (t) => {
+  it("the verdict says that other seeds' fault points were not tried, if several machines make calls", async (t) => {
     const verdict = await verdictOf(t, { seeds: 1, faultKinds: ['clocks'] }, async ({ run }) => {
       serve();
       for (const name of ['one', 'two']) await run(name, () => post('observer'));
@@ -66,7 +69,7 @@ describe('a thorough test', () => {
     assert.match(verdict, /not tried: .*, the fault points of other seeds, /);
   });
 
-  it('finds a bug that both fault points and ordinary random faults miss', async (t) => {
+  it('thorough finds a bug that both fault points and ordinary random faults miss', async (t) => {
     const test = mailing({ attempts: 15 });
     await simulate({ members: 0 }, test);
     const report = await verdictOf(t, {}, test);
@@ -89,7 +92,7 @@ describe('the failure of a thorough test', () => {
     { faultKinds: ['partitions', 'clocks'], faults: [{ type: 'pause', nodes: ['programs'], atMs: 9_000, forMs: 10 }] },
   ];
   for (const [name, test] of Object.entries(failures)) {
-    it(`${name} prints options that replay only that run`, async (t) => {
+    it(`a failure ${name} prints options that replay only that run`, async (t) => {
       for (const options of others) {
         const report = await verdictOf(t, { shrink: false, ...options }, test);
         const [, printed] = /\nto reproduce: simulate\((.*), …\)$/.exec(report) ?? assert.fail(report);
@@ -109,14 +112,14 @@ describe('the failure of a thorough test', () => {
 describe('the verdict of a thorough test', () => {
   const options = { seeds: 1, faultKinds: ['partitions'] };
 
-  it('names the programs that have called the observer, by any name', async (t) => {
+  it("the verdict names the programs that called the test's own machine, by any host name", async (t) => {
     for (const host of ['observer', 'mail.example.com']) {
       const verdict = await verdictOf(t, { ...options, hosts: { 'mail.example.com': 'observer' } }, mailing({ host }));
       assert.match(verdict, /; sender called the observer, which no random fault reaches: serve each fake on/);
     }
   });
 
-  it('notices a call that is made only after a fault', async (t) => {
+  it("the verdict notices a call to the test's machine that is made only after a fault", async (t) => {
     const verdict = await verdictOf(t, options, async ({ run }) => {
       serve();
       await run('mail', async () => void serve());
@@ -125,7 +128,7 @@ describe('the verdict of a thorough test', () => {
     assert.match(verdict, /; sender called the observer/);
   });
 
-  it('takes a datagram for a call, but not a reply or a response', async (t) => {
+  it("a datagram to the test's machine counts as a call, but a reply does not", async (t) => {
     const verdict = await verdictOf(t, { seeds: 1, faultKinds: ['disks'] }, async ({ run }) => {
       const socket = createSocket('udp4').bind(53);
       await run('server', async () => {
@@ -143,7 +146,7 @@ describe('the verdict of a thorough test', () => {
     assert.match(verdict, /; one and two called the observer/);
   });
 
-  it('says so if the test has not waited for the random faults', async (t) => {
+  it('the verdict warns if the test did not wait for the random faults to end', async (t) => {
     const hasty = ({ run }) => run('one', async () => {});
     const random = { seeds: 2, faultPoints: false };
     assert.match(
@@ -153,7 +156,7 @@ describe('the verdict of a thorough test', () => {
     assert.doesNotMatch(await verdictOf(t, { seeds: 2 }, mailing()), /ended before/);
   });
 
-  it('says why it has found no crash or pause point', async (t) => {
+  it('the verdict explains why no crash or pause point was found', async (t) => {
     const serving = async ({ run }) => {
       await run('server', async () => void serve());
       await retry(() => post('server'));
@@ -172,17 +175,17 @@ describe('the verdict of a thorough test', () => {
       assert.doesNotMatch(await verdictOf(t, { seeds: 1, ...more }, test), /found no/);
   });
 
-  it('claims no long faults if faultKinds allows none', async (t) => {
+  it('the verdict claims no long faults if faultKinds allows none', async (t) => {
     const verdict = await verdictOf(t, { seeds: 1, faultKinds: ['drops', 'delays'] }, mailing());
     assert.match(verdict, /not tried: .*, long faults, error responses$/);
   });
 
-  it('says that the replay of one point has skipped everything else', async (t) => {
+  it('the verdict of replaying one fault point says that everything else was skipped', async (t) => {
     const verdict = await verdictOf(t, { faultPoints: { only: 'lost call 1 of sender' } }, mailing());
     assert.match(verdict, /; not tried: the rest of the thorough test \(remove faultPoints.only\)$/);
   });
 
-  it('is the only one that mentions the observer', async (t) => {
+  it("without thorough, the verdict does not mention calls to the test's machine", async (t) => {
     const verdict = await verdictOf(t, { thorough: false, faultPoints: true }, mailing({ host: 'observer' }));
     assert.match(verdict, /^simulate: survived a crash/);
     assert.doesNotMatch(verdict, /observer|random/);
@@ -190,7 +193,7 @@ describe('the verdict of a thorough test', () => {
 });
 
 describe('thorough with other options', () => {
-  it('has the fault points of the first seed, and the random faults of all', async (t) => {
+  it('thorough tries the fault points of the first seed, and random faults for all seeds', async (t) => {
     for (const [options, random] of [
       [{ seeds: 3 }, [1, 2, 3]],
       [{ seed: 7 }, [7]],
@@ -202,7 +205,7 @@ describe('thorough with other options', () => {
     }
   });
 
-  it('lets faultPoints adjust or skip the first part', async (t) => {
+  it('faultPoints adjusts or skips the fault-point stage of thorough', async (t) => {
     const verdictWith = (faultPoints) => verdictOf(t, { seeds: 2, faultPoints }, mailing());
     assert.match(
       await verdictWith({ pauses: false, wrongClocks: false }),
@@ -213,7 +216,7 @@ describe('thorough with other options', () => {
     assert.doesNotMatch(await verdictWith({ only: 'lost call 1 of sender' }), /random faults/);
   });
 
-  it('lets faultKinds limit both parts', async (t) => {
+  it('faultKinds limits both the fault points and the random faults of thorough', async (t) => {
     const verdictWith = (faultKinds, more) => verdictOf(t, { seeds: 2, faultKinds, ...more }, mailing());
     assert.match(await verdictWith(['pauses']), /^simulate: survived a pause at all 2 points; survived 2 seeds/);
     assert.match(
@@ -224,7 +227,7 @@ describe('thorough with other options', () => {
     assert.match(await verdictWith(['disks'], { faultPoints: { overtakenCalls: true } }), /an overtaken call at/);
   });
 
-  it('adds the given faults to every run, beside the random ones', async (t) => {
+  it('thorough adds explicit faults to every run, beside the random ones', async (t) => {
     const faults = [{ type: 'crash', nodes: ['idle'], atMs: 30_000, forMs: 200_000 }];
     const report = await verdictOf(t, { faults, shrink: false }, async (cluster) => {
       await cluster.run('idle', async () => {});
@@ -234,7 +237,7 @@ describe('thorough with other options', () => {
     assert.match(report, /the mail was given up.*faultPoints: false/s);
   });
 
-  it('refuses a faultsUntilMs that leaves no time for faults, and takes any above 0', async (t) => {
+  it('thorough rejects a faultsUntilMs that leaves no time for faults, and accepts any above 0', async (t) => {
     const message = /^faultsUntilMs must be a finite number above 0: got .*faults: \[\]/;
     for (const thorough of [true, false])
       for (const faultsUntilMs of [0, -1, Number.NaN, Number.POSITIVE_INFINITY])
@@ -243,7 +246,7 @@ describe('thorough with other options', () => {
       assert.match(await verdictOf(t, { seeds: 5, faultsUntilMs }, mailing()), /; survived 5 seeds of random faults/);
   });
 
-  it('refuses a value that is no boolean, and options that ask for no fault', async () => {
+  it('thorough rejects a non-boolean value, and options that select no fault', async () => {
     for (const [options, message] of [
       [{ thorough: { seeds: 5 } }, /"thorough" of simulate\(\) must be true or false: got /],
       [{ thorough: true, faults: [] }, /^thorough injects faults, but faults: \[\] asks for none/],

@@ -23,7 +23,7 @@ export interface SimulateOptions {
   readonly seeds?: number;
   /** Number of members of the store. They are named `a`, `b`, `c` and so on. 0 runs no store. Default: 3. */
   readonly members?: number;
-  /** Further host names of machines, such as `{ 'api.example.com': 'provider' }`. Default: none. */
+  /** Additional host names for machines, such as `{ 'api.example.com': 'provider' }`. Default: none. */
   readonly hosts?: Readonly<Record<string, string>>;
   /**
    * The wall-clock time at which every run starts, before `setup`: a `Date`, a time with its zone such as
@@ -51,15 +51,18 @@ export interface SimulateOptions {
   readonly faultPoints?:
     | boolean
     | {
-        /** Turns on the next five options, except those that are set to false. Default: only with `thorough`. */
+        /**
+         * Enables `lostCalls`, `pauses`, `lateCalls`, `unansweredCalls` and `overtakenCalls`, except those that are set
+         * to false. Default: only with `thorough`.
+         */
         readonly allFaults?: boolean;
-        /** A call never arrives. Finds errors that a program ignores. */
+        /** Injects calls that never arrive. Finds errors that a program ignores. */
         readonly lostCalls?: boolean;
         /** The caller pauses before or after a call, for longer than its leases. Finds missing fencing. */
         readonly pauses?: boolean;
         /** A call takes effect after its caller has given up. Finds old requests that overwrite newer ones. */
         readonly lateCalls?: boolean;
-        /** A request is never answered. Finds missing timeouts. */
+        /** Injects requests that never get a response. Finds missing timeouts. */
         readonly unansweredCalls?: boolean;
         /**
          * A late call arrives between two later calls. Finds an old commit, abort or unlock that hits the next
@@ -86,13 +89,13 @@ export interface SimulateOptions {
    */
   readonly faultKinds?: readonly Exclude<FaultKind, 'corruptions'>[];
   /**
-   * Virtual time by which the random faults have ended, and after which a call is no fault point. A long fault of
-   * `thorough` only starts by then. Default: 20,000.
+   * Virtual time by which the random faults have ended, and after which calls are no longer fault points. A long fault
+   * of `thorough` starts by then, but may last longer. Default: 20,000.
    */
   readonly faultsUntilMs?: number;
   /** Virtual time after which an unfinished program fails. Long faults do not count. Default: 600,000 (ten minutes). */
   readonly withinMs?: number;
-  /** Whether a failing seed is run many times, to find the faults that matter. Default: true. */
+  /** Whether a failing seed is rerun many times with fewer faults, to find the ones that matter. Default: true. */
   readonly shrink?: boolean;
   /** File to which the trace of the last run is saved. Default: only a failure's is saved, in a temporary directory. */
   readonly trace?: string;

@@ -15,7 +15,7 @@ export class Verdict {
   readonly #stages: readonly Stage[];
   readonly #isThorough: boolean;
   readonly #observerCallers = new Set<NodeId>();
-  /** Number of runs with random faults in which the test has not waited for their end. */
+  /** Number of runs with random faults in which the test returned before the faults had ended. */
   #earlyCount = 0;
 
   constructor(stages: readonly Stage[]) {
@@ -23,14 +23,16 @@ export class Verdict {
     this.#isThorough = stages.some(({ options }) => options.thorough === true);
   }
 
-  /** Takes every run that passes, because a program may call the observer only after a fault. */
+  /**
+   * Records a passing run. Every run is needed, because a program may call the test's own machine only after a fault.
+   */
   addRun({ events, tracked, hasReturnedEarly }: RunRecord): void {
     if (!this.#isThorough) return;
     if (!tracked && hasReturnedEarly) this.#earlyCount += 1;
     for (const machine of callersOfObserver(events)) this.#observerCallers.add(machine);
   }
 
-  /** Returns null for a test that has only ordinary random or given faults, which passes silently. */
+  /** Returns the verdict line, or null for a test with only ordinary random or given faults, which passes silently. */
   describe(): string | null {
     const settings = this.#stages.find(({ points }) => points !== null)?.points ?? null;
     const { untried } = this.points;

@@ -9,7 +9,7 @@ import { simulate } from '../simulate.ts';
 const { file } = temporaryProject();
 const HOUR_MS = 3_600_000;
 
-/** Runs one script in each of its lives, which a supervisor begins a second after the last has ended. */
+/** A program that runs one script per start. A supervisor restarts it a second after each exit. */
 const RUNNER = file(`import { open } from 'coterie';
 
   setInterval(() => {}, 1e6);
@@ -52,7 +52,7 @@ function putLeased(ttlSeconds: number, { keepAlive = false, thenWaitMs = 0 } = {
   };
 }
 
-describe('the time for which a simulated store is closed', () => {
+describe('TTLs while a simulated embedded store is closed', () => {
   for (const [ending, signal] of Object.entries(ENDINGS)) {
     // A lease of 10 s is renewed every 3.3 s, and has a checkpoint only from 0.5 s until its first renewal.
     for (const [lease, script, leftMs] of [
@@ -61,7 +61,7 @@ describe('the time for which a simulated store is closed', () => {
       ['renewed an instant before', putLeased(10, { keepAlive: true, thenWaitMs: 10_050 }), 9_950],
       ['renewed some time before', putLeased(10, { keepAlive: true, thenWaitMs: 13_000 }), 7_000],
     ] as const) {
-      it(`ends a lease on time after a ${ending}: ${lease}`, async () => {
+      it(`a lease expires on time after a ${ending}: ${lease}`, async () => {
         for (const offsetMs of [-200, 200])
           await withScripts(async ({ run, hasKey }) => {
             await run(script, signal);
@@ -71,7 +71,7 @@ describe('the time for which a simulated store is closed', () => {
       });
     }
 
-    it(`ends a key with a TTL on time after a ${ending}`, async () => {
+    it(`a key with a TTL expires on time after a ${ending}`, async () => {
       for (const offsetMs of [-200, 500])
         await withScripts(async ({ run, hasKey }) => {
           await run((store) => store.put('key', '', { ttlMs: 60_000 }).then(() => null), signal);
@@ -80,7 +80,7 @@ describe('the time for which a simulated store is closed', () => {
         });
     });
 
-    it(`adds up over many short runs that end with a ${ending}, and counts once`, () =>
+    it(`closed time adds up, and is counted once, over many short runs that end with a ${ending}`, () =>
       withScripts(async ({ run, hasKey }) => {
         const startMs = performance.now();
         await run(putLeased(20), signal);
@@ -90,7 +90,7 @@ describe('the time for which a simulated store is closed', () => {
       }));
   }
 
-  it('counts once, and all of it, if starts are killed at any point', () =>
+  it('closed time is counted exactly once if the store is killed at any point of its startup', () =>
     withScripts(async ({ run, launch, end, hasKey }) => {
       const startMs = performance.now();
       await run(putLeased(30, { thenWaitMs: 1_000 }));
@@ -103,7 +103,7 @@ describe('the time for which a simulated store is closed', () => {
       assert.deepEqual([await hasKey(), await hasKey()], [true, false]);
     }));
 
-  it('counts from a renewal that followed a long pause', () =>
+  it("a lease's TTL counts from a renewal that followed a long pause", () =>
     withScripts(async ({ start, end, hasKey, simulation }) => {
       await start(putLeased(60, { keepAlive: true }));
       simulation.pause('app', 50_000);
@@ -113,7 +113,7 @@ describe('the time for which a simulated store is closed', () => {
       assert.deepEqual([await hasKey(), await hasKey()], [true, false]);
     }));
 
-  it('is nothing if the clock went back, and prolongs no lease', () =>
+  it('closed time is zero if the clock went back, and no lease outlasts its TTL after reopening', () =>
     withScripts(async ({ run, simulation }) => {
       await run(putLeased(10, { keepAlive: true, thenWaitMs: 30_000 }));
       simulation.jumpClock('app', -HOUR_MS);
@@ -125,7 +125,7 @@ describe('the time for which a simulated store is closed', () => {
       ]);
     }));
 
-  it('does not include the time for which the machine slept before a grant', () =>
+  it('closed time excludes the time for which the machine slept before a lease grant', () =>
     withScripts(async ({ run, hasKey, simulation }) => {
       await run(async (store) => {
         await store.put('first', '');
@@ -136,7 +136,7 @@ describe('the time for which a simulated store is closed', () => {
       assert.equal(await hasKey(), true);
     }));
 
-  it('does not include a correction of the clock while the store was idle', () =>
+  it('closed time excludes a clock correction while the store was open and idle', () =>
     withScripts(async ({ start, end, hasKey, simulation }) => {
       await start(putLeased(60));
       simulation.jumpClock('app', HOUR_MS);
@@ -145,7 +145,7 @@ describe('the time for which a simulated store is closed', () => {
       assert.equal(await hasKey(), true);
     }));
 
-  it('keeps pace in a program that opens its store for each request', () =>
+  it('a lease expires on time in a program that reopens its store for each request', () =>
     simulate(CALM, ({ run }) =>
       run('app', async () => {
         const startMs = performance.now();
@@ -161,7 +161,7 @@ describe('the time for which a simulated store is closed', () => {
       }),
     ));
 
-  it('deletes expired keys on a full disk', () =>
+  it('keys that expired while the store was closed are deleted on a full disk', () =>
     withScripts(async ({ run, hasKey, simulation }) => {
       await run(putLeased(10));
       simulation.fillDisk('app');
@@ -169,7 +169,7 @@ describe('the time for which a simulated store is closed', () => {
       assert.equal(await hasKey(), false);
     }));
 
-  it('keeps open() waiting for a stalled disk only until its signal aborts, or for a few seconds', () =>
+  it('open() waits for a stalled disk only until its signal aborts, or for a few seconds', () =>
     simulate(CALM, ({ run, simulation }) =>
       run('app', async () => {
         const leaveExpiredKey = async () => {
@@ -190,7 +190,7 @@ describe('the time for which a simulated store is closed', () => {
       }),
     ));
 
-  it('does not make a renewal wait for the disk', () =>
+  it('a lease renewal does not wait for a stalled disk', () =>
     simulate(CALM, ({ run, simulation }) =>
       run('app', async () => {
         const lease = await (await open('data')).lease(10);
@@ -201,7 +201,7 @@ describe('the time for which a simulated store is closed', () => {
       }),
     ));
 
-  it('is not counted by a cluster, even of one instance', () =>
+  it('a cluster does not count closed time, even with one instance', () =>
     simulate(CALM, ({ run }) =>
       run('app', async () => {
         const options = { name: 'a', cluster: { a: 'app:2380' } };

@@ -7,7 +7,7 @@ import type { ClockRecord, ClockRecords } from '../../server/closed-time/closed-
 import type { Incarnation } from '../incarnation.ts';
 import type { HostingMachine } from '../machine.ts';
 
-/** Receives what the processes of an open directory send to anything but each other. */
+/** Receives the outputs and outgoing messages of the member processes in an open data directory. */
 export interface DirectoryUser {
   onOutput(process: string, output: unknown): void;
   onSend(from: Address, to: Address, message: Message): void;
@@ -20,11 +20,11 @@ export interface DirectoryUser {
  * members of the same name.
  */
 export class SimulatedDirectory extends SimulatedMachine {
-  /** Stays false, because a member in a simulated program gets no ticks, and so never finds its disk stalled. */
+  /** Always false: a member in a simulated program gets no ticks, and so never detects a stalled disk. */
   isCutOff = false;
   readonly #host: HostingMachine;
   readonly #isInMemory: boolean;
-  /** The options of `open()` may differ at each start. */
+  /** The node definition from the latest `open()`, whose options may differ at each start. */
   readonly #latest: { definition: NodeDefinition };
   #user: DirectoryUser | null = null;
   #clockRecord: ClockRecord | null = null;
@@ -48,17 +48,20 @@ export class SimulatedDirectory extends SimulatedMachine {
     this.#latest.definition = definition;
     this.#user = user;
     this.boot();
-    this.relay = null; // a machine of the same name may relay, but this node does not
+    this.relay = null; // this node never relays messages, even if a machine of the same name does
   }
 
-  /** Call it once for each start. As on a real disk, only the next start can use a record. */
+  /**
+   * Returns the clock records for one start of the store. Call it once per start: as on a real disk, a record is valid
+   * only for the next start.
+   */
   clockRecords({ host }: Incarnation): ClockRecords {
     const previous = this.#clockRecord;
     this.#clockRecord = null;
     return {
       previous,
       latestWallMs: this.#latestWallMs,
-      boot: 'simulated', // no crash loses an update
+      boot: 'simulated', // a constant boot id, because no simulated crash loses a record
       hadPeers: false,
       nodeNow: host.now,
       wallNow: host.dateMs,
@@ -73,11 +76,11 @@ export class SimulatedDirectory extends SimulatedMachine {
     };
   }
 
-  /** Ends the processes. What is not yet durable may be lost. */
+  /** Stops the member's processes. Writes that are not yet durable may be lost. */
   close(): void {
     if (!this.isUp) return;
     this.crash();
-    this.#host.engine.statistics.crashes -= 1; // it counts those of machines
+    this.#host.engine.statistics.crashes -= 1; // the statistic counts only crashes of whole machines
     this.#user = null;
   }
 

@@ -38,7 +38,7 @@ import type { EmbeddedMessage } from '../run-record.ts';
 import type { SimulatedDirectory } from './directory.ts';
 import { type Instance, openInstanceStream } from './queue-stream.ts';
 
-/** What a member sends to the port of another. `closed` stands for the end of their connection. */
+/** A message from one embedded member to another's peer port. `closed` signals that their connection has closed. */
 export type PeerMessage =
   { readonly type: 'message'; readonly to: Address; readonly message: Message } | { readonly type: 'closed' };
 
@@ -56,7 +56,7 @@ export class EmbeddedMember implements Backend {
   readonly clock: Clock;
   readonly requestBytesMax: number;
   readonly member: RunningMember;
-  /** Undefined without a cluster, and once the member has stopped. */
+  /** The member's cluster port. Undefined without a cluster, and once the member has stopped. */
   port: number | undefined;
   readonly #options: MemberOptions;
   readonly #directory: SimulatedDirectory;
@@ -119,7 +119,7 @@ export class EmbeddedMember implements Backend {
     try {
       const response = await this.member.call(request, { client: OWN_PROCESS, signal, timeoutMs: this.#timeoutMs });
       respond(contentOfResponse(response));
-      // A fault that is aimed at the commit must strike before the program can act on the result.
+      // Delay the response, so that a fault aimed at this commit is injected before the program can act on the result.
       if (!isIdempotent(request) && context.plan.onSend(machine.id, 'commit'))
         await this.clock.wait(2 * AIMED_DELAY_MS);
       return response;
@@ -177,7 +177,7 @@ export class EmbeddedMember implements Backend {
     this.#stop();
   }
 
-  /** Returns the function that records the response. */
+  /** Records a request in the trace, and returns the function that records its response. */
   #recordRequest(content: Content): (response: Content) => void {
     const request = { role: 'request', content } as const;
     this.#record(request);

@@ -17,10 +17,10 @@ import type { Content } from '../report/transfer.ts';
 export interface Instance {
   readonly host: QueueHost;
   readonly clock: Clock;
-  /** Returns the function that records the response. */
+  /** Records a request in the trace, and returns the function that records its response. */
   recordRequest(content: Content): (response: Content) => void;
   recordMessage(content: Content): void;
-  /** See `FaultPlan.onSend`. */
+  /** Counts a send, and returns whether it triggers a fault. See `FaultPlan.onSend`. */
   onSend(type: SendType): boolean;
 }
 
@@ -39,7 +39,7 @@ export function openInstanceStream(
     for (const respond of unanswered.takeAnswered(message)) respond(contentOfAnswer(message));
     const notice = contentOfNotice(queue, message);
     if (notice !== null) instance.recordMessage(notice);
-    // A fault that is aimed at the commit must strike before the program can act on the result.
+    // Delay the message, so that a fault aimed at this commit is injected before the program can act on the result.
     if (message.type === 'step' && instance.onSend('commit')) await instance.clock.wait(2 * AIMED_DELAY_MS);
     if (!isOpen) return;
     if (message.type === 'end') close();

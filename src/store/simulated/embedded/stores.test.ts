@@ -17,7 +17,7 @@ const counter = file(`import { connect, open } from 'coterie';
   setInterval(() => store.increment('n').then(console.log, () => {}), 500);`);
 
 describe('open() in a simulated program', () => {
-  it("runs the README's example, and writes no file", async () => {
+  it("open() runs the README's example, and writes no real file", async () => {
     const readme = readFileSync(new URL('../../../../README.md', import.meta.url), 'utf8');
     const [, source, printed] = /```ts\n(.*?)```\s*```text\n(.*?)\n```/s.exec(readme);
     const path = file(source);
@@ -29,7 +29,7 @@ describe('open() in a simulated program', () => {
     assert.ok(!existsSync(join(directory, '.data')));
   });
 
-  it('keeps each directory of each machine through exits and crashes, and loses memory', async () => {
+  it("each machine's data directories survive exits and crashes, but in-memory stores do not", async () => {
     const path = file(`import { open } from 'coterie';
       const stores = await Promise.all(['x', 'y', ':memory:'].map((directory) => open(directory)));
       console.log((await Promise.all(stores.map((store) => store.increment('n')))).join());
@@ -44,7 +44,7 @@ describe('open() in a simulated program', () => {
     );
   });
 
-  it("has the faults of its machine's disk", () =>
+  it("an embedded store is subject to its machine's disk faults", () =>
     simulate(CALM, ({ run, simulation }) =>
       run('app', async () => {
         const store = await open('data');
@@ -57,7 +57,7 @@ describe('open() in a simulated program', () => {
       }),
     ));
 
-  it('limits each call to timeoutMs', () =>
+  it('each call to an embedded store is limited to timeoutMs', () =>
     simulate(CALM, ({ run, simulation }) =>
       run('app', async () => {
         const [hasty, patient] = await Promise.all(
@@ -74,7 +74,7 @@ describe('open() in a simulated program', () => {
       }),
     ));
 
-  it('reopens a closed directory, and refuses what a real process refuses', () =>
+  it('open() reopens a closed directory, and rejects what it rejects in a real process', () =>
     simulate(CALM, async () => {
       const first = await open('data');
       await first.put('a', '1');
@@ -85,7 +85,7 @@ describe('open() in a simulated program', () => {
       assert.equal((await (await open('data')).get('a')).valueText, '1');
     }));
 
-  it('forms a cluster that serves clients, and loses no acknowledged write under faults', () =>
+  it('embedded instances form a cluster that serves clients, and loses no acknowledged write under faults', () =>
     simulateTwice(
       { members: 0, seeds: Number(process.env['SEEDS']) || 2, faultsUntilMs: 5_000, trace },
       async (cluster) => {
@@ -100,7 +100,7 @@ describe('open() in a simulated program', () => {
       },
     ));
 
-  it('forms a cluster on loopback, which needs a majority', () =>
+  it('embedded instances form a cluster on loopback, which needs a majority', () =>
     simulate(CALM, async () => {
       const cluster = { a: '127.0.0.1:1', b: '127.0.0.1:2', c: '127.0.0.1:3' };
       const [a, b, c] = await Promise.all(['a', 'b', 'c'].map((name) => open(name, { name, cluster })));
@@ -111,7 +111,7 @@ describe('open() in a simulated program', () => {
       await assert.rejects(c.put('k', '2'), { code: /unavailable|unknownOutcome/ });
     }));
 
-  it('names the instances that it waits for, and refuses to change the members', async () => {
+  it('open() names the instances that it waits for, and rejects a change of members', async () => {
     const alone = simulate({ ...CALM, withinMs: 2_000, trace }, ({ start }) =>
       start('one', counter, { env: { NAME: 'a' }, port: 80 }),
     );
@@ -124,7 +124,7 @@ describe('open() in a simulated program', () => {
 });
 
 describe('a failure of a program with an embedded store', () => {
-  it('shows its calls and watch events', async () => {
+  it("the failure report shows the embedded store's calls and watch events", async () => {
     const path = file(`import { open } from 'coterie';
       const store = await open(':memory:');
       const { revision } = await store.put('a', '1');
@@ -145,7 +145,7 @@ describe('a failure of a program with an embedded store', () => {
     await assert.rejects(run, new RegExp(lines.join('.*'), 's'));
   });
 
-  it('can come from a random crash between a commit and the next step', async () => {
+  it("a random crash can hit between an embedded commit and the program's next step", async () => {
     const path = file(`import { open } from 'coterie';
       const store = await open('data');
       for (let n = 0; n < 20; n++) if ((await store.get('k' + n)) === null) console.log(await store.put('k' + n, '').then(() => n));`);

@@ -1,4 +1,7 @@
-/** Answers `open()` in simulated programs. A cluster has the members that it starts with, and none is ever replaced. */
+/**
+ * Implements `open()` in simulated programs. An embedded cluster keeps its initial members: replacing one is not
+ * supported.
+ */
 import { resolve } from 'node:path';
 import type { NodeId } from '../../../kernel/address.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -21,7 +24,7 @@ const membersOf = perProgram((): EmbeddedMember[] => []);
 
 /** The embedded stores of one run. */
 export class EmbeddedStores {
-  /** By machine and absolute path. */
+  /** The data directories, by machine and then by absolute path. */
   readonly #directories = new Map<NodeId, Map<string, SimulatedDirectory>>();
   /** The `cluster` with which each directory or address was first used. */
   readonly #clusters = new Map<SimulatedDirectory | string, string>();
@@ -69,7 +72,7 @@ export class EmbeddedStores {
       directory.deliver(REPLICA, simulatedDiskSpace(hasSpace));
   }
 
-  /** Says which instances `open()` waits for. */
+  /** Returns a diagnostic that lists the cluster instances that `open()` is still waiting for, if any. */
   describeMissing(): string[] {
     const missing = [...this.#clusters.keys()].filter((at) => typeof at === 'string' && !this.#started.has(at));
     if (missing.length === 0) return [];

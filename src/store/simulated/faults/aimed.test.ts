@@ -15,7 +15,7 @@ async function calling({ run, start }) {
   await Promise.all([run('fake', async () => void serve()), start('caller', caller)]);
 }
 
-/** Returns the aimed faults that have started in some seeds, with the result of their run. */
+/** Runs several seeds, and returns the send-triggered faults that started, each with the result of its run. */
 async function aimedFaults(options, seedCount, test) {
   const faults = [];
   for (let seed = 1; seed <= seedCount; seed += 1) {
@@ -26,7 +26,7 @@ async function aimedFaults(options, seedCount, test) {
   return faults;
 }
 
-/** Returns the machines with which a machine's partitions cut the links in both directions. */
+/** Returns the machines from which a machine's partitions cut it off in both directions. */
 function cutsOf(machine, faults) {
   const cuts = faults.filter(({ afterMessage, links }) => afterMessage.from === machine && links !== undefined);
   const peers = cuts.map(({ links }) => links.flatMap(([from, to]) => (from === machine ? to : [])).sort());
@@ -34,7 +34,7 @@ function cutsOf(machine, faults) {
 }
 
 describe('long faults', () => {
-  it('start by faultsUntilMs, outlast it, end before healed(), and do not count against withinMs', async () => {
+  it('long faults start by faultsUntilMs, outlast it, end before healed(), and do not count against withinMs', async () => {
     const faults = await aimedFaults({ ...LONG, faultsUntilMs: 10_000, withinMs: 30_000 }, 50, async (cluster) => {
       await calling(cluster);
       await cluster.healed();
@@ -47,7 +47,7 @@ describe('long faults', () => {
     assert.deepEqual([...new Set(long.map(({ afterMessage }) => afterMessage.from))].sort(), ['caller', 'fake']);
   });
 
-  it('give a program its time to exit, although they outlast faultsUntilMs', async () => {
+  it('long faults give a program its grace period to exit, even past faultsUntilMs', async () => {
     const faults = await aimedFaults(
       { ...LONG, faultKinds: ['crashes'], faultsUntilMs: 5_000 },
       40,
@@ -59,10 +59,10 @@ describe('long faults', () => {
     assert.ok(faults.some(({ forMs, graceMs }) => forMs > 5_000 && graceMs > 0));
   });
 
-  it('repeat with their seed', () =>
+  it('long faults are reproducible from their seed', () =>
     simulateTwice({ ...LONG, seeds: 5 }, (cluster) => calling(cluster).then(cluster.healed)));
 
-  it('cut a function and a client off from only the store, if partitions are asked for', async () => {
+  it('long partitions can cut a function or a client off from only the store', async () => {
     const writing = async ({ run, connect }) => {
       const write = async (store) => {
         for (let left = 5; left > 0; left -= 1) await retry(() => store.put('key', 'value'));
@@ -77,7 +77,7 @@ describe('long faults', () => {
     assert.deepEqual(await cutsWith({ faultKinds: ['pauses'] }), []);
   });
 
-  it('cut an instance of an embedded cluster off from only the other instances', async () => {
+  it("long partitions can cut an embedded cluster's instance off from only the other instances", async () => {
     const instance = file(`import { open } from 'coterie'; import { hostname } from 'node:os';
       const store = await open('./data', { name: hostname(), cluster: { one: 'one:2380', two: 'two:2380' } });
       setInterval(() => store.put('key', 'value').catch(() => {}), 200);`);

@@ -1,4 +1,4 @@
-/** Draws the faults that strike a machine between one of its sends and the reply. */
+/** Generates aimed faults: random faults that hit a machine between one of its sends and the reply. */
 import type { NodeId } from '../../../kernel/address.ts';
 import type { Random } from '../../../kernel/random.ts';
 import type { MessageSelector, TriggeredFault } from '../../../runtimes/sim/aimed-faults.ts';
@@ -8,14 +8,23 @@ import { type FaultKind, logUniform } from '../../../runtimes/sim/swarm.ts';
 import type { MachineFault } from '../run-record.ts';
 import { drawGraceMs } from './process-faults.ts';
 
-/** Longer than most lease TTLs, so that a paused client can wake up believing that it still holds a lock. */
+/**
+ * Maximum length of a client fault. Longer than most lease TTLs, so that a paused client can wake up believing that it
+ * still holds a lock.
+ */
 export const CLIENT_FAULT_MS_MAX = 15_000;
-/** Leaves others the time to take over an expired lease and to do their work, and outlasts the usual retries. */
+/**
+ * Maximum length of a long fault. Long enough for other clients to take over an expired lease and do their work, and
+ * for typical retries to give up.
+ */
 export const LONG_FAULT_MS_MAX = 120_000;
 
 /** Maximum number of faults that are aimed at one machine's sends of one type. */
 const COUNT_MAX = 3;
-/** Faults are aimed at a machine's first sends, and at ever fewer of the later ones, up to `sendMax`. */
+/**
+ * Limits for short faults. The targeted send is chosen log-uniformly up to `sendMax`, so a machine's early sends are
+ * hit most often.
+ */
 const SHORT = { sendMax: 100, minMs: 100, maxMs: CLIENT_FAULT_MS_MAX } as const;
 const LONG = { sendMax: 12, minMs: 1_000, maxMs: LONG_FAULT_MS_MAX } as const;
 
@@ -39,7 +48,10 @@ export interface Aim {
   readonly storeMachines: readonly NodeId[];
 }
 
-/** Returns null if the kinds of fault allow none, and otherwise any number of faults, which may be 0. */
+/**
+ * Generates zero or more random faults for one machine's sends. Returns null if none of the enabled fault kinds
+ * applies.
+ */
 export function drawAimedFaults(random: Random, aim: Aim): FaultAtSend[] | null {
   const candidates = candidatesOf(aim);
   if (candidates.length === 0) return null;
@@ -53,7 +65,10 @@ export function drawAimedFaults(random: Random, aim: Aim): FaultAtSend[] | null 
   });
 }
 
-/** The sender crashes, pauses, hears nothing, or loses only the store, so that it can still act on an expired lease. */
+/**
+ * Lists the possible faults: the sender crashes, pauses, receives nothing, or is partitioned only from the store, so
+ * that it can still act on an expired lease.
+ */
 function candidatesOf({ machine, machineType, kinds, isLong, storeMachines }: Aim) {
   const nodes = [machine];
   const canCut = kinds.includes('partitions');

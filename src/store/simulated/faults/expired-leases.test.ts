@@ -29,7 +29,7 @@ async function compete({ run, start, endpoints, healed }, body, onPost) {
   await sleep(20_000);
 }
 
-/** The leader posts once a second. */
+/** A service whose elected leader posts once a second. */
 function scheduling({ checksSignal }) {
   const body = `for (;;) {
     const term = await store.elect('scheduler', { value: hostname() });
@@ -47,7 +47,10 @@ function scheduling({ checksSignal }) {
   };
 }
 
-/** The lock's holder exports pages for three times the TTL. With `isFenced`, the fake refuses an outdated token. */
+/**
+ * A service whose lock holder exports pages for three times the TTL. With `isFenced`, the fake receiver rejects a stale
+ * fencing token.
+ */
 function exporting({ isFenced }) {
   const body = `for (;;) {
     await store.lock('export', async ({ token }) => {
@@ -59,7 +62,7 @@ function exporting({ isFenced }) {
     await sleep(1_000);
   }`;
   return async (cluster) => {
-    /** For each accepted page, the token of its export. */
+    /** For each accepted page, the fencing token of its export. */
     const pages = [];
     await compete(cluster, body, (token) => {
       if (!isFenced || BigInt(token) >= BigInt(pages.at(-1) ?? 0)) pages.push(token);
@@ -84,7 +87,7 @@ describe('the default seeds of a thorough test, without fault points', () => {
       exporting({ isFenced: true }),
     ],
   ]) {
-    it(`find ${name}, with a seed that the correct service passes`, async (t) => {
+    it(`the default seeds find ${name}, and the correct service passes the same seed`, async (t) => {
       const report = await verdictOf(t, {}, buggy);
       assert.match(report, message);
       const seed = Number(/^seed (\d+),/.exec(report)?.[1]);

@@ -12,7 +12,7 @@ const { file, trace } = temporaryProject();
 const idle = file(`setInterval(() => {}, 60_000); console.log('up');`);
 const only = (kind, seeds = 12) => ({ members: 0, seeds, faultKinds: [kind], trace });
 
-/** Returns the different lines that a program prints, beside a machine named `peer`. */
+/** Returns the distinct lines that a program prints, with another machine named `peer` running. */
 async function linesOf(options, source, peer = idle) {
   const lines = new Set();
   const path = file(source);
@@ -25,7 +25,7 @@ async function linesOf(options, source, peer = idle) {
 }
 
 describe('the faults of a process', () => {
-  it('refuse connections', async () => {
+  it('a process that a fault has killed refuses connections', async () => {
     const server = file(
       `require('net').createServer((socket) => socket.on('error', () => {}).end()).listen(80);`,
       'server.cjs',
@@ -37,7 +37,7 @@ describe('the faults of a process', () => {
   });
 
   for (const reaction of ['process.exit(0)', 'process.exit(3)', 'throw new Error()', '/* nothing */']) {
-    it(`restart a program that answers SIGTERM with ${reaction}, and do not settle exited`, async () => {
+    it(`an injected stop restarts a program that handles SIGTERM with ${reaction}, and does not settle exited`, async () => {
       const path = file(`import '${idle}'; process.on('SIGTERM', () => { console.log('term'); ${reaction} });`);
       let wasStopped = false;
       await simulate(only('crashes'), async (cluster) => {
@@ -50,7 +50,7 @@ describe('the faults of a process', () => {
     });
   }
 
-  it("do not swallow the test's own kill", async () => {
+  it("an injected restart does not swallow the test's own kill()", async () => {
     const path = file(`import '${idle}'; process.on('SIGTERM', () => setTimeout(process.exit, 2_000));`);
     await simulate(only('crashes', 20), async (cluster) => {
       const app = await cluster.start('app', path);
@@ -63,7 +63,7 @@ describe('the faults of a process', () => {
     });
   });
 
-  it('have ended by faultsUntilMs, even if a pause overlaps a stop', async () => {
+  it('process faults have ended by faultsUntilMs, even if a pause overlaps a stop', async () => {
     const options = { members: 0, seeds: 40, faultKinds: ['crashes', 'pauses'], faultsUntilMs: 5_000, trace };
     await simulate(options, async ({ start, healed }) => {
       await start('app', idle);
@@ -72,7 +72,7 @@ describe('the faults of a process', () => {
     });
   });
 
-  it('make start and healed wait for the thread-pool work with which a program begins', async () => {
+  it("start() and healed() wait for a program's initial thread-pool work", async () => {
     const path = file(`import { readFile } from 'node:fs/promises';
       readFile('${idle}').then(() => crypto.subtle.digest('SHA-1', Buffer.of(1))).then(() => import(${JSON.stringify(idle)}));`);
     await simulate({ members: 0, seeds: 12, trace }, async (cluster) => {
@@ -83,14 +83,14 @@ describe('the faults of a process', () => {
     });
   });
 
-  it('do not make start wait for a thread pool that is never idle', () => {
+  it('start() does not wait forever for a thread pool that is never idle', () => {
     const path = file(
       `import { scrypt } from 'node:crypto'; (function hash() { scrypt('a', 'b', 8, { N: 2 }, hash); })();`,
     );
     return simulate({ ...only('delays', 1), withinMs: 9_000 }, ({ start }) => start('app', path));
   });
 
-  it('slow down starts, thread-pool work and lookups, each under its own kind', async () => {
+  it('slow starts, slow thread-pool work and failing DNS lookups each belong to their own fault kind', async () => {
     const source = `import { lookup } from 'node:dns/promises'; import { readFile } from 'node:fs/promises';
       if (performance.now() > 0) console.log('slow start');
       for (const [name, work] of [['read', () => readFile('${idle}')], ['hash', () => crypto.subtle.digest('SHA-1', Buffer.of(1))]]) {
@@ -112,7 +112,7 @@ describe('the faults of a process', () => {
     });
   });
 
-  it('show a race across a password hash, and name the cause', async () => {
+  it('thread-pool delays expose a race around a password hash, and the report names the cause', async () => {
     const path = file(`import { scrypt } from 'node:crypto';
       let owner;
       for (const ms of [1, 5]) setTimeout(() => owner || scrypt('a', 'b', 8, { N: 2 }, () => console.log((owner = ms))), ms);`);
@@ -123,7 +123,7 @@ describe('the faults of a process', () => {
     await assert.rejects(run, /faults that matter \(1 of \d+\):\n {2}work on the thread pool of app takes time/);
   });
 
-  it('leak no real descriptor when a program ends during a read', async () => {
+  it('no real file descriptor leaks when a program is killed during a read', async () => {
     const large = file('x'.repeat(600_000));
     const path = file(`import fs from 'node:fs';
       const read = () => fs.readFile('${large}', read);
@@ -136,8 +136,8 @@ describe('the faults of a process', () => {
   });
 });
 
-describe('a step of a clock', () => {
-  it('moves Date, also after a restart, but neither timers nor the monotonic clock', async () => {
+describe('a wall-clock jump', () => {
+  it('a clock jump moves Date, also after a restart, but not timers or the monotonic clock', async () => {
     const path = file(`const show = () => console.log(Date.now() - Date.UTC(2026, 0), Math.round(performance.now()));
       setTimeout(show, 1000);`);
     for (const byMs of [-5_000, 5_000]) {
@@ -149,14 +149,14 @@ describe('a step of a clock', () => {
     }
   });
 
-  it('is among the random faults', async () => {
+  it('the random faults include clock jumps', async () => {
     const source = `let last = 0; setInterval(() => { if (Date.now() < last) console.log('back'); last = Date.now(); }, 300);`;
     assert.deepEqual(await linesOf(only('clocks'), source), ['back']);
   });
 });
 
 describe('a program with restart: true', () => {
-  it('does not get a signal that the test sent long before, while it was down', async () => {
+  it('a restarted program does not get a signal that was sent long before, while it was down', async () => {
     await simulate(CALM, async (cluster) => {
       const app = await cluster.start('app', idle, { restart: true });
       for (const waitMs of [100, 5_000]) {
@@ -169,7 +169,7 @@ describe('a program with restart: true', () => {
 
   const wait = 'await new Promise((resolve) => setTimeout(resolve, 2000));';
 
-  it('fails the run if it throws while loading at every start', async () => {
+  it('the run fails if a restarting program throws while loading at every start', async () => {
     for (const source of ['missing();', `${wait} missing();`, '(async () => missing())();']) {
       const path = file(source);
       for (const options of [{ restart: true }, { restart: true, port: 80 }]) {
@@ -182,13 +182,13 @@ describe('a program with restart: true', () => {
     }
   });
 
-  it('fails the run if its main function throws after a read that takes time', async () => {
+  it("the run fails if a restarting program's main function always throws after a slow read", async () => {
     const path = file(`import { readFile } from 'node:fs/promises'; readFile('${idle}').then(() => missing());`);
     const run = simulate(only('delays', 1), ({ start }) => start('app', path, { restart: true }));
     await assert.rejects(run, /"app" threw while loading, at every start/);
   });
 
-  it('passes if the test expects the error', async () => {
+  it("the run passes if the test expects the program's load error", async () => {
     const path = file(`${wait} missing();`);
     await simulate(CALM, async ({ start }) => {
       await assert.rejects((await start('app', path, { restart: true })).exited, /missing/);
@@ -196,7 +196,7 @@ describe('a program with restart: true', () => {
     });
   });
 
-  it('fails the run although the test has ended its last start with a signal', async () => {
+  it("a crash loop fails the run even if the test kills the program's last start", async () => {
     const path = file(`${wait} missing();`);
     const run = simulate(CALM, async ({ start }) => {
       const app = await start('app', path, { restart: true });
@@ -207,13 +207,13 @@ describe('a program with restart: true', () => {
     await assert.rejects(run, /"app" threw while loading, at every start/);
   });
 
-  it('is started again every second, however long its dependency is missing', async () => {
+  it('a program is restarted every second, however long its dependency is unavailable', async () => {
     const path = file(`if (Date.now() < Date.UTC(2026, 0) + 60_000) missing();
       (await import('node:net')).createServer().listen(80);`);
     await simulate({ ...CALM, withinMs: 62_000 }, ({ start }) => start('app', path, { port: 80, restart: true }));
   });
 
-  it('passes if a later start succeeds, even one that never ends its top-level await', async () => {
+  it('the run passes if a later start succeeds, even one whose top-level await never ends', async () => {
     for (const rest of ['', `for (;;) ${wait}`]) {
       const path = file(`if (process.pid === 1) missing(); ${rest}`);
       await simulate(CALM, ({ start }) => start('app', path, { restart: true }));
@@ -225,7 +225,7 @@ describe('a program with restart: true', () => {
     'works for a long time before it throws': `while (Date.now() < Date.UTC(2026, 0) + 6000) ${wait} missing();`,
     'throws once, shortly before withinMs': `for (let i = 0; i < 3 || process.pid > 1; i++) ${wait} missing();`,
   })) {
-    it(`passes if it ${name}`, () => {
+    it(`the run passes if a restarting program ${name}`, () => {
       const [path, exitsAfterTest] = [file(source), file('setTimeout(process.exit, 8500, 1);')];
       return simulate({ ...CALM, withinMs: 9_000, trace }, ({ start }) =>
         Promise.all([start('app', path, { restart: true }), start('other', exitsAfterTest), sleep(8_000)]),
@@ -235,7 +235,7 @@ describe('a program with restart: true', () => {
 });
 
 describe("the test's own faults", () => {
-  it('appear in the report', async () => {
+  it('faults that the test injects itself appear in the report', async () => {
     const run = simulate({ ...CALM, trace }, async ({ start, simulation }) => {
       const app = await start('app', idle);
       simulation.pause('app', 10);
@@ -249,12 +249,12 @@ describe("the test's own faults", () => {
     );
   });
 
-  it('are refused if their type is unknown', async () => {
+  it('a fault of an unknown type is rejected', async () => {
     const running = simulate({ seed: 1, faults: [{ type: 'kill', atMs: 0, nodes: ['a'] }] }, async () => {});
     await assert.rejects(running, { code: 'invalidArgument', message: /must be one of crash, .*: got 'kill'$/ });
   });
 
-  it('may be written as in a scenario file', async () => {
+  it('faults may use the short forms of a scenario file', async () => {
     const run = (link) => {
       const faults = [{ type: 'partition', atMs: 10, forMs: 10, everyMs: 100, links: [link] }];
       return simulate({ seed: 1, faults, shrink: false, trace }, () => sleep(150).then(assert.fail));

@@ -10,7 +10,10 @@ import type { GivenFault } from '../types.ts';
 /** The fields that a fault may omit, as in a scenario file. */
 const SHORT_FORMS: Partial<Record<Fault['type'], object>> = { hold: { share: 1 }, degrade: { loss: 0, extraMs: 0 } };
 
-/** @param untilMs  the time until which a fault with `everyMs` repeats */
+/**
+ * Validates the faults, fills in their defaults, and expands repeating ones.
+ * @param untilMs  the time until which a fault with `everyMs` repeats
+ */
 export function expandFaults(faults: readonly GivenFault[], untilMs: number): Fault[] {
   return faults.flatMap((given) => {
     const problem = faultProblem(given, { atMs: 'number', everyMs: 'number' });

@@ -1,6 +1,7 @@
 /**
  * Numbers the calls of each machine: its writes to the store, and its requests to other machines. A run either lists
- * them, or injects one fault at one of them. Runs are deterministic, so up to that fault a number means the same call.
+ * them, or injects one fault at one of them. Runs are deterministic, so until that fault the same number identifies the
+ * same call in every run.
  */
 import type { NodeId } from '../../../kernel/address.ts';
 import { CallOrigins, type Origin } from '../../../runtimes/programs/call-origins.ts';
@@ -27,13 +28,16 @@ export interface Call extends CallDescription {
   /** Position among the machine's calls, from 1. */
   readonly nth: number;
   readonly origin: Origin;
-  /** False for a client that the test itself calls. */
+  /** Whether the caller can be crashed. False for a client that the test itself calls. */
   readonly canCrash: boolean;
-  /** A `late` reply has arrived after the end of the faults. */
+  /** Whether the call got a reply. `late` means that it arrived after the end of the faults. */
   reply: 'none' | 'inTime' | 'late';
 }
 
-/** A crash or pause `after` a call comes with the reply, before the caller gets it, or at once if the call has none. */
+/**
+ * The faults that can be injected at a call. A crash or pause `after` it happens when the reply arrives, before the
+ * caller sees it, or at once if the call has no reply.
+ */
 export type CallFault =
   | 'crashBefore'
   | 'crashAfter'
@@ -52,7 +56,7 @@ export interface CallPoint {
   readonly callText: string;
 }
 
-/** A late call that arrives right after a later call. */
+/** A fault point at which a call is delayed until right after a later call has arrived. */
 export interface OvertakenPoint extends Omit<CallPoint, 'fault'> {
   readonly fault: 'overtakenCall';
   readonly lastOvertaker: Overtaker;
@@ -83,18 +87,18 @@ export class CallTracker implements Disposable {
   readonly machines: Set<NodeId> = new Set();
   /** Number of calls that were made after the end of the faults. */
   lateCount = 0;
-  /** Whether a program has read the store while faults could strike. Reads get no fault. */
+  /** Whether a program has read from the store during the fault period. Reads are not fault points. */
   hasReads = false;
-  /** Whether a program has made a call while it held a lease that no pause outlasts. */
+  /** Whether a program has made a call while holding a lease whose TTL is longer than any injected pause. */
   hasLongLease = false;
-  /** The names of the programs' keys whose TTL outlasts a pause of their writer. */
+  /** Names of the programs' keys whose TTL is longer than an injected pause of their writer. */
   readonly longTtlKeys: Set<string> = new Set();
-  /** Length of the longest pause that a call would get. */
+  /** Length of the longest pause that would be injected at any call. */
   pauseMsMax = 0;
-  /** Whether the run has come to its fault point. */
+  /** Whether the run has reached its fault point. */
   hasReachedPoint = false;
   readonly #plan: FaultPlan;
-  /** The point to try, or what finds the lines of the calls to list. */
+  /** The fault point to try or, in the run that lists the calls, the helper that finds their source lines. */
   readonly #task: FaultPoint | CallOrigins;
   readonly #incarnationOf: (machine: NodeId) => Incarnation;
   readonly #counts = new Map<NodeId, number>();
@@ -115,12 +119,14 @@ export class CallTracker implements Disposable {
     if (this.#task instanceof CallOrigins) this.#task[Symbol.dispose]();
   }
 
-  /** The calls that were made while the run's late call was on its way. */
+  /** The calls that were made while the run's delayed call was in flight. */
   get overtakers(): readonly Overtaker[] {
     return this.#delayed?.overtakers ?? [];
   }
 
-  /** Call it once for each machine, before its first boot. Returns by how much its wall clock is ahead. */
+  /**
+   * Registers a machine, and returns how far its wall clock is ahead. Call it once per machine, before its first boot.
+   */
   addMachine(machine: NodeId): number {
     this.machines.add(machine);
     const task = this.#task;

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { listOvertakenPoints } from './choice.ts';
 
-/** Returns the overtaken calls of a program that sends requests in turn, as many as `allFaults` tries by default. */
+/**
+ * Returns the default `allFaults` sample of overtaken-call fault points, for a program that sends these requests
+ * sequentially.
+ */
 function sampleOf(requests) {
   const calls = requests.map((request) => {
     const [to, text] = request.split(' ');
@@ -20,7 +23,7 @@ function transactions(count, verbsOf) {
 }
 
 describe('the sample of overtaken calls', () => {
-  it('lets a commit hit the only transaction that aborts', () => {
+  it('the sample includes a delayed commit that arrives during the only transaction that aborts', () => {
     const requests = transactions(12, (id) => [
       'db begin',
       'db order',
@@ -30,7 +33,7 @@ describe('the sample of overtaken calls', () => {
     assert.match(sampleOf(requests), /^commit\/\d+ after stock\/10$/m);
   });
 
-  it('is not used up by the calls to other machines', () => {
+  it('the sample of overtaken calls is not used up by calls to other machines', () => {
     const logging = [...'ghijklmnop'].map((topic) => `log ${topic}`);
     const sample = sampleOf(transactions(2, () => ['db begin', 'db order', ...logging, 'db commit']));
     assert.match(sample, /^commit\/0 after order\/1$/m);

@@ -7,7 +7,7 @@ import { numbersIn, withoutNumbers } from '../report/without-numbers.ts';
 import type { Call, CallFault, CallPoint, ClockPoint, FaultPoint, OvertakenPoint, PointFault } from './calls.ts';
 import type { Overtaker } from './delayed-call.ts';
 
-/** The small offsets find the bugs of a program that refuses times which are far off. */
+/** Wall-clock errors to try. The small offsets find bugs in a program that rejects times which are far off. */
 const CLOCK_OFFSETS_MS = [9_900, -9_900, 900, -900];
 
 const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
@@ -23,7 +23,7 @@ const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
   wrongClock: 'clock',
 };
 
-/** The run of a late call, and the calls that were made before it arrived. */
+/** A run in which one call was delayed, with the calls that overtook it. */
 export interface LateRun {
   readonly point: CallPoint;
   readonly overtakers: readonly Overtaker[];
@@ -59,8 +59,9 @@ export function faultsOfKinds(kinds: readonly FaultKind[]): PointFault[] {
 }
 
 /**
- * Returns the points of all calls, so that any first part of them is a fair sample: the lines of code take turns, and so do the
- * different calls of one line. A poll that repeats a thousand times then cannot crowd out a call that is made once.
+ * Returns the fault points of all calls, ordered so that any prefix is a fair sample: round-robin over the lines of
+ * code, and within a line over its different calls. A poll that repeats a thousand times then cannot crowd out a call
+ * that is made once.
  */
 export function listPoints(calls: readonly Call[], faults: readonly PointFault[]): CallPoint[] {
   const atCalls = faults.filter((fault) => fault !== 'overtakenCall' && fault !== 'wrongClock');
@@ -81,10 +82,11 @@ export function listClockPoints(machines: ReadonlySet<NodeId>): ClockPoint[] {
 }
 
 /**
- * Returns a point for each late call and each call that overtakes it. Their number is quadratic, so the order matters:
- *   1. What counts is the order of calls at the receiver. So calls to other machines come last, and so does the retry.
- *   2. Each situation has its turn before any has a second.
- *   3. The late calls take turns, and short delays come first.
+ * Returns a fault point for each pair of a delayed call and a call that overtakes it. Their number is quadratic, so the
+ * order matters:
+ *   1. Only the order of calls at the receiver matters. So calls to other machines come last, and so does the retry.
+ *   2. Each distinct situation (see `situationOf`) is tried once before any is tried twice.
+ *   3. The delayed calls are tried round-robin, and short delays come first.
  */
 export function listOvertakenPoints(runs: readonly LateRun[]): OvertakenPoint[] {
   return [true, false].flatMap((isCompeting) => {
@@ -100,14 +102,17 @@ export function listOvertakenPoints(runs: readonly LateRun[]): OvertakenPoint[] 
   });
 }
 
-/** For example: a commit arrives between a write and an abort, or an unlock arrives after a lock of the same account. */
+/**
+ * Returns a key that classifies a reordering by the kinds of calls involved. For example: a commit arrives between a
+ * write and an abort, or an unlock arrives after a lock of the same account.
+ */
 function situationOf(late: Call, before: Overtaker, after: Overtaker | undefined): string {
   const numbers = numbersIn(before.text);
   const shared = numbersIn(late.text).map((number) => numbers.includes(number));
   return [kindOf(late), kindOf(before), after && kindOf(after), shared].join('\n');
 }
 
-/** Calls are of one kind if they differ only in numbers and ids. */
+/** Returns a key that is equal for calls that differ only in numbers and ids. */
 function kindOf({ to, text }: Call | Overtaker): string {
   return withoutNumbers(`${to} ${text}`);
 }

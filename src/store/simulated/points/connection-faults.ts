@@ -1,28 +1,31 @@
-/** What a fault point does to the packets of one TCP connection, at the machine that has opened it. */
+/** Applies a fault point's fault to the packets of one TCP connection, at the machine that opened it. */
 import type { NodeId } from '../../../kernel/address.ts';
 import type { ControlSegment, NetworkPacket, Segment } from '../../../runtimes/programs/network/packet.ts';
 import type { ProgramHost } from '../../../runtimes/programs/program.ts';
 import { titleOfRequest } from '../report/http.ts';
 import { type LateCall, UNTIL_RESUMED_MS, type UnansweredCall } from './tracked-call.ts';
 
-/** A connection that loses a request or a reply is silent for this long, and then reset. So a caller needs no timeout. */
+/**
+ * A connection that loses a request or a reply is silent for this long, and is then reset, so that a caller without a
+ * timeout does not hang.
+ */
 export const SILENCE_MS = 7_000;
-/** Time for which a server can work on a late request, before it learns that the caller has gone. */
+/** Time that a server gets to process a delayed request, before it learns that the caller has disconnected. */
 const LATE_CLOSE_MS = 1_000;
-/** The test waits this long for a caller's timeout. That is less than the five minutes after which `fetch` gives up. */
+/** How long the test waits for a caller to time out. Less than the five minutes after which `fetch` gives up. */
 const TIMEOUT_MS_MAX = 120_000;
 const TIMEOUT_CHECK_MS = 1_000;
-/** What a caller sends within this time still belongs to its unanswered request. */
+/** Data that a caller sends within this time counts as part of the same unanswered request. */
 const REQUEST_MS = 1;
 
-/** A machine's access to the network, below the fault points. */
+/** A machine's raw network access, which bypasses the fault points. */
 export interface Wire {
   readonly host: ProgramHost;
   transmit(to: NodeId, packet: NetworkPacket): void;
   deliver(from: NodeId, packet: NetworkPacket): void;
 }
 
-/** Both functions return whether the packet may pass. */
+/** Filters a connection's packets. Both methods return whether the packet may pass. */
 export interface PacketFilter {
   onSend(packet: NetworkPacket): boolean;
   onReceive(packet: NetworkPacket): boolean;
@@ -32,7 +35,7 @@ export interface PacketFilter {
 export interface Route {
   readonly wire: Wire;
   readonly peer: NodeId;
-  /** Null while there is no fault. */
+  /** The filter that applies the current fault, or null if there is no fault. */
   filter: PacketFilter | null;
 }
 
@@ -48,7 +51,7 @@ export function cut(route: Route, connection: number): void {
   });
 }
 
-/** Sends a request when the machine's pause has ended. */
+/** Holds a request, and sends it when the machine's pause has ended. */
 export function sendAfterPause(route: Route, request: Segment): void {
   const { wire, peer } = route;
   const held = new HeldRequest(request, { isSilent: false });
@@ -62,11 +65,14 @@ export function sendAfterPause(route: Route, request: Segment): void {
     for (const packet of held.packets) wire.transmit(peer, packet);
   };
   route.filter = held;
-  // The second timer comes after the packets that have arrived during the pause.
+  // Use a second timer, so that the packets that arrived during the pause are handled first.
   wire.host.setTimer(UNTIL_RESUMED_MS, () => wire.host.setTimer(0, release));
 }
 
-/** Acts as a proxy that gives the caller up, but still forwards what the caller has sent, in order. */
+/**
+ * Delays a request like a proxy that resets the caller's connection, but later still forwards what the caller sent, in
+ * order.
+ */
 export function sendLate(route: Route, request: Segment, call: LateCall): void {
   const { wire, peer } = route;
   const held = new HeldRequest(request, { isSilent: true });
@@ -85,7 +91,10 @@ export function sendLate(route: Route, request: Segment, call: LateCall): void {
   });
 }
 
-/** A machine that is down cannot transmit, so its late request never arrives, and the verdict does not count it. */
+/**
+ * Transmits a delayed request when it is due. If its machine is down by then, the request never arrives, and is not
+ * counted as tried.
+ */
 export function transmitWhenDue(call: LateCall, transmit: (current: Wire) => void): void {
   call.whenDue(({ isCrashed, wire }) => {
     if (isCrashed) return;
@@ -137,7 +146,7 @@ function acknowledgement({ fromPort, toPort, connection, acceptance }: Segment, 
   return { type: 'control', flag: 'ack', sequence: 0, ...header };
 }
 
-/** Keeps a request, and whatever follows it on its connection, without the retransmissions. */
+/** Buffers a request and whatever follows it on its connection, ignoring retransmissions. */
 class HeldRequest implements PacketFilter {
   readonly packets: (Segment | ControlSegment)[];
   readonly isHttp: boolean;
@@ -168,8 +177,8 @@ class HeldRequest implements PacketFilter {
   }
 
   /**
-   * An HTTP server closes an idle connection within seconds, which would hide the fault. An HTTP/1 request does not depend
-   * on its connection, so a proxy would forward it on another.
+   * Forwards the held HTTP/1 request on a new connection, as a proxy would. An HTTP server closes an idle connection
+   * within seconds, which would otherwise hide the fault.
    */
   sendOnNewConnection({ network }: ProgramHost, peer: NodeId): void {
     const local = { address: network.address, port: network.ephemeralPort() };

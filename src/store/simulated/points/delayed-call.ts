@@ -1,15 +1,18 @@
-/** Decides when the late call of a run arrives, and lists the calls that overtake it. */
+/** Decides when a run's delayed call arrives, and lists the calls that overtake it. */
 import type { NodeId } from '../../../kernel/address.ts';
 import type { FaultPlan } from '../faults/plan.ts';
 import { type Incarnation, OBSERVER } from '../incarnation.ts';
 import { type CallDescription, type DeliveredCall, type LateCall, UNAFFECTED } from './tracked-call.ts';
 
-/** A late call arrives at most this long after `faultsUntilMs`, so after its retries and the calls that follow them. */
+/**
+ * Maximum time after `faultsUntilMs` at which a delayed call arrives. Long enough to come after its retries and the
+ * calls that follow them.
+ */
 const LATE_MS = 30_000;
-/** Time for a late call to take effect, before the faults count as over. */
+/** Time allowed for a delayed call to take effect, before the faults count as over. */
 const ARRIVAL_MS = 1_000;
 
-/** A request, write or read that any machine makes while a late call is on its way. */
+/** A request, write or read that any machine makes while a delayed call is in flight. */
 export interface Overtaker extends Pick<CallDescription, 'text' | 'to'> {
   readonly machine: NodeId;
   /** Position among the overtakers, from 1. */
@@ -19,7 +22,10 @@ export interface Overtaker extends Pick<CallDescription, 'text' | 'to'> {
 
 export interface DelayOptions {
   readonly machine: NodeId;
-  /** The call arrives right after this one. It was listed by a run that had none, and is the same up to then. */
+  /**
+   * The call right after which the delayed call arrives, or null. It was listed by an earlier run with null here, and
+   * both runs are identical up to that call.
+   */
   readonly lastOvertaker: Overtaker | null;
   readonly incarnationOf: (machine: NodeId) => Incarnation;
   readonly onArrival: () => void;
@@ -30,7 +36,7 @@ export class DelayedCall implements LateCall {
   readonly overtakers: Overtaker[] = [];
   readonly #options: DelayOptions;
   readonly #delayMs: number;
-  /** Null unless the call is on its way. */
+  /** Callback that delivers the delayed call. Null unless that call is in flight. */
   #deliver: Parameters<LateCall['whenDue']>[0] | null = null;
 
   constructor(plan: FaultPlan, options: DelayOptions) {
@@ -49,7 +55,7 @@ export class DelayedCall implements LateCall {
     this.#options.onArrival();
   }
 
-  /** Takes a later request or write. */
+  /** Records a request or write that overtakes the delayed call. */
   onCall(machine: NodeId, describe: () => CallDescription): DeliveredCall {
     if (this.#deliver === null) return UNAFFECTED;
     const { text, to } = describe();
@@ -61,7 +67,10 @@ export class DelayedCall implements LateCall {
     return this.#add(overtaker) ?? { request: 'deliver', onReply };
   }
 
-  /** Takes a later read of the store. Returns null unless the late call arrives right after it. */
+  /**
+   * Records a store read that overtakes the delayed call. Returns null unless the delayed call must arrive right after
+   * it.
+   */
   onRead(machine: NodeId, describe: () => CallDescription): DeliveredCall | null {
     if (this.#deliver === null) return null;
     const { text, to } = describe();
@@ -85,7 +94,7 @@ export class DelayedCall implements LateCall {
 
   #deliverAfter(delayMs: number): void {
     const { machine, incarnationOf } = this.#options;
-    // The observer never crashes or pauses.
+    // Set the timer on the test's own machine, which never crashes or pauses.
     const observer = incarnationOf(OBSERVER);
     observer.host.setTimer(delayMs, () => {
       const deliver = this.#deliver;

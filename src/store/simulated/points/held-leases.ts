@@ -1,15 +1,18 @@
 import type { HeldLease } from '../../client/backends/backend.ts';
 
-/** A pause outlasts this time even without a lease, because a program may keep leases in another system, or by the clock. */
+/**
+ * Minimum lease TTL that a pause must outlast, even if the machine holds no lease, because a program may implement
+ * leases in another system or with its clock.
+ */
 const LEASE_MS_MIN = 30_000;
-/** A longer pause would take too much real time to simulate. */
+/** Longest lease TTL that a pause outlasts. A longer pause would take too much real time to simulate. */
 export const LEASE_MS_MAX = 3_600_000;
 /** Time for the store to replace a paused leader, which restarts the leases, and for another holder to do its work. */
 const TAKEOVER_MS = 15_000;
 
 /**
- * The leases of one machine's locks, elections, workers and calls of `lease()`. Those behind `ttlMs` are left out, as a
- * pause that outlasted them would always expire the program's data.
+ * The leases of one machine's locks, elections, workers and calls of `lease()`. Leases created for `ttlMs` are
+ * excluded, because a pause that outlasted them would always expire the program's data.
  */
 export class HeldLeases {
   readonly #leases = new Set<HeldLease>();
@@ -25,7 +28,7 @@ export class HeldLeases {
     return ttlsMs.reduce((a, b) => Math.max(a, b), LEASE_MS_MIN) + TAKEOVER_MS;
   }
 
-  /** Whether a lease would survive the pause. */
+  /** Whether the machine holds a lease whose TTL is too long for an injected pause to expire it. */
   get hasLongLease(): boolean {
     return this.#ttlsMs.some((ttlMs) => ttlMs > LEASE_MS_MAX);
   }

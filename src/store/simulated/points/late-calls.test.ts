@@ -37,13 +37,13 @@ function pricing({ listen, connect }, checksVersion) {
 
 describe('a late request', () => {
   for (const [name, client] of everyNth(3, Object.entries({ ...CLIENTS_WITH_TIMEOUT, ...CLIENTS_WITHOUT_TIMEOUT }))) {
-    it(`overwrites its retry and the next write with ${name}, unless the server checks a version`, async (t) => {
+    it(`a delayed request overwrites its retry and the next write with ${name}, unless the server checks a version`, async (t) => {
       assert.match(await verdictOf(t, {}, pricing(client, false)), /the price is old\n[\s\S]*faults:\n/);
       assert.match(await verdictOf(t, {}, pricing(client, true)), /^simulate: survived a late call at all/);
     });
   }
 
-  it('is reported in plain words, and replays', async (t) => {
+  it('a failure from a delayed request is reported in plain words, and can be replayed', async (t) => {
     const test = pricing(CLIENTS_WITHOUT_TIMEOUT.fetch, false);
     const report = await verdictOf(t, {}, test);
     assert.match(
@@ -53,7 +53,7 @@ describe('a late request', () => {
     await assertReplays(report, (faultPoints) => verdictOf(t, { faultPoints }, test));
   });
 
-  it('is served once, also after its program has exited and restarted', async (t) => {
+  it('a delayed request is served once, even after its program has exited and restarted', async (t) => {
     const path = file(`for (const path of 'ab') await (await fetch('http://observer/' + path)).text();
       setInterval(() => {}, 60_000);`);
     const results = [];
@@ -67,7 +67,7 @@ describe('a late request', () => {
     assert.deepEqual(results, ['/a/b', '/a/b/a', '/a/a/b/b']);
   });
 
-  it('is one datagram with UDP', async (t) => {
+  it('with UDP, a late-call fault delays a single datagram', async (t) => {
     const results = [];
     await verdictOf(t, {}, async ({ run, healed }) => {
       const seen = [];
@@ -82,7 +82,7 @@ describe('a late request', () => {
     assert.deepEqual(results, ['a,b', 'b,a', 'a,b']);
   });
 
-  it('does not count if the test ends before it arrives', async (t) => {
+  it('a delayed request is not counted as tried if the test ends before it arrives', async (t) => {
     const verdict = await verdictOf(t, {}, async ({ run }) => {
       http.createServer((_, response) => response.end()).listen(80);
       await run('app', () => retry(() => fetch('http://observer/')));
@@ -90,7 +90,7 @@ describe('a late request', () => {
     assert.match(verdict, /a late call at 0 of 1 point; the test ended before 1 fault could start, so await healed/);
   });
 
-  it('does not count if its machine is down when it is due', async (t) => {
+  it('a delayed request is not counted as tried if its machine is down when it is due', async (t) => {
     const verdict = await verdictOf(t, {}, async ({ run, simulation, healed }) => {
       serve();
       await run('app', () => retry(() => fetch('http://observer/')));
@@ -123,14 +123,14 @@ for (const [opening, members] of [
   };
 
   describe(`a late write with ${opening}`, () => {
-    it('is applied once, after its caller has given up and has not found it', async (t) => {
+    it('a delayed write is applied once, after its caller has timed out and not found it', async (t) => {
       const body = `const seen = [await store.increment('k').catch(({ code }) => code), await read()];
         await store.clock.wait(40_000);
         console.log([...seen, await read()].join());`;
       assert.deepEqual(await resultsOf(t, body), ['1,1,1', 'unknownOutcome,,1']);
     });
 
-    it('is counted twice by a retry that relies on a read, but not by a transaction', async (t) => {
+    it('a delayed increment is counted twice by a read-then-retry, but not by a transaction', async (t) => {
       const wrong = `await store.increment('k').catch(async () => (await read()) ?? store.increment('k'));
         console.log(await read());`;
       assert.deepEqual(await resultsOf(t, wrong), ['1', '2']);
@@ -141,7 +141,7 @@ for (const [opening, members] of [
     });
 
     for (const options of sample(['{ signal: AbortSignal.timeout(1_000) }', '{}'], (_, index) => index === members)) {
-      it(`never overwrites the next write of its own client, with ${options}`, async (t) => {
+      it(`a delayed write never overwrites the next write of its own client, with ${options}`, async (t) => {
         const body = `for (const value of '12') await store.put('k', value, ${options}).catch(() => store.put('k', value));
           await store.clock.wait(40_000);
           console.log(await read());`;

@@ -3,11 +3,14 @@ import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { requestedTtlMs } from '../../api/deadline.ts';
 import { isOfRecipe, writesOf } from '../report/store-keys.ts';
 
-/** Finds the keys that one machine writes with a TTL that outlasts its pauses, as a hand-made lock may have. */
+/**
+ * Finds the keys that one machine writes with a TTL longer than its injected pauses, such as the key of a hand-written
+ * lock.
+ */
 export class LongTtls {
   readonly #ttlsMs = new Map<bigint, number>();
 
-  /** Takes each answered write of the machine, and returns the names of its keys that outlast a pause of `pauseMs`. */
+  /** Call it with each completed write of the machine. Returns the written keys whose TTL is at least `pauseMs`. */
   keysIn(request: StoreRequest, response: StoreResponse, pauseMs: number): string[] {
     if (response.type === 'leaseGrant') this.#ttlsMs.set(response.id, 1_000 * response.ttlSeconds);
     return writesOf(request, response)

@@ -44,7 +44,7 @@ function printing(opening, body) {
   };
 }
 
-/** Each prints 2, whichever of its writes is lost. */
+/** Programs that each print 2, whichever of their writes is lost. */
 const RECIPES = {
   'a transaction': `for (const _ of 'ab') await retry(() => store.transact((tx) => tx.increment('n')));
     console.log((await store.get('n')).valueText);`,
@@ -72,7 +72,7 @@ for (const [opening, members] of [
   ['connect(process.env.ENDPOINTS)', 1],
 ]) {
   describe(`a lost write with ${opening}`, () => {
-    it('rejects with unknownOutcome and is never applied, while the next write is', async (t) => {
+    it('a lost write rejects with unknownOutcome and is never applied, while the next write is', async (t) => {
       const body = `const outcomes = [];
         for (const by of [1, 10]) outcomes.push(await store.increment('n', by).catch(({ code }) => code));
         await store.clock.wait(20_000);
@@ -81,7 +81,7 @@ for (const [opening, members] of [
       assert.deepEqual(results, ['1,11 11', 'unknownOutcome,10 10', '1,unknownOutcome 1']);
     });
 
-    it('has a verdict that names the reads, if the program has read', async (t) => {
+    it('the verdict mentions that reads got no fault, if the program has read', async (t) => {
       const write = `await store.put('a', '').catch(() => {});`;
       const survived = 'simulate: survived a lost call at the only point';
       assert.equal(await verdictOf(t, { members }, printing(opening, write)), `${survived}; ${ADVICE}`);
@@ -89,14 +89,14 @@ for (const [opening, members] of [
       assert.equal(verdict, `${survived}; ${KINDS}, failed reads of the store, ${ALWAYS}`);
     });
 
-    it("ends at the caller's own timeout", async (t) => {
+    it("a lost write fails at the caller's own timeout", async (t) => {
       const body = `console.log(await store.increment('n', 1, { signal: AbortSignal.timeout(1_500) }).catch(({ name }) => name));`;
       const { results } = await resultsOf(t, { members }, printing(opening, body));
       assert.deepEqual(results, ['1', 'TimeoutError']);
     });
 
     for (const [recipe, body] of Object.entries(RECIPES)) {
-      it(`does not break ${recipe}`, async (t) => {
+      it(`a lost write does not break ${recipe}`, async (t) => {
         const { results } = await resultsOf(t, { members }, printing(opening, body));
         assert.deepEqual([...new Set(results)], ['2']);
       });
@@ -105,7 +105,7 @@ for (const [opening, members] of [
 }
 
 describe('a lost call', () => {
-  it('spares a store in memory, and the verdict says so', async (t) => {
+  it('writes to an in-memory store are never lost, and the verdict says so', async (t) => {
     const test = printing(
       "open(':memory:')",
       `await store.put('a', ''); await fetch('http://observer/').catch(() => {});`,
@@ -123,7 +123,7 @@ describe('a lost call', () => {
     assert.match(ofReplies, /survived a lost reply at 1 point; 1 write to a store in memory cannot be lost/);
   });
 
-  it('is never served over HTTP, also on a connection that is used again', async (t) => {
+  it('a lost HTTP request is never served, even on a reused connection', async (t) => {
     const { results } = await resultsOf(t, {}, async ({ run }) => {
       const paths = serve();
       await run('app', async () => {
@@ -141,7 +141,7 @@ describe('a lost call', () => {
     assert.deepEqual(results, ['/a,/b', 'ECONNRESET,/b', '/a,ECONNRESET']);
   });
 
-  it('is not retransmitted over HTTPS after its caller has given up', async (t) => {
+  it('a lost HTTPS request is not retransmitted after its caller has given up', async (t) => {
     const { results } = await resultsOf(t, {}, async ({ run }) => {
       const seen = [];
       https.createServer(({ url }, response) => response.end(String(seen.push(url)))).listen(443);
@@ -154,7 +154,7 @@ describe('a lost call', () => {
     assert.deepEqual([...new Set(results)], ['/a', 'TimeoutError']);
   });
 
-  it('fails a stream of HTTP/2', async (t) => {
+  it('a lost call fails its HTTP/2 stream', async (t) => {
     const { results } = await resultsOf(t, {}, async ({ run, healed }) => {
       const seen = [];
       http2.createServer(({ url }, response) => response.end(String(seen.push(url)))).listen(80);
@@ -168,7 +168,7 @@ describe('a lost call', () => {
     assert.deepEqual(results.slice(0, 2), ['/a', 'ECONNRESET']);
   });
 
-  it('resets both ends of a TCP connection, and leaves no gap in its stream', async (t) => {
+  it('a lost call resets both ends of a TCP connection, and leaves no gap in its stream', async (t) => {
     const { results } = await resultsOf(t, {}, async ({ run }) => {
       const seen = [];
       net
@@ -184,7 +184,7 @@ describe('a lost call', () => {
     assert.deepEqual(results, ['a,b', 'client,server', 'a,client,server']);
   });
 
-  it('is one datagram with UDP, and gives no error', async (t) => {
+  it('with UDP, a lost call drops a single datagram without an error', async (t) => {
     const { results } = await resultsOf(t, {}, async ({ run, healed }) => {
       const seen = [];
       await once(createSocket('udp4', (data) => seen.push(data)).bind(53), 'listening');

@@ -11,12 +11,15 @@ import type { PointFault } from './calls.ts';
 import { faultsOfKinds, namesFault } from './choice.ts';
 
 const CALL_RUNS_MAX = 200;
-/** The share of runs that overtaken calls add to a test which has not asked for them by name. */
+/**
+ * Extra runs for overtaken calls, as a fraction of the other runs, if the test has not enabled `overtakenCalls`
+ * explicitly.
+ */
 const ADDED_SHARE = 0.5;
 
 /**
- * The kinds of fault that a test must ask for, each with an option of its own. `thorough` asks for those that resemble
- * one of the test's `faultKinds`.
+ * The opt-in kinds of fault point, each with its own option. `thorough` enables those that resemble one of the test's
+ * `faultKinds`.
  */
 const OPTIONAL_KINDS = [
   { option: 'lostCalls', faults: ['lostCall'], resembles: ['partitions', 'drops'] },
@@ -46,15 +49,21 @@ const POINT_OPTIONS: OptionTypes<PointOptions> = {
 export interface PointSettings {
   readonly faults: readonly PointFault[];
   readonly allFaults: boolean;
-  /** Maximum number of runs with a fault for one seed, and how many of them the points of the listed calls may take. */
+  /**
+   * Maximum number of runs with a fault for one seed. `callRunsMax` is how many of them may go to faults at the listed
+   * calls.
+   */
   readonly runsMax: number;
   readonly callRunsMax: number;
-  /** Maximum number of runs with an overtaken call, given the number of runs that the listed calls have taken. */
+  /** Maximum number of runs with an overtaken call, given the number of runs spent on the listed calls. */
   readonly overtakenRunsMax: (callRunCount: number) => number;
   readonly only: string | undefined;
 }
 
-/** Returns null if the option is off, or if `thorough` turns it on and `faultKinds` leaves it no fault. */
+/**
+ * Resolves the option `faultPoints`. Returns null if it is off, or if `thorough` turns it on but `faultKinds` excludes
+ * all its faults.
+ */
 export function pointSettingsOf(options: Partial<SimulateOptions>): PointSettings | null {
   const { thorough = false, faultPoints = thorough, faultKinds } = options;
   if (faultPoints === false) return null;
@@ -94,7 +103,10 @@ function defaultsOf(allFaults: boolean, { thorough = false, faultKinds }: Partia
   }).map(({ option }) => option);
 }
 
-/** Applies the defaults. The kind of fault that `only` names is on. */
+/**
+ * Decides which optional kinds of fault are enabled, applying the defaults. The kind that `only` names is always
+ * enabled.
+ */
 function switchesOf(given: PointOptions, defaults: readonly KindOption[]): Record<KindOption, boolean> {
   if (given.overtakenCalls === true && given.lateCalls === false) {
     throw new InvalidArgumentError(

@@ -20,7 +20,10 @@ const verdictOf = verdictsWith({
 const ONLY_AT_THE_END = { faultPoints: { lateCalls: true, overtakenCalls: false } };
 const SURVIVED = /^simulate: survived a late call at (all|the only).* an overtaken call at (all|the only)/;
 
-/** Runs transactions without a delay between their calls. An abort ends the open one, unless the server checks its id. */
+/**
+ * Runs transactions without a delay between their calls. An abort ends whichever transaction is open, unless the server
+ * checks its id.
+ */
 function aborting({ listen, connect }, checksId, script = 'begin1 abort1 begin2 write2 commit2') {
   return async ({ run, healed }) => {
     const seen = new Set();
@@ -46,7 +49,7 @@ function aborting({ listen, connect }, checksId, script = 'begin1 abort1 begin2 
 describe('an overtaken request', () => {
   const clients = Object.entries({ ...CLIENTS_WITH_TIMEOUT, ...CLIENTS_WITHOUT_TIMEOUT });
   for (const [name, client] of everyNth(3, clients)) {
-    it(`aborts the next transaction with ${name}, unless the server checks its id`, async (t) => {
+    it(`a delayed abort hits the next transaction with ${name}, unless the server checks its id`, async (t) => {
       assert.match(await verdictOf(t, {}, aborting(client, false)), /a transaction is lost\n.*only: "overtaken call/s);
       assert.match(await verdictOf(t, {}, aborting(client, true)), SURVIVED);
     });
@@ -54,7 +57,7 @@ describe('an overtaken request', () => {
 
   const client = CLIENTS_WITHOUT_TIMEOUT.fetch;
 
-  it('is shown between the calls at its receiver, replays, and can be turned off', async (t) => {
+  it("an overtaken request is reported between its receiver's calls, can be replayed, and can be turned off", async (t) => {
     const test = aborting(client, false);
     const report = await verdictOf(t, {}, test);
     assert.match(report, /\nobserver:\n.*POST \/ begin2 → 200\n[^\n]*from app: POST \/ abort1 → 200\n[^\n]*write2/s);
@@ -63,14 +66,14 @@ describe('an overtaken request', () => {
     assert.match(await verdictOf(t, ONLY_AT_THE_END, test), /^simulate: survived .*not tried: .*overtaken calls/);
   });
 
-  it('takes effect before the next call, although it needs a new connection and that call does not', async (t) => {
+  it('an overtaken request takes effect before the next call, even if only it needs a new connection', async (t) => {
     const keepingAlive = CLIENTS_WITHOUT_TIMEOUT['node:http and a timeout that ends nothing'];
     const test = aborting(keepingAlive, false, 'begin1 abort1 begin2 commit2');
     const faultPoints = { only: 'overtaken call 2 of app, by 2 calls' };
     assert.match(await verdictOf(t, { faultPoints }, test), /a transaction is lost/);
   });
 
-  it('is served once, after each later call in turn, and its caller gets no reply', async (t) => {
+  it('a delayed request is served once, after each later call in turn, and its caller gets no reply', async (t) => {
     const results = [];
     await verdictOf(t, {}, async ({ run, healed }) => {
       const paths = serve();
@@ -86,7 +89,7 @@ describe('an overtaken request', () => {
     assert.deepEqual(results, ['/a/b/c ', '/b/c/a a', '/b/a/c a', '/b/c/a a']);
   });
 
-  it('follows a datagram that gets no reply', async (t) => {
+  it('a delayed datagram can arrive after a later datagram that gets no reply', async (t) => {
     const results = new Set();
     await verdictOf(t, {}, async ({ run, healed }) => {
       const seen = [];
@@ -101,7 +104,7 @@ describe('an overtaken request', () => {
     assert.deepEqual([...results], ['abc', 'bca', 'acb', 'bac']);
   });
 
-  it('adds at most 100 runs to a test that asks only for late calls, whatever its runsMax', async (t) => {
+  it('overtaken calls add at most 100 runs if only lateCalls is set, whatever the runsMax', async (t) => {
     const verdict = await verdictOf(
       t,
       { faultPoints: { lateCalls: true, runsMax: 1_000_000 } },
@@ -134,7 +137,7 @@ describe('an overtaken request', () => {
       return { verdict, runs };
     };
 
-    it('adds at most half of the other runs, after them, unless it is asked for', async (t) => {
+    it('overtaken calls run last, and add at most half as many runs, unless enabled explicitly', async (t) => {
       const { runs: others } = await runsOf(t, { allFaults: true, overtakenCalls: false });
       const { runs, verdict } = await runsOf(t, { allFaults: true });
       assert.deepEqual([others.length, runs.length, runs.slice(0, others.length)], [31, 46, others]);
@@ -145,19 +148,19 @@ describe('an overtaken request', () => {
       assert.match((await runsOf(t, { allFaults: true, overtakenCalls: true })).verdict, /overtaken call at all 21/);
     });
 
-    it('displaces no other point within runsMax, and neither does a wrong clock', async (t) => {
+    it('overtaken calls and wrong clocks displace no other fault point within runsMax', async (t) => {
       const { runs: others } = await runsOf(t, { allFaults: true, overtakenCalls: false, runsMax: 9 });
       const { runs, verdict } = await runsOf(t, { allFaults: true, wrongClocks: true, runsMax: 9 });
       assert.deepEqual(runs, others);
       assert.match(verdict, /a wrong clock at 0 of 4 points, and an overtaken call at 0 of \d+ points; raise/);
     });
 
-    it('finds the one harmful pair among many calls', async (t) => {
+    it('allFaults finds the one harmful reordering among many calls', async (t) => {
       const verdict = await verdictOf(t, { faultPoints: { allFaults: true } }, aborting(client, false, script));
       assert.match(verdict, /a transaction is lost\n.*only: "overtaken call 8 of app/s);
     });
 
-    it('lets an unlock hit the next lock of its own account, although other accounts come between', async (t) => {
+    it('a delayed unlock can hit the next lock of its account, even with other accounts in between', async (t) => {
       const verdict = await verdictOf(
         t,
         { faultPoints: { allFaults: true, pauses: false } },
@@ -196,13 +199,13 @@ describe('an overtaken write', () => {
           await unlock(own, name).catch(() => {});
         });
       await append('x', 0);
-      await store.delete('lock'); // as its TTL would
+      await store.delete('lock'); // simulates the expiry of the lock's TTL
       await Promise.all([append('y', 0), append('z', 500), healed()]);
       assert.equal((await store.get('list')).valueText.length, 3, 'a name is lost');
     };
   }
 
-  it("opens the next holder's lock, unless it checks the owner", async (t) => {
+  it("a delayed unlock releases the next holder's lock, unless it checks the owner", async (t) => {
     const options = { members: 1, faultsUntilMs: 1_100 };
     const blind = appending((store) => store.delete('lock'));
     assert.match(await verdictOf(t, { ...options, ...ONLY_AT_THE_END }, blind), /^simulate: survived/);
@@ -219,7 +222,7 @@ describe('an overtaken write', () => {
     ["open('data')", 0],
     ['connect(process.env.ENDPOINTS)', 1],
   ]) {
-    it(`arrives between two reads with ${opening}, but never after its client's next write`, async (t) => {
+    it(`a delayed write can arrive between two reads with ${opening}, but never after its client's next write`, async (t) => {
       const path = file(`import { connect, open } from 'coterie';
         const store = await ${opening};
         const read = async () => (await store.get('k'))?.valueText ?? '-';

@@ -13,7 +13,7 @@ const verdictOf = verdictsWith({
   trace,
 });
 
-test('a pause finds a write without a fence in an embedded cluster, whose leader may be the one that pauses', async (t) => {
+test('a pause exposes an unfenced write in an embedded cluster, where the leader itself may pause', async (t) => {
   const appending = (options) => {
     const path = file(`import { open } from 'coterie'; import { createServer } from 'node:http';
       const { NAME } = process.env;

@@ -18,7 +18,7 @@ const verdictOf = verdictsWith({
   trace,
 });
 
-/** Each calls `work` with what it holds. */
+/** Ways to hold a lock or the like. Each calls `work` with the held object. */
 const HOLDERS = {
   'a lock': (store, work) => store.lock('lock', work),
   'a lock of 100 seconds in a namespace': async (store, work) => {
@@ -39,7 +39,7 @@ const HOLDERS = {
   },
 };
 
-/** Two machines add their names to a list. The second begins when the faults are over. */
+/** Two machines append their names to a list. The second starts when the faults are over. */
 function appending(hold, isFenced, prefix) {
   return async ({ run, store, healed }) => {
     const append = (name) => (own) =>
@@ -58,7 +58,7 @@ function appending(hold, isFenced, prefix) {
 
 describe('a pause at a fault point', () => {
   for (const [name, hold] of sample(Object.entries(HOLDERS), ([name]) => name.includes('namespace'))) {
-    it(`finds a write without a fence under ${name}, and passes a fenced write`, async (t) => {
+    it(`a pause exposes an unfenced write under ${name}, and a fenced write passes`, async (t) => {
       const prefix = name.includes('namespace') ? 'app/' : '';
       const options = { withinMs: 10_000 }; // less than the pause
       const report = await verdictOf(t, options, appending(hold, false, prefix));
@@ -70,7 +70,7 @@ describe('a pause at a fault point', () => {
     });
   }
 
-  it('finds a job that outlives its lease', async (t) => {
+  it('a pause exposes a job that outlives its lease', async (t) => {
     const test =
       (finish) =>
       async ({ run, store, healed }) => {
@@ -93,7 +93,7 @@ describe('a pause at a fault point', () => {
     assert.match(await verdictOf(t, options, right), /^simulate: survived a pause at /);
   });
 
-  it("finds a request without a fencing token, although the server has closed the request's connection", async (t) => {
+  it('a pause exposes a request without a fencing token, even if the server has closed its connection', async (t) => {
     const test =
       (checksToken) =>
       async ({ run, healed }) => {
@@ -124,7 +124,7 @@ describe('a pause at a fault point', () => {
     assert.match(await verdictOf(t, {}, test(true)), /^simulate: survived a pause at /);
   });
 
-  it('comes before a call leaves, or before its caller sees the reply', async (t) => {
+  it('a pause is injected before a call is sent, or before its caller sees the reply', async (t) => {
     const results = [];
     await verdictOf(t, { members: 0 }, async ({ run }) => {
       const startMs = Date.now();
@@ -144,7 +144,7 @@ describe('a pause at a fault point', () => {
     assert.deepEqual(results, ['0,0,0,0', '45,45,45,45', '0,45,45,45', '0,0,45,45', '0,0,0,45']);
   });
 
-  it("keeps the order of an embedded store's calls, and does not outlast the TTL of data", async (t) => {
+  it("a pause preserves the order of an embedded store's calls, and does not expire data with a TTL", async (t) => {
     const path = file(`import { open } from 'coterie'; import assert from 'node:assert/strict';
       const store = await open('data');
       await store.put('session', '', { ttlMs: 60_000 });
@@ -156,7 +156,7 @@ describe('a pause at a fault point', () => {
     assert.match(verdict, /^simulate: survived a pause at all 6 points/);
   });
 
-  it('names the keys whose TTL outlasts it, but not those of recipes or held leases', async (t) => {
+  it('the verdict names keys whose TTL outlasts the pause, except those of recipes or held leases', async (t) => {
     const verdict = await verdictOf(t, { faultPoints: { pauses: true, runsMax: 1 } }, ({ run }) =>
       run('app', async (store) => {
         await store.put('short', '', { ttlMs: 30_000 });
@@ -171,7 +171,7 @@ describe('a pause at a fault point', () => {
     );
   });
 
-  it('does not say "all" if a lease is too long to outlast', async (t) => {
+  it('the verdict does not say "all" if a lease is too long for a pause to expire', async (t) => {
     const verdict = await verdictOf(t, { faultPoints: { pauses: true, runsMax: 1 } }, ({ run }) =>
       run('app', (store) => store.lease(86_400).then((lease) => store.put('k', '', { lease }))),
     );

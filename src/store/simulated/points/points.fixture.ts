@@ -7,7 +7,10 @@ import type { TestFunction } from '../cluster.ts';
 import { simulate } from '../simulate.ts';
 import type { SimulateOptions } from '../types.ts';
 
-/** Returns a function that resolves with what a pass prints, or with the message of a failure. */
+/**
+ * Returns a function that runs `simulate`, and resolves with the printed verdict on a pass, or with the error message
+ * on a failure.
+ */
 export function verdictsWith(defaults: Partial<SimulateOptions>) {
   return async (t: TestContext, options: Partial<SimulateOptions>, test: TestFunction<unknown>): Promise<string> => {
     const log = t.mock.method(console, 'log', () => {});
@@ -32,13 +35,13 @@ export async function retry(attempt: () => Promise<unknown>): Promise<void> {
   }
 }
 
-/** Checks that the name of a report's point, without any other option of `faultPoints`, leads to the same failure. */
+/** Checks that passing only the reported fault point's name as `faultPoints.only` reproduces the same failure. */
 export async function assertReplays(report: string, verdictOf: (faultPoints: { only: string }) => Promise<string>) {
   const [, only = ''] = /faultPoints: {\w+: true, only: "(.*?)"}/.exec(report) ?? [];
   assert.equal(await verdictOf({ only }), report.replace(/(?<=faultPoints: {)\w+: true, /, ''));
 }
 
-/** Serves HTTP on the test's machine, and returns the paths that it is asked for. */
+/** Serves HTTP on the test's machine, and returns the list of requested paths. */
 export function serve(): string[] {
   const paths: string[] = [];
   createServer(({ url = '' }, response) => response.end(String(paths.push(url)))).listen(80);

@@ -17,7 +17,7 @@ const REST =
 const KINDS = 'pauses, late calls, overtaken calls, unanswered calls (use faultPoints: { allFaults: true })';
 const ADVICE = `not tried: lost calls, ${KINDS}, ${REST}`;
 
-/** The handler is in line 5, and the rest in line 6. */
+/** Writes a shop program. `handler` is on source line 5, and `rest` on line 6. */
 function shop(handler, rest = '') {
   return file(`import { connect, open } from 'coterie'; import { createServer } from 'node:http';
     const store = process.env.ENDPOINTS ? connect(process.env.ENDPOINTS) : await open('data');
@@ -44,7 +44,7 @@ for (const [name, members] of [
   ['connect()', 1],
 ]) {
   describe(`fault points with ${name}`, () => {
-    it('find a lost mail, name the call and its line, and replay it', async (t) => {
+    it('fault points find a lost mail, report the call and its source line, and replay it', async (t) => {
       const test = orderOnce(shop(`if (!(await store.get(url))) { await store.put(url, 'new'); await mail(url); }`));
       const report = await verdictOf(t, { members }, test);
       assert.match(
@@ -57,7 +57,7 @@ for (const [name, members] of [
       assert.equal(await verdictOf(t, { members, faultPoints: { only } }, test), report);
     });
 
-    it('pass a service that commits the job with the order', async (t) => {
+    it("a service that adds its job in the order's transaction survives all fault points", async (t) => {
       const path = shop(
         `await store.transact(async (tx) => { if (!(await tx.get(url))) { tx.put(url, 'new'); await mails.in(tx).add(url); } });`,
         `const mails = store.queue('mails'); mails.work(({ value }) => mail(value));`,
@@ -69,7 +69,7 @@ for (const [name, members] of [
       );
     });
 
-    it('find a worker that only logs an error, but only if calls are lost', async (t) => {
+    it('a worker that only logs an error is caught, but only if lost calls are enabled', async (t) => {
       const test = orderOnce(
         shop(
           `await mails.add(url);`,
@@ -86,7 +86,7 @@ for (const [name, members] of [
       assert.equal(replay, report.replace('lostCalls: true, ', ''));
     });
 
-    it("name the program's line for a write of a recipe", async (t) => {
+    it("a recipe's write is reported with the program's source line", async (t) => {
       const path = shop(
         `if (!(await store.get(url))) await store.queue('mails').add(url).then(() => store.put(url, 'new'));`,
         `store.queue('mails').work(({ value }) => mail(value), { concurrency: 1 });`,
@@ -103,7 +103,7 @@ for (const [name, members] of [
       assert.deepEqual([...lines].sort(), ['5', '6']);
     });
 
-    it('name the line that has begun a transaction, and then its callers', async (t) => {
+    it('a transaction is reported with the source line that began it, and then its callers', async (t) => {
       const path = shop(
         `await retry(() => save(url)); await mail(url);`,
         `function save(url) { return store.transact(async (tx) => tx.put(url, String(await tx.get(url)))); }
@@ -116,7 +116,7 @@ for (const [name, members] of [
       assert.match(report, /to the store \(\S+:6:\d+, from \S+:5:\d+, from \S+:7:\d+\)\n/);
     });
 
-    it('find a write that is repeated after an unknown outcome', async (t) => {
+    it('fault points find a write that is repeated after an unknown outcome', async (t) => {
       const path = shop(
         `await store.increment('n').catch(() => store.increment('n')).then(console.log); await mail(url);`,
       );
@@ -129,7 +129,7 @@ for (const [name, members] of [
       assert.match(report, /faults:\n.*: shop lost the reply to increment "n" to the store \(\S+:5:/);
     });
 
-    it('find a response that does not wait for its write', async (t) => {
+    it('fault points find a response that is sent before its write has finished', async (t) => {
       const path = shop(`store.put(url, 'new').catch(() => {});`, `if (await store.get('/1')) await mail('/1');`);
       const report = await verdictOf(t, { members }, async ({ start, endpoints, healed, simulation }) => {
         const mails = serve();
@@ -144,7 +144,7 @@ for (const [name, members] of [
 }
 
 describe('the fault points of a write', () => {
-  it('come before it is sent, and before the program sees its result', async (t) => {
+  it('a write has fault points before it is sent, and before the program sees its result', async (t) => {
     const results = [];
     await verdictOf(t, { members: 1, faultKinds: ['crashes'] }, async ({ run }) => {
       const seen = [];
@@ -161,7 +161,7 @@ describe('the fault points of a write', () => {
 });
 
 describe('the fault points of requests', () => {
-  it('come before the request leaves, and after it has been served', async (t) => {
+  it('a request has fault points before it is sent, and after it has been served', async (t) => {
     const counts = [];
     const verdict = await verdictOf(t, {}, async ({ run }) => {
       const paths = serve();
@@ -177,7 +177,7 @@ describe('the fault points of requests', () => {
     assert.equal(verdict, `simulate: survived a crash at all 2 points, and a lost reply at the only point; ${ADVICE}`);
   });
 
-  it('name the line of each call, also on a connection that is used again', async (t) => {
+  it('each request is reported with its own source line, even on a reused connection', async (t) => {
     const path = file(`import http from 'node:http';
       const get = (path, then) => http.get('http://observer' + path, (response) => response.resume().on('end', () => setTimeout(then, 10)));
       await (await fetch('http://observer/a')).text(); await new Promise((resolve) => setTimeout(resolve, 10));
@@ -197,7 +197,7 @@ describe('the fault points of requests', () => {
     assert.deepEqual(named, ['/a,3', '/b,4', '/c,2', '/d,6']);
   });
 
-  it('include a datagram that gets no reply', async (t) => {
+  it('a datagram that gets no reply is also a fault point', async (t) => {
     const report = await verdictOf(t, {}, async ({ run, healed }) => {
       let count = 0;
       const receiver = createSocket('udp4', () => (count += 1));
@@ -211,7 +211,7 @@ describe('the fault points of requests', () => {
 });
 
 describe('the option faultPoints', () => {
-  it("gives no fault to the setup, the test's own calls, and late calls", async (t) => {
+  it("the setup, the test's own calls and calls after faultsUntilMs get no fault", async (t) => {
     const setup = ({ run }) => run('early', (store) => store.put('a', '1'));
     const verdict = await verdictOf(t, { members: 1, setup }, async ({ store, run, healed }) => {
       await store.put('b', '1');
@@ -224,7 +224,7 @@ describe('the option faultPoints', () => {
     );
   });
 
-  it('does not say "all" if a call or a reply has come too late', async (t) => {
+  it('the verdict does not say "all" if a call or reply came after faultsUntilMs', async (t) => {
     const options = { faultPoints: { lostCalls: true } };
     const lateCall = await verdictOf(t, options, async ({ run }) => {
       serve();
@@ -245,7 +245,7 @@ describe('the option faultPoints', () => {
     assert.match(lateReply, /a crash at 2 points, and a lost call at 1 point; the reply to 1 call came after/);
   });
 
-  it('does not count a fault that the end of the test has prevented', async (t) => {
+  it('a fault is not counted as tried if the test ended before it started', async (t) => {
     const verdict = await verdictOf(t, { members: 1 }, async ({ run }) => {
       await run('app', async (store) => {
         await store.put('awaited', '1');
@@ -258,7 +258,7 @@ describe('the option faultPoints', () => {
     );
   });
 
-  it('only loses the replies of a client that the test calls', async (t) => {
+  it('a client that the test itself calls gets lost replies, but no crashes', async (t) => {
     const codes = [];
     const verdict = await verdictOf(t, { members: 1, seeds: 2 }, async ({ connect, store }) => {
       await connect('ann')
@@ -270,7 +270,7 @@ describe('the option faultPoints', () => {
     assert.deepEqual(codes, ['unknownOutcome', 'unknownOutcome']);
   });
 
-  it('spreads a limited number of runs over the lines, and says how many it has tried', async (t) => {
+  it('with runsMax, runs are spread over the source lines, and the verdict says how many were tried', async (t) => {
     const options = { faultKinds: ['crashes'], faultPoints: { runsMax: 4 } };
     const test =
       (chargesMax) =>
@@ -288,7 +288,7 @@ describe('the option faultPoints', () => {
     assert.match(await verdictOf(t, options, test(2)), /survived a crash at 4 of 42 points; raise faultPoints.runsMax/);
   });
 
-  it('injects the given faults in every run, and makes healed() wait for a late fault', async (t) => {
+  it('explicit faults are injected in every run, and healed() waits for a late fault', async (t) => {
     const faults = [{ type: 'pause', nodes: ['app'], atMs: 100, forMs: 1_800 }];
     const verdict = await verdictOf(t, { faults }, async ({ run, healed, simulation }) => {
       serve();
@@ -299,7 +299,7 @@ describe('the option faultPoints', () => {
     assert.match(verdict, /survived a crash at all 2 points/);
   });
 
-  it('says that a test fails without a fault point, or does not repeat', async (t) => {
+  it('the report says if a test fails without any fault point, or is not deterministic', async (t) => {
     assert.match(await verdictOf(t, {}, async () => assert.fail()), /fails before any fault point is tried/);
     let runs = 0;
     const report = await verdictOf(t, {}, async ({ run }) => {
@@ -310,7 +310,7 @@ describe('the option faultPoints', () => {
     assert.match(report, /does not repeat: .* did not come to GET \/ to observer/);
   });
 
-  it('tries every kind with allFaults, except one that is turned off', async (t) => {
+  it('allFaults tries every kind of fault, except one that is turned off', async (t) => {
     const test = async ({ run, healed }) => {
       serve();
       await Promise.all([run('app', () => fetch('http://observer/').catch(() => {})), healed()]);
@@ -326,7 +326,7 @@ describe('the option faultPoints', () => {
     assert.equal(verdict, `${losses}, ${slow}; not tried: pauses, ${REST}`);
   });
 
-  it('advises more seeds for several machines, and five seeds let each of two instances win', async (t) => {
+  it('the verdict advises more seeds for several machines, and five seeds let each of two instances win an election', async (t) => {
     const winners = new Set();
     const test = async ({ run }) => {
       const campaign = (name) => run(name, (store) => store.elect('leader').then(() => name));
@@ -335,12 +335,12 @@ describe('the option faultPoints', () => {
     const options = { members: 3, faultPoints: { runsMax: 1, wrongClocks: true }, faultKinds: [] };
     assert.match(await verdictOf(t, options, test), /not tried: .*other seeds \(use seeds: 5 /);
     assert.equal(winners.size, 1);
-    // Each seed tosses a coin, so one run of five seeds in sixteen has a single winner.
+    // Each seed picks a random winner, so one set of five seeds in sixteen has a single winner.
     assert.doesNotMatch(await verdictOf(t, { ...options, seed: 6, seeds: 5 }, test), /seeds/);
     assert.equal(winners.size, 2);
   });
 
-  it('refuses what it cannot do', async () => {
+  it('invalid or unsupported faultPoints options are rejected', async () => {
     for (const options of [
       { faultPoints: 5 },
       { faultPoints: { runsMax: 0 } },

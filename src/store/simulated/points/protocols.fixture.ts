@@ -1,4 +1,7 @@
-/** Pairs of a server on the test's machine and a client, which send a text and wait for the answer. */
+/**
+ * Client-server pairs for several protocols. The server runs on the test's machine, and the client sends a text and
+ * waits for the response.
+ */
 import { once } from 'node:events';
 import http from 'node:http';
 import http2 from 'node:http2';
@@ -42,7 +45,7 @@ function withRequest(body: string, options: http.RequestOptions, onTimeout: (req
   });
 }
 
-/** Keeps its session after a stream has timed out. */
+/** An HTTP/2 client and server. The client reuses its session after a stream has timed out. */
 function overHttp2(timeoutMs: number | null): Protocol {
   const connect = (): Send => {
     let session: http2.ClientHttp2Session | undefined;
@@ -58,7 +61,7 @@ function overHttp2(timeoutMs: number | null): Protocol {
   return { listen: (onText) => http2.createServer(handler(onText)).on('sessionError', ignore).listen(80), connect };
 }
 
-/** Ends each request by closing one direction of its connection. */
+/** A raw TCP client and server. The client ends each request by half-closing its connection. */
 function overTcp(timeoutMs: number): Protocol {
   const listen = (onText: OnText) =>
     net

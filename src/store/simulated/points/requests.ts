@@ -1,8 +1,9 @@
 /**
- * Makes a machine's requests to other machines fault points. They are found in its packets, so any protocol has them.
+ * Turns a machine's requests to other machines into fault points. Requests are detected from packets, so this works for
+ * any protocol.
  *
- * A request is what the machine writes at one moment to a TCP connection that it has opened, or a UDP datagram. Its
- * reply is the next data that comes back.
+ * A request is the data that the machine writes at one instant to a TCP connection that it has opened, or a UDP
+ * datagram. Its reply is the next data that comes back.
  */
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
@@ -26,10 +27,10 @@ type FaultyCall = Exclude<TrackedCall, DeliveredCall>;
 
 /** A TCP connection that this machine has opened, or a pair of UDP ports. */
 interface Channel extends Route {
-  /** Offsets of the next new byte in each direction. What lies before them is a retransmission. */
+  /** Offsets of the next new byte in each direction. Data before them is a retransmission. */
   sent: number;
   received: number;
-  /** When the latest request that awaits a reply began. */
+  /** Start time of the latest request that awaits a reply, or null. */
   requestAtMs: number | null;
   readonly awaiting: DeliveredCall[];
 }
@@ -44,7 +45,7 @@ export class RequestTracker {
     this.#track = track;
   }
 
-  /** Returns whether the packet may leave. */
+  /** Inspects an outgoing packet, and returns whether it may be sent. */
   onSend(to: NodeId, packet: NetworkPacket): boolean {
     if (to === this.#wire.host.name) return true;
     const key = keyOf(to, packet.fromPort, packet.toPort, packet);
@@ -65,7 +66,7 @@ export class RequestTracker {
     return packet.type === 'control' || this.#onData(channel, packet);
   }
 
-  /** Returns whether the packet may arrive. */
+  /** Inspects an incoming packet, and returns whether it may be delivered. */
   onReceive(from: NodeId, packet: NetworkPacket): boolean {
     const channel = this.#channels.get(keyOf(from, packet.toPort, packet.fromPort, packet));
     if (channel === undefined) return true;
@@ -85,7 +86,7 @@ export class RequestTracker {
     return false;
   }
 
-  /** Returns whether the data may leave. */
+  /** Tracks outgoing data as a request, and returns whether it may be sent. */
   #onData(channel: Channel, packet: Segment | Datagram): boolean {
     const nowMs = this.#wire.host.now();
     const isTcp = packet.type === 'segment';

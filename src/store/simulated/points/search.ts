@@ -8,17 +8,20 @@ import type { PointSummary } from './summary.ts';
 
 /** Runs the seed again, with one fault point. */
 export interface PointRunner {
-  /** Rejects if the test fails. `hasFaultStarted` is false if the test has ended first. */
+  /**
+   * Runs the seed with one fault point. Rejects if the test fails. `hasFaultStarted` is false if the test ended before
+   * the fault.
+   */
   try(point: FaultPoint): Promise<{ readonly tracked: TrackedRun; readonly hasFaultStarted: boolean }>;
-  /** Ignores a failure. */
+  /** Like `try`, but ignores a test failure, and only returns what the run tracked. */
   observe(point: FaultPoint): Promise<TrackedRun>;
 }
 
 /**
- * Tries the points of the calls, then the wrong clocks, and then the overtaken calls. Those come last because the run of
- * each late call lists the calls that can overtake it.
+ * Tries the fault points at calls, then the wrong clocks, and then the overtaken calls. Those come last because the run
+ * of each delayed call lists the calls that can overtake it.
  *
- * @param listed  what a passing run without a fault point has found
+ * @param listed  the calls and machines found by a passing run without a fault point
  */
 export async function searchPoints(
   listed: TrackedRun,

@@ -1,4 +1,4 @@
-/** Makes the writes of a store client fault points, whichever call, recipe or transaction has made them. */
+/** Turns every write of a store client into a fault point, whichever call, recipe or transaction made it. */
 import { assert } from '../../../kernel/assert.ts';
 import type { Backend, ClientRequest } from '../../client/backends/backend.ts';
 import { UnknownOutcomeError } from '../../client/kv/errors.ts';
@@ -22,7 +22,10 @@ export interface WritePath {
   readonly timeoutMs: number | null;
   /** Whether no network lies between the client and the log, so that no write can overtake another. */
   readonly isOrdered: boolean;
-  /** Creates another client of the store. With it, a late write outlives the client that has sent it. */
+  /**
+   * Creates another client of the store, through which a delayed write is delivered even after its own client has
+   * ended.
+   */
   readonly connect?: (incarnation: Incarnation) => Backend;
 }
 
@@ -48,11 +51,13 @@ export function trackWrites(backend: Backend, incarnation: Incarnation, path: Wr
 }
 
 /**
- * A client repeats a write until its timeout, and the store applies it once. So a program notices a lost write, a late
- * write or a lost reply only as an `UnknownOutcomeError` after that time, and cannot distinguish them.
+ * Injects faults into one client's writes. A client retries a write until its timeout, and the store applies it once.
+ * So a program notices a lost write, a delayed write or a lost reply only as an `UnknownOutcomeError` after that time,
+ * and cannot distinguish them.
  *
- * Each write says which earlier writes its client has given up, and the store refuses those from then on. So a
- * late write can follow its client's reads and other clients' writes, but not a write that its client sends afterwards.
+ * Each write reports which earlier writes its client has abandoned, and the store rejects those from then on. So a
+ * delayed write can arrive after its client's reads and other clients' writes, but not after a later write of its own
+ * client.
  */
 class WriteTracker {
   readonly #backend: Backend;
@@ -60,9 +65,9 @@ class WriteTracker {
   readonly #tracker: MachineTracker;
   readonly #path: WritePath;
   #isCrashing = false;
-  /** The late write, until it is delivered. */
+  /** The write that a fault is delaying, or null. */
   #late: LateWrite | null = null;
-  /** The calls and replies that wait for a pause or a late write to end, in order. Null while nothing has to wait. */
+  /** Calls and replies queued until a pause or a delayed write ends, in order. Null while nothing has to wait. */
   #waiting: (() => void)[] | null = null;
 
   constructor(backend: Backend, incarnation: Incarnation, tracker: MachineTracker, path: WritePath) {
@@ -89,7 +94,7 @@ class WriteTracker {
     return trackStream(calls, queue, (receive) => this.#backend.openQueue?.(queue, hello, receive) ?? null, onMessage);
   };
 
-  /** Also takes the renewals of leases, which are not tracked. */
+  /** Handles reads, and also lease renewals, which are not tracked. */
   readonly #read: Backend['call'] = (request, signal) => {
     const tracked = isReadOnly(request) ? this.#tracker.onRead(() => this.#describe(textOfCall(request))) : null;
     const reply = this.#inTurn(() => this.#backend.call(request, signal));
@@ -119,7 +124,7 @@ class WriteTracker {
     return { text, to: 'the store', timeoutMs: this.#path.timeoutMs, canHang: false };
   }
 
-  /** Passes on a write or a reply, unless the fault prevents that. */
+  /** Forwards a write or a reply, unless the injected fault prevents that. */
   #pass<T>(delivery: ReturnType<DeliveredCall['onReply']>, next: () => Promise<T>): Promise<T> {
     switch (delivery) {
       case 'deliver':
@@ -162,17 +167,17 @@ class WriteTracker {
         .then(this.#hold())
         .then(() => other.close());
     else if (sender === this.#incarnation) this.#deliverBeforeNextWrite(late);
-    else late.call.onArrival(); // at an embedded member that has ended with its program
+    else late.call.onArrival(); // the target was an embedded member that has exited with its program
   }
 
-  /** Nobody waits for the outcome of a late write. */
+  /** Delivers a delayed write. Its outcome is ignored, because no caller waits for it. */
   async #deliver({ request, call }: LateWrite, backend: Backend): Promise<void> {
     this.#late = null;
     call.onArrival();
     await backend.call(request, undefined).catch(() => {});
   }
 
-  /** Makes calls and replies wait, until the returned function is called. */
+  /** Queues all calls and replies until the returned function is called. */
   #hold(): () => void {
     const waiting: (() => void)[] = [];
     this.#waiting = waiting;

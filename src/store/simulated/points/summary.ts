@@ -26,7 +26,7 @@ const NO_POINTS =
 const NO_CALLS =
   'found no crash or pause points: no program wrote to the store or sent a request between setup and faultsUntilMs in the run without faults';
 
-/** What can keep a search from trying a point that it has found, and the remedy. */
+/** The limits that can stop a search from trying every fault point, each with the advice to print. */
 const LIMITS = {
   runsMax: 'raise faultPoints.runsMax to try more',
   sample: 'set faultPoints.overtakenCalls to true to try all overtaken calls',
@@ -35,7 +35,7 @@ const LIMITS = {
 /** Counts the fault points of a passing test, over all of its seeds. */
 export class PointSummary {
   readonly untried: Untried = new Untried();
-  /** The name of the fault of each point. */
+  /** The fault name of each fault point found. */
   readonly #found: string[] = [];
   readonly #survived: string[] = [];
   readonly #limits = new Set<keyof typeof LIMITS>();
@@ -47,7 +47,7 @@ export class PointSummary {
   /** Number of runs that ended before their fault could start. */
   #missedCount = 0;
 
-  /** Takes the run that has listed a seed's calls. */
+  /** Records the fault-free run that listed a seed's calls. */
   addRun(run: TrackedRun): void {
     const { calls, lateCount, hasLongLease } = run;
     this.untried.addRun(run);
@@ -71,7 +71,7 @@ export class PointSummary {
     else this.#missedCount += 1;
   }
 
-  /** Returns the clauses of the verdict that say which points the test has survived. */
+  /** Returns the clauses of the printed verdict that list the fault points that the test survived. */
   describe(settings: PointSettings): string[] {
     const omissions = this.#describeOmissions(settings);
     const isComplete = omissions.length === 0 && !this.#limits.has('runsMax');
@@ -88,13 +88,16 @@ export class PointSummary {
     ];
   }
 
-  /** Returns a clause if only wrong clocks were tried because there was no call, which would look like a full search. */
+  /**
+   * Returns a warning if no call was found and only wrong clocks were tried, which would otherwise look like a full
+   * search.
+   */
   describeLackOfCalls({ faults }: PointSettings): string[] {
     const needsCalls = faults.some((fault) => fault !== 'wrongClock');
     return needsCalls && this.#callCount === 0 && this.#found.length > 0 ? [NO_CALLS] : [];
   }
 
-  /** Says why some calls did not get the faults that were asked for. */
+  /** Explains why some calls did not get the requested faults. */
   #describeOmissions({ faults }: PointSettings): string[] {
     const omissions: string[] = [];
     if (this.#missedCount > 0)
@@ -113,7 +116,10 @@ export class PointSummary {
   }
 }
 
-/** @param isComplete  whether every call has had every fault */
+/**
+ * Formats how many fault points the test survived, such as `3 of 5 points`.
+ * @param isComplete  whether every fault was tried at every call
+ */
 function describeShare(survived: number, found: number, isComplete: boolean): string {
   const points = pluralize(found, 'point');
   if (survived < found) return `${survived} of ${points}`;

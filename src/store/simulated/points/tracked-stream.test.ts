@@ -10,7 +10,10 @@ const verdictOf = verdictsWith({ faultsUntilMs: 5_000, trace });
 /** A write times out after 5 seconds on an instance, and after 7 on a client. */
 const AFTER_TIMEOUT = / [79]\d{3}\.\d ms +to store: ask for jobs of "queue\/q\/"/;
 
-/** The worker starts in line 4. Its job is added later, by the test, so that only the stream has calls. */
+/**
+ * Writes a worker program, which starts its worker on line 4. The test adds the job later, so that only the stream has
+ * calls.
+ */
 function worker(opening) {
   return file(`import { connect, open } from 'coterie';
     const store = await ${opening};
@@ -69,7 +72,7 @@ for (const [name, members, opening] of [
       ],
       ['pause after call 4', `paused just after ${complete}`, 'ran,completed', / 47\d{3}\.\d ms +stdout: completed/],
     ]) {
-      it(`has the fault point "${only}", with the line that has started it`, async (t) => {
+      it(`a worker's stream has the fault point "${only}", reported with the line that started the worker`, async (t) => {
         const report = await reportOf(t, `${only} of app`);
         assert.ok(report.includes(`: ${output}\nfaults:`), report);
         assert.match(report, new RegExp(`${RegExp.escape(fault)} \\(\\S+\\.mjs:4:`));
@@ -77,7 +80,7 @@ for (const [name, members, opening] of [
       });
     }
 
-    it('has no fault point before a claim', async (t) => {
+    it("a worker's stream has no fault point that precedes a claim's commit", async (t) => {
       for (const fault of ['crash before', 'pause before', 'lost', 'late'])
         assert.match(await reportOf(t, `${fault} call 3 of app`), /this run has no fault point/);
     });

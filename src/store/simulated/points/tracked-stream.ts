@@ -1,8 +1,9 @@
 /**
- * Makes fault points of a worker's stream to the dispatcher on a member. A message with completions is a call, and the
- * step that stores the last of them is its reply. Jobs arrive like the reply to a claim that the worker never sees.
+ * Turns a worker's stream to the dispatcher on a member into fault points. A message with completions is a call, and
+ * the step that stores the last of them is its reply. Arriving jobs are treated as the reply to a claim that the worker
+ * never sees.
  *
- * A stream keeps its order, so each message waits for the one before it. After a lost or late message the stream is
+ * A stream is ordered, so each message waits for the one before it. After a lost or delayed message the stream is
  * silent, and ends with an unknown outcome when a write would time out.
  */
 import { AsyncResource } from 'node:async_hooks';
@@ -12,7 +13,7 @@ import type { Incarnation } from '../incarnation.ts';
 import { contentOfJobs, UnansweredCalls } from '../report/queue-content.ts';
 import { type DeliveredCall, HOLD_MS, type LateCall, type TrackedCall, UNAFFECTED } from './tracked-call.ts';
 
-/** What a stream shares with the writes of its client. */
+/** The fault-injection hooks that a queue stream shares with its client's writes. */
 export interface ClientCalls {
   readonly incarnation: Incarnation;
   track(text: string, hasTakenEffect: boolean): TrackedCall;
@@ -22,7 +23,10 @@ export interface ClientCalls {
 
 type OnMessage = (message: ToWorker) => void;
 
-/** @param open  see `Backend.openQueue` */
+/**
+ * Opens a worker's stream with fault points.
+ * @param open  see `Backend.openQueue`
+ */
 export function trackStream(
   calls: ClientCalls,
   queue: QueueAddress,
@@ -41,7 +45,7 @@ class TrackedStream implements QueueStream {
   readonly #stream: QueueStream;
   readonly #onMessage: OnMessage;
   readonly #unanswered = new UnansweredCalls<DeliveredCall>();
-  /** Gives a claim the line of the program that has started the worker. */
+  /** Async context of the code that started the worker, so that claims are attributed to that source line. */
   readonly #workerContext = new AsyncResource('QueueStream');
   #sent: Promise<void> = Promise.resolve();
   #received: Promise<void> = Promise.resolve();
@@ -82,7 +86,7 @@ class TrackedStream implements QueueStream {
     await this.#pass(call.request, () => this.#stream.send(message));
   }
 
-  /** The message arrives before the stream ends, because the worker's next write would leave it without effect. */
+  /** Delivers a delayed message. It arrives before the stream ends, because the worker's next write would fence it. */
   async #sendLate(message: ToDispatcher, call: LateCall): Promise<void> {
     const { program, clock } = this.#calls.incarnation;
     this.#isSilent = true;

@@ -33,25 +33,25 @@ function mailing({ listen, connect }, waitMs = 2_000) {
 
 describe('a request that is never answered', () => {
   for (const [name, client] of Object.entries(CLIENTS_WITH_TIMEOUT)) {
-    it(`is survived by ${name}`, async (t) => {
+    it(`a request that never gets a response is survived by ${name}`, async (t) => {
       assert.match(await verdictOf(t, {}, mailing(client)), /^simulate: survived an unanswered call at all/);
     });
   }
 
   for (const [name, client] of Object.entries(CLIENTS_WITHOUT_TIMEOUT)) {
-    it(`finds the missing timeout of ${name}, and replays`, async (t) => {
+    it(`a request that never gets a response exposes the missing timeout of ${name}, and can be replayed`, async (t) => {
       const report = await verdictOf(t, {}, mailing(client));
       assert.match(report, /a mail is missing\n[\s\S]*faults:\n.*: app never got an answer to .* to observer/);
       await assertReplays(report, (faultPoints) => verdictOf(t, { faultPoints }, mailing(client)));
     });
   }
 
-  it('outlasts the retransmissions of TCP', async (t) => {
+  it("a request that never gets a response still hangs after TCP's retransmission timeout", async (t) => {
     const report = await verdictOf(t, { withinMs: 4_000_000 }, mailing(CLIENTS_WITHOUT_TIMEOUT.TCP, 3_600_000));
     assert.match(report, /a mail is missing/);
   });
 
-  it('is no point of a write to the store, a datagram, or data that expects no reply', async (t) => {
+  it('store writes, datagrams and data that expects no reply get no unanswered-call fault', async (t) => {
     const verdict = await verdictOf(t, { members: 1 }, async ({ run, healed }) => {
       net.createServer((socket) => socket.resume()).listen(80);
       await run('app', async (store) => {

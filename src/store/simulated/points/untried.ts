@@ -24,7 +24,7 @@ const ALL_KINDS: Kinds = [...DEFAULT_KINDS, ...KINDS_OF_ALL_FAULTS, ['wrongClock
 const LONG_KINDS: readonly FaultKind[] = ['crashes', 'pauses', 'partitions'];
 const KEYS_SHOWN_MAX = 3;
 
-/** Says what a passing search has not tried, over all of its seeds. */
+/** Describes the faults that a passing search has not tried, over all of its seeds. */
 export class Untried {
   readonly #longTtlKeys = new Set<string>();
   #seedCount = 0;
@@ -63,7 +63,7 @@ export class Untried {
   }
 
   /**
-   * Leaves out what the long random faults of `thorough` have tried.
+   * Describes what remains untried, apart from what the long random faults of `thorough` have covered.
    * @param settings  null if no fault point was tried
    */
   describeAfterRandomFaults(settings: PointSettings | null, kinds: readonly FaultKind[]): string {

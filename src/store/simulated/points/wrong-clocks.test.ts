@@ -21,7 +21,7 @@ function lastWriteWins(stamp, gapMs = 100) {
 }
 
 describe('a wrong clock', () => {
-  it('finds writes that are ordered by time, names the clock, and replays', async (t) => {
+  it('a wrong clock exposes writes ordered by timestamp, is named in the report, and can be replayed', async (t) => {
     const test = lastWriteWins(() => Date.now(), 9_000);
     const report = await verdictOf(t, {}, test);
     assert.match(report, /the older write wins\nfaults:\n {2}the wall clock of one is 9900 ms ahead\n/);
@@ -29,12 +29,12 @@ describe('a wrong clock', () => {
     await assertReplays(report, (faultPoints) => verdictOf(t, { faultPoints }, test));
   });
 
-  it('passes a counter, and a program that allows for ten seconds', async (t) => {
+  it('ordering by a counter, or tolerating ten seconds of skew, survives a wrong clock', async (t) => {
     for (const test of [lastWriteWins((writes) => writes.length), lastWriteWins(() => Date.now(), 10_000)])
       assert.match(await verdictOf(t, {}, test), /^simulate: survived a wrong clock at all 8 points;/);
   });
 
-  it('is not part of allFaults', async (t) => {
+  it('allFaults does not include wrong clocks', async (t) => {
     const verdict = await verdictOf(
       t,
       { faultPoints: { allFaults: true } },
@@ -43,7 +43,7 @@ describe('a wrong clock', () => {
     assert.match(verdict, /^simulate: .*not tried: .*wrong clocks \(add wrongClocks: true\)/);
   });
 
-  it("shows in every reading from the setup on, also after a restart, but in no duration and not the test's", async (t) => {
+  it("a wrong clock affects all of its machine's time readings, also after a restart, but no durations and not the test's clock", async (t) => {
     const path =
       file(`import { open } from 'coterie'; import crypto from 'node:crypto'; import { createServer } from 'node:http'; import vm from 'node:vm';
       const store = await open(':memory:');

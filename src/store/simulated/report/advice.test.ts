@@ -15,7 +15,7 @@ async function reportOf(test, options = {}) {
   return error.message;
 }
 
-it('a report says whether equal requests overlapped', async () => {
+it('a report says whether identical requests overlapped', async () => {
   const twoRequests = (gapMs) => async (cluster) => {
     await cluster.start('app', server, { port: 80 });
     await Promise.all([0, gapMs].map((delayMs) => sleep(delayMs).then(() => fetch('http://app/'))));
@@ -45,13 +45,13 @@ it('a report names a server that listens only on loopback', async () => {
   assert.doesNotMatch(await reportOf(request({})), /loopback/);
 });
 
-it('a report names the missing machine of an entry in hosts', async () => {
+it('a report names the nonexistent machine that an entry in hosts points to', async () => {
   const request = () => fetch('http://api.example.com/');
   assert.match(await reportOf(request), /no machine is named "api.example.com".* hosts/);
   assert.match(await reportOf(request, { hosts: { 'API.example.com': 'obsever' } }), /no machine is named "obsever"/);
 });
 
-it('a report suggests compiling only a file that cannot be parsed, and says where', async () => {
+it('a report suggests compiling a file only if it cannot be parsed, and gives the location', async () => {
   const load = (source, name) => reportOf(({ start }) => start('app', file(source, name)));
   for (const name of ['bad.mjs', 'bad.cjs', 'bad.mts'])
     assert.match(await load('\n@sealed class A {}', name), new RegExp(`${name}:2\\b.*cannot run decorators`));
@@ -60,7 +60,7 @@ it('a report suggests compiling only a file that cannot be parsed, and says wher
     assert.doesNotMatch(await load(source), /decorators/);
 });
 
-it('a name that is taken is refused with the way out', async () => {
+it('a machine name that is already in use is rejected with advice', async () => {
   assert.match(await reportOf(({ start }) => start('a', server), { members: 1 }), /"a" is a member of the store/);
   const twice = ({ start }) => start('app', server).then(() => start('app', server));
   assert.match(await reportOf(twice), /"app" already exists.*restart: true/);

@@ -1,7 +1,9 @@
 import { sep } from 'node:path';
 import { type Origin, sitesOfOrigin } from '../../../runtimes/programs/call-origins.ts';
 
-/** The innermost line is often in a helper that many calls share. */
+/**
+ * Maximum number of stack frames shown for a call. More than one, because the innermost is often in a shared helper.
+ */
 const SITES_MAX = 3;
 
 /** Returns the line of a call and those of its callers, such as `mail.js:3:7, from shop.js:9:5`, or '' if it is unknown. */

@@ -19,7 +19,7 @@ async function chatter(store) {
 }
 
 describe('a report', () => {
-  it('shows the last writes to the key that the test has checked, however much has followed', async (t) => {
+  it('a report shows the last writes to the key that the test checked, however many calls followed', async (t) => {
     const report = await reportOf(t, {}, async ({ run, store }) => {
       serve();
       await run('app', async (own) => {
@@ -33,7 +33,7 @@ describe('a report', () => {
     assert.ok(report.split('\n').length < 30, report);
   });
 
-  it('shows the request that the error names, and the last of a rare kind', async (t) => {
+  it('a report shows the request that the error names, and the last request of a rare kind', async (t) => {
     const report = await reportOf(t, {}, async ({ run }) => {
       serve();
       await run('app', async (own) => {
@@ -45,7 +45,7 @@ describe('a report', () => {
     assert.match(report, /to observer: GET \/charges\/1 .*to observer: GET \/charges\/3 /s);
   });
 
-  it('shows the lease that a paused holder has lost, and the writes of both holders', async (t) => {
+  it('a report shows the lease that a paused holder lost, and the writes of both holders', async (t) => {
     const options = { faultPoints: { pauses: true }, faultKinds: [], faultsUntilMs: 100 };
     const report = await reportOf(t, options, async ({ run, healed }) => {
       serve();
@@ -77,7 +77,7 @@ describe('a report', () => {
     ['connect()', async (own) => own],
     ['open()', () => open(':memory:')],
   ]) {
-    it(`shows a key whose TTL has run out with ${name}, but no lease that was renewed, closed or left empty`, async (t) => {
+    it(`a report shows a key whose TTL expired with ${name}, but no lease that was renewed, closed or empty`, async (t) => {
       const report = await reportOf(t, {}, async ({ run }) => {
         await run('app', async (own) => {
           const store = await storeOf(own);
@@ -95,7 +95,7 @@ describe('a report', () => {
     });
   }
 
-  it('shows a lease that the program has made and renewed as lost', async (t) => {
+  it('a report shows the expiry of a lease that the program granted and renewed as a lost lease', async (t) => {
     const report = await reportOf(t, {}, async ({ run, simulation }) => {
       await run('app', async (store) => store.put('mine', '', { lease: await store.lease(2) }));
       await sleep(5_000);

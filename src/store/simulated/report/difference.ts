@@ -10,7 +10,7 @@ import { transfersOf } from './transfers.ts';
 const CONTEXT_LENGTH = 40;
 const SHOWN_LENGTH_MAX = 120;
 
-/** Returns the first difference as each run has it, or null if the runs are the same. */
+/** Returns each run's description of the first event at which the two differ, or null if the runs are the same. */
 export function firstDifference(first: RunRecord, second: RunRecord): readonly [string, string] | null {
   const count = Math.max(first.events.length, second.events.length);
   let index = 0;

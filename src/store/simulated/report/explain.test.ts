@@ -54,7 +54,7 @@ function explain(run: RunRecord, options: Partial<ExplainOptions> = {}): Promise
   return explainFailure(run, { rerun: async (faults) => charge(faults), shrinkRunsMax: 50, tracePath, ...options });
 }
 
-test('a failure is shrunk to the faults that cause the same error, and told with requests and output', async () => {
+test('a failure is shrunk to the faults that cause the same error, and reported with requests and output', async () => {
   assert.deepEqual(await explain(charge()), [
     'faults that matter (1 of 22):',
     '  at 8 ms, for 1 ms: shop crashed, after shop sent POST /charges {"order":7} to bank',
@@ -70,14 +70,14 @@ test('a failure is shrunk to the faults that cause the same error, and told with
   ]);
 });
 
-test('shrinking says when it reaches its limit, and when no fault is needed', async () => {
+test('the report says when shrinking reaches its limit, and when no fault is needed', async () => {
   assert.match((await explain(charge(), { shrinkRunsMax: 1 })).join(), /shrinking reached its limit/);
   const always = (faults = FAULTS) => new RunBuilder().failed('Error: always', faults);
   const lines = await explain(always(), { rerun: async (faults) => always(faults) });
   assert.equal(lines[0], 'no fault is needed: the run also fails without its scheduled faults');
 });
 
-test('a run that does not repeat is reported with its first difference, and is not shrunk', async () => {
+test('a nondeterministic run is reported with its first difference, and is not shrunk', async () => {
   const sending = (id: number) => new RunBuilder().write('shop', `${'x'.repeat(500)} id=${id}`).failed('Error', FAULTS);
   const rerun = async (faults?: readonly PlannedFault[]) => (faults === undefined ? sending(2) : assert.fail('shrunk'));
   const [headline, first, second] = await explain(sending(1), { rerun });
@@ -88,14 +88,14 @@ test('a run that does not repeat is reported with its first difference, and is n
   assert.equal(passing[2], '  second run: the run passed');
 });
 
-test("Node's own stack frames in a program's output are no difference", async () => {
+test("Node's internal stack frames in a program's output do not count as nondeterminism", async () => {
   const printing = (text: string) => new RunBuilder().add({ type: 'output', machine: 'shop', stream: 'stderr', text });
   const rerun = async () => printing('    at runNextTicks (node:internal/process/task_queues:65:5)').failed('Error');
   const lines = await explain(printing('    at node:internal/timers:541:9').failed('Error'), { rerun });
   assert.doesNotMatch(lines.join(), /does not repeat|node:internal/);
 });
 
-test('a trace that cannot be saved, or a repetition that throws, does not hide the failure', async () => {
+test('a trace that cannot be saved, or a rerun that throws, does not hide the failure', async () => {
   const lines = await explain(charge(), { tracePath: directory });
   assert.match(lines.join('\n'), /shop crashed.*the trace could not be saved: EISDIR/s);
   const rerun = () => Promise.reject(new Error('broken'));

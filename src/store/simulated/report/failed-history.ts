@@ -3,11 +3,14 @@ import { HistoryError } from '../history.ts';
 import type { RunFailure, RunRecord } from '../run-record.ts';
 import type { Transfer } from './transfer.ts';
 
-/** A history's times are some nanoseconds late, and the simulation counts microseconds. */
+/**
+ * Tolerance for comparing times: a history's timestamps can be some nanoseconds late, and the simulation counts
+ * microseconds.
+ */
 const TOLERANCE_MS = 0.000_5;
 const REQUESTS_MAX = 3;
 
-/** Returns the failure's summary without a counterexample, whose times are only those of one run. */
+/** Returns the failure's summary without the counterexample, whose timestamps are specific to one run. */
 export function headlineOf({ summary, cause }: RunFailure): string {
   return cause instanceof HistoryError ? summary.split('\n', 1).join() : summary;
 }

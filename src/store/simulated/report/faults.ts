@@ -12,7 +12,7 @@ export interface DescribedFault {
   readonly text: string;
 }
 
-/** A fault that starts within this time of a send strikes before any reply can arrive. */
+/** A fault that starts within this time of a send takes effect before any reply can arrive. */
 const AT_ONCE_MS = 0.01;
 
 export function isCondition(fault: PlannedFault | FaultAtPoint): fault is Extract<PlannedFault, Condition> {
@@ -44,7 +44,7 @@ export function describeFaults(run: RunRecord, transfers: readonly Transfer[]): 
   return described;
 }
 
-/** Names the message at which a fault was aimed, as the end of a sentence. */
+/** Returns the end of a sentence that names the message that triggered a fault. */
 function describeTrigger(
   { from, type }: MessageSelector,
   startedIn: number,
@@ -73,7 +73,7 @@ function describeFaultAtPoint(fault: FaultAtPoint, atMs: number): string {
   return `at ${atMs.toFixed(1)} ms: ${nodes.join()} ${describeAtCall(fault)}`;
 }
 
-/** Describes the fault of a fault point, as what follows the machine's name. */
+/** Describes a fault point's fault, as a phrase that follows the machine's name. */
 export function describeAtCall({ type, forMs, point }: FaultAtPoint): string {
   switch (type) {
     case 'crash':

@@ -19,13 +19,13 @@ export interface StreamMessage extends Content {
 
 export interface ParsedStream {
   readonly messages: readonly StreamMessage[];
-  /** Offset of the first byte that is not understood. */
+  /** Offset of the first byte that could not be parsed. */
   readonly end: number;
 }
 
 interface Head {
   readonly line: string;
-  /** By lower-case name. */
+  /** Header values by lower-case name. */
   readonly headers: ReadonlyMap<string, string>;
   readonly end: number;
 }
@@ -78,7 +78,9 @@ export function titleOfRequest(bytes: Uint8Array): string | null {
   return target ? shorten(target, TARGET_LENGTH_MAX) : null;
 }
 
-/** `upgrade` is the protocol that the connection carries after this response, or null if it stays HTTP. */
+/**
+ * Parses an HTTP response. `upgrade` is the protocol that the connection carries afterwards, or null if it stays HTTP.
+ */
 function readResponse(
   bytes: Buffer,
   start: number,

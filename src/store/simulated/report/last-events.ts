@@ -20,22 +20,25 @@ interface Occurrence {
   readonly isTrouble: boolean;
   /** For a program's request, the index of the event in which its response was sent. */
   readonly answeredIn?: number | undefined;
-  /** Whether the line shows the sending of one of the `suspectWrites`, or either end of one of the `offendingRequests`. */
+  /**
+   * Whether the line shows a write that may have caused the failure (`suspectWrites`), or either end of one of the
+   * `offendingRequests`.
+   */
   readonly isSuspect?: boolean;
 }
 
 interface Line extends Occurrence {
-  /** How often the line occurred in a row. `position` is that of the last time. */
+  /** Number of consecutive repeats of the line. `position` is that of the last one. */
   readonly count: number;
-  /** Whether a repeated request came before the response to the one before it, as in a race. */
+  /** Whether a repeated request was sent before the response to the previous one, as in a race. */
   readonly isOverlapping: boolean;
 }
 
-/** The machines share this many lines of their last events. */
+/** Total number of report lines for the last events, shared among all machines. */
 const LINES_TOTAL = 20;
 const LINE_KINDS = 4;
 const TROUBLE_LINES = 5;
-/** A receiver's lines before a late call, and from it on. */
+/** Number of a receiver's lines to show on each side of a delayed call's arrival. */
 const LINES_AROUND_ARRIVAL = 2;
 const LINES_PER_MACHINE_MIN = 4;
 const LINES_PER_MACHINE_MAX = 8;
@@ -86,7 +89,10 @@ export function describeLastEvents(
   return report;
 }
 
-/** Returns the last lines. No kind of line, such as polls of the store, may crowd out the last lines of another. */
+/**
+ * Selects a machine's last lines, with a quota per kind, so that one kind, such as polls of the store, cannot crowd out
+ * the others.
+ */
 function lastLines(lines: readonly Line[], count: number): Line[] {
   const byKind = [...Map.groupBy(lines, ({ kind }) => kind).values()];
   const reserved = byKind.flatMap((own) => own.slice(-Math.floor(count / LINE_KINDS)));
@@ -94,7 +100,7 @@ function lastLines(lines: readonly Line[], count: number): Line[] {
 }
 
 /**
- * Returns what a machine did as a fault struck it or a late call arrived, its first trouble after the fault with what it
+ * Returns a machine's lines around a fault or a delayed call's arrival, its first error after the fault with what it
  * did next, and the first lease that it lost.
  */
 function linesAround({ fault, startedIn }: DescribedFault, machine: NodeId, lines: readonly Line[]): Line[] {
@@ -150,7 +156,9 @@ function* occurrencesInEvents(events: readonly RunEvent[]): Generator<Occurrence
   }
 }
 
-/** Of the faults, only that of a fault point is listed. A crash has an event of its own. */
+/**
+ * Returns the report lines for a fault. Only a fault point's fault is listed, and not a crash, which has its own event.
+ */
 function occurrencesInFault(fault: PlannedFault | FaultAtPoint, position: number): Occurrence[] {
   if (!('point' in fault) || fault.type === 'crash') return [];
   return fault.nodes.map((machine) => ({
@@ -207,7 +215,7 @@ function occurrencesInTransfer(transfer: Transfer, members: readonly NodeId[], i
   return from === to ? sent : [...sent, ...received];
 }
 
-/** Makes one line of consecutive occurrences with the same text. */
+/** Merges consecutive occurrences with the same text into one line with a count. */
 function foldRepeats(occurrences: readonly Occurrence[]): Line[] {
   const lines: Line[] = [];
   for (const occurrence of occurrences) {
@@ -219,7 +227,7 @@ function foldRepeats(occurrences: readonly Occurrence[]): Line[] {
   return lines;
 }
 
-/** Only the first frame of a printed stack trace is listed. */
+/** Whether an event is a frame of a printed stack trace. The report lists only the first frame. */
 function isStackFrame(event: RunEvent | undefined): boolean {
   return event?.type === 'output' && /^\s+at \S/.test(event.text);
 }

@@ -1,4 +1,4 @@
-/** Finds the leases that have ended against their holder's will, from the calls to the store alone. */
+/** Finds the leases that expired, or were revoked by another machine, using only the recorded calls to the store. */
 import type { NodeId } from '../../../kernel/address.ts';
 import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { describeKey } from '../../api/calls/describe-key.ts';
@@ -14,7 +14,7 @@ export interface LostLease {
   readonly text: string;
 }
 
-/** The deadline of a write counts as a lease that is never renewed. */
+/** A lease, reconstructed from store calls. The TTL deadline of a write is treated as a lease that is never renewed. */
 interface Lease {
   readonly id: bigint;
   readonly machine: NodeId;
@@ -27,7 +27,7 @@ interface Lease {
   readonly keys: Map<string, number>;
 }
 
-/** A lease that has no keys at its end is left out. */
+/** Returns the leases lost in a run. Omits a lease that had no keys attached when it ended. */
 export function lostLeasesOf(run: RunRecord, transfers: readonly Transfer[]): LostLease[] {
   const endMs = run.failure?.atMs ?? run.events.at(-1)?.atMs ?? 0;
   return leasesOf(run, transfers).flatMap((lease) => {
@@ -47,8 +47,8 @@ export function lostLeasesOf(run: RunRecord, transfers: readonly Transfer[]): Lo
 }
 
 /**
- * Whether the program knows of the lease, unlike that behind a `ttlMs`. It then renews the lease, and a lock or an
- * election also names a key after it.
+ * Whether the program holds the lease explicitly, unlike the implicit lease of a `ttlMs`. Such a lease is renewed, or a
+ * lock or election names a key after it.
  */
 function isHeld({ id, wasRenewed, keys }: Lease): boolean {
   return wasRenewed || keys.keys().some((key) => key.endsWith(`/${id.toString(16)}`));
@@ -81,7 +81,7 @@ function leasesOf({ events }: RunRecord, transfers: readonly Transfer[]): Lease[
       if (ttlMs !== null) start(id, ttlMs / 1_000);
     }
     for (const { key, lease: id } of writes) {
-      // A write that keeps a deadline names the id that the store chose, which no response shows.
+      // A write that preserves a key's TTL deadline uses an id that the store chose, and that no response reveals.
       if (deadlineOf(id) !== null && byKey.get(key) !== undefined) continue;
       byKey.get(key)?.keys.set(key, atMs);
       byKey.set(key, byId.get(id));

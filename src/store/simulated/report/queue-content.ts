@@ -1,4 +1,4 @@
-/** Describes what a worker and the dispatcher on a member say to each other. Pings and the like are left out. */
+/** Describes the messages between a worker and the dispatcher on a member, for reports. Omits pings and the like. */
 import { errorMessage } from '../../../kernel/realms.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { describeKey } from '../../api/calls/describe-key.ts';
@@ -11,7 +11,7 @@ export function contentOfHello(queue: QueueAddress): Content {
   return contentOfText(`ask for jobs of ${describeQueue(queue)}`);
 }
 
-/** @param verb  what a step does with the jobs */
+/** Describes the claim or completion of some jobs. */
 export function contentOfJobs(
   verb: 'claim' | 'complete',
   queue: QueueAddress,
@@ -21,23 +21,26 @@ export function contentOfJobs(
   return contentOfText(`${verb} ${jobs.length > 1 ? 'jobs' : 'job'} of ${describeQueue(queue)}: ${ids}`);
 }
 
-/** The calls of a stream that wait for a reply. A call is a message with completions, and steps answer those in order. */
+/**
+ * A stream's calls that await a reply. A call is a message with completions, and the dispatcher's steps acknowledge
+ * those in order.
+ */
 export class UnansweredCalls<Call> {
-  /** For each unanswered completion, its call if it is the last of that call. */
+  /** One element per unacknowledged completion: its call if it is that call's last completion, and otherwise null. */
   readonly #calls: (Call | null)[] = [];
 
   add({ completions }: ToDispatcher, call: Call): void {
     for (const completion of completions) this.#calls.push(completion === completions.at(-1) ? call : null);
   }
 
-  /** Removes and returns the calls that a message answers in full, or leaves without an answer for good. */
+  /** Removes and returns the calls that a message fully acknowledges, or all calls if the message ends the stream. */
   takeAnswered(message: ToWorker): Call[] {
     const count = message.type === 'step' ? message.completed : message.type === 'end' ? this.#calls.length : 0;
     return this.#calls.splice(0, count).filter((call) => call !== null);
   }
 }
 
-/** Returns the response to the calls that a message answers. */
+/** Describes the response that a dispatcher's message gives to the pending calls. */
 export function contentOfAnswer(message: ToWorker): Content {
   if (message.type !== 'end') return OK;
   return contentOfFailure(message.error === null ? 'the dispatcher has ended the stream' : errorMessage(message.error));

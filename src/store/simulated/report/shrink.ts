@@ -16,7 +16,7 @@ export interface Shrunk {
   /** The run with the fewest faults that fails in the same way. */
   readonly run: RunRecord;
   readonly runs: number;
-  /** False if the budget ended before no more faults could be removed. */
+  /** False if the budget ran out while more faults might still have been removable. */
   readonly isComplete: boolean;
 }
 
@@ -69,7 +69,10 @@ class Search implements Shrunk {
     await this.#drive(fewerFaults(others), (faults) => [...conditions, ...faults]);
   }
 
-  /** Even this needs a run: a fault that never starts still sets the time at which `healed` resolves. */
+  /**
+   * Removes the faults that never started. This still needs a rerun, because such a fault sets the time at which
+   * `healed` resolves.
+   */
   async #dropUnstarted(): Promise<void> {
     const started = new Set(
       this.run.events.flatMap((event) => (event.type === 'fault' && 'id' in event.fault ? [event.fault.id] : [])),
@@ -83,7 +86,7 @@ class Search implements Shrunk {
     return groups.length > 1 ? groups : [];
   }
 
-  /** Restores the order of the faults, which decides between those that start at the same time. */
+  /** Sorts faults into their original order, which breaks ties between faults that start at the same time. */
   #inOrder(faults: Faults): Faults {
     return this.#faults.filter((fault) => faults.includes(fault));
   }

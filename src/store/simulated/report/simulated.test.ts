@@ -31,7 +31,7 @@ async function chargeOnce({ run }: SimulatedCluster): Promise<void> {
   assert.equal(charges, 1);
 }
 
-test('a failed simulation tells its story, and gives the same trace each time', async () => {
+test('a failed simulation reports the events that led to the failure, and gives the same trace each time', async () => {
   const faults: Fault[] = [
     { type: 'pause', nodes: ['shop'], atMs: 500, forMs: 10 },
     { type: 'crash', nodes: ['shop'], atMs: 1_450, forMs: 1 },
@@ -64,7 +64,7 @@ test('a failed fetch shows its cause', async () => {
   await assert.rejects(running, /TypeError: fetch failed \(caused by Error: getaddrinfo ENOTFOUND typo\)/);
 });
 
-test('a program that a fault has made exit comes with advice about restarts', async () => {
+test('if a fault makes a program exit, the report suggests the restart option', async () => {
   const path = join(directory, 'impatient.mjs');
   await writeFile(path, 'setTimeout(() => process.exit(performance.now() > 500 ? 1 : 0), 100);');
   const faults: Fault[] = [{ type: 'pause', nodes: ['web'], atMs: 50, forMs: 1_000 }];

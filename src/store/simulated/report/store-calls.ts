@@ -56,7 +56,7 @@ export class StoreCalls {
   readonly #requests = new Map<string, Transfer>();
   /** The path of each gRPC call, by connection and call. */
   readonly #paths = new Map<string, string>();
-  /** By connection and stream. */
+  /** The workers' queue streams, by connection and stream id. */
   readonly #streams = new Map<string, Stream>();
 
   /** Adds a data packet. Packets must be added in the order in which they were sent. */
@@ -153,7 +153,7 @@ export class StoreCalls {
 
   #respond(call: string, content: Content, route: Route): void {
     const request = this.#requests.get(call);
-    // A refusal that is not definite may be followed by the reply.
+    // Let a response replace an earlier error, because an indefinite error may be followed by the real reply.
     if (request === undefined || (request.response !== undefined && !request.response.isError)) return;
     request.response = { ...route, ...content, role: 'response' };
     this.transfers.push(request.response);

@@ -21,13 +21,13 @@ test('a transaction is shown with its condition, however long its operations are
   assert.match(textOf({ compares: [read, fence], success: many }), /… if value\("mutex"\) = me and 1 more$/);
 });
 
-test('the attempts of a transaction are the same call to the sample of fault points', () => {
+test('retries of a transaction count as the same call when fault points are sampled', () => {
   const attempt = (revision) =>
     op.txn({ compares: [compare.modRevision('a').equals(revision)], success: [op.delete('a')] });
   assert.equal(textOfCall(attempt(1)), textOfCall(attempt(2)));
 });
 
-test('a deletion is shown with its bound, and with the number of keys', () => {
+test('a range delete is shown with its end key and the number of deleted keys', () => {
   const textOf = (keys) => contentOfRequest(op.delete(keys)).text;
   assert.equal(textOf('plans/1'), 'delete "plans/1"');
   assert.equal(textOf({ prefix: 'plans/' }), 'delete "plans/"…');

@@ -14,7 +14,7 @@ import { asLabel, type Content, previewBytes, shorten } from './transfer.ts';
 const VALUE_LENGTH_MAX = 40;
 const TEXT_LENGTH_MAX = 100;
 const OPERAND_LENGTH_MAX = 12;
-/** A transaction with its condition. A line of a report then still has room for the response. */
+/** Maximum text length of a transaction with its condition. Leaves room for the response in a report line. */
 const CONDITIONAL_LENGTH_MAX = 125;
 const CONDITION_LENGTH_MAX = 75;
 
@@ -72,7 +72,7 @@ function describeRequest(request: StoreRequest): string {
   }
   if (request.type === 'txn') {
     const operations = (request.success.length > 0 ? request.success : request.failure).map(describeRequest);
-    // The text is shortened, and the program's own keys say more than those of an index.
+    // List index keys last, because the text is truncated, and the program's own keys are more informative.
     const isOfIndex = (operation: string): number => Number(operation.includes(INDEXES_PREFIX));
     return `txn [${operations.sort((a, b) => isOfIndex(a) - isOfIndex(b)).join(', ')}]`;
   }
@@ -85,7 +85,10 @@ function describeDelete(request: DeleteRequest): string {
   return `delete from ${describeKey(key)} to ${end === toByteString(NO_BOUND) ? 'the end' : describeKey(end)}`;
 }
 
-/** Shows one comparison, in the syntax of etcdctl. A fence says more than the revisions that `transact` has read. */
+/**
+ * Describes one of a transaction's compares, in etcdctl's syntax. Prefers a fencing compare to the mod revisions that
+ * `transact` has read.
+ */
 function describeCondition({ compares, success, failure }: TxnRequest): string | null {
   const own = compares.filter(({ key }) => !isOfRecipe(toByteString(key)));
   const shown = own.find(({ target }) => target !== 'mod') ?? own[0] ?? compares[0];

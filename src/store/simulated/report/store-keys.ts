@@ -7,13 +7,16 @@ import { RESERVED_PREFIXES } from '../../recipes/names.ts';
 const RECIPE_KEY = new RegExp(`(?:^|/)(?:${[...RESERVED_PREFIXES.keys()].join('|')})[^/]*/`);
 
 export interface KeyWrite {
-  /** As a byte string. */
+  /** The key, as a byte string. */
   readonly key: string;
-  /** The key's lease after the write, the id with which it asks for a deadline, or 0. */
+  /** The key's lease after the write, the special id that requests a TTL deadline, or 0. */
   readonly lease: bigint;
 }
 
-/** Without a response, a transaction is taken to have succeeded. A deletion of a range counts as that of its first key. */
+/**
+ * Lists the keys that a request wrote. A transaction without a response is assumed to have succeeded. A range delete
+ * counts only for its first key.
+ */
 export function writesOf(request: StoreRequest, response: StoreResponse | undefined): KeyWrite[] {
   if (response?.type === 'refused') return [];
   switch (request.type) {

@@ -12,7 +12,7 @@ import { withoutNumbers } from './without-numbers.ts';
 
 interface Write {
   readonly transfer: Transfer;
-  /** The program's own keys, or the path of a request. */
+  /** The keys written, without those of recipes, or the path of a request. */
   readonly targets: readonly string[];
 }
 
@@ -21,7 +21,10 @@ const TARGETS_MAX = 4;
 const WRITES_PER_TARGET = 3;
 const KINDS_PER_MACHINE = 3;
 
-/** @param faults  the faults whose aftermath to show */
+/**
+ * Returns the writes that may have caused a run's failure.
+ * @param faults  the faults after which to show the following writes
+ */
 export function suspectWrites(
   run: RunRecord,
   transfers: readonly Transfer[],
@@ -61,7 +64,10 @@ function targetsOf(
   return isWithStore || role === 'response' || from === OBSERVER ? [] : [label.replace(/^[A-Z]+ /, '')];
 }
 
-/** Returns what the failed check is probably about: the targets that its error names, or that were read last. */
+/**
+ * Returns the keys or paths that the failed assertion probably concerns: those that its error names, or that were read
+ * last.
+ */
 function checkedTargets({ failure }: RunRecord, transfers: readonly Transfer[], writes: readonly Write[]): string[] {
   const written = [...new Set(writes.toReversed().flatMap(({ targets }) => targets))];
   const words = new Set(failure?.summary.split(/[\s"'`,;]+/));
@@ -77,7 +83,10 @@ function isReadBy({ storeRequest }: Transfer, key: string): boolean {
   return key === start || (key > start && (key < end || end === '\0'));
 }
 
-/** Writes that differ only in numbers are of one kind, so that a heartbeat cannot crowd out the others. */
+/**
+ * Returns each machine's first write of each kind. Writes that differ only in numbers are one kind, so that a heartbeat
+ * cannot crowd out the others.
+ */
 function firstOfEachKind(writes: readonly Write[]): Write[] {
   return [...Map.groupBy(writes, ({ transfer }) => transfer.from).values()].flatMap((own) => {
     const kinds = Map.groupBy(own, ({ targets }) => withoutNumbers(targets.join()));

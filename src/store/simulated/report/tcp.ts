@@ -19,7 +19,7 @@ class Stream {
   isReceiving = true;
   readonly #chunks: Uint8Array[] = [];
   readonly #sent: Progress[] = [];
-  /** Counts only the bytes that have arrived without a gap before them. */
+  /** The stream's received length over time. Counts only contiguous bytes. */
   readonly #received: Progress[] = [];
   #afterGap: Segment[] = [];
   /** The first transmission and the first arrival of each kind of control segment. */
@@ -143,7 +143,8 @@ function transfersOf({ port, client, server }: TcpConnection, events: readonly R
   const serverBytes = server.bytes;
   const [requests, responses] = parseHttp(clientBytes, serverBytes);
   const fromClient = client.transfers(requests, clientBytes);
-  // A client that closes the connection while it waits has given up. One that closes it with its request has not.
+  // A client that closes the connection while waiting has given up on the response. A client that half-closes it
+  // together with its request has not.
   const [close] = client.control('fin', 'close', 'message');
   const hasGivenUp = close !== undefined && events[close.sentIn]?.atMs !== events[fromClient.at(-1)?.sentIn ?? 0]?.atMs;
   const fromServer = server.transfers(responses, serverBytes).map((transfer) => {
@@ -151,7 +152,7 @@ function transfersOf({ port, client, server }: TcpConnection, events: readonly R
     return isLate ? { ...transfer, receivedIn: null } : transfer;
   });
   const transfers = paired(fromClient, fromServer);
-  // The reset of an idle HTTP connection explains nothing.
+  // Omit resets if every request got its response: the reset of an idle HTTP connection is irrelevant.
   if (transfers.every(isAnswered)) return transfers;
   return [...transfers, ...[client, server].flatMap((stream) => stream.control('rst', 'connection reset', 'message'))];
 }
@@ -160,7 +161,7 @@ function isAnswered({ role, response }: Transfer): boolean {
   return role === 'response' || (response !== undefined && response.receivedIn !== null);
 }
 
-/** Gives each request its response. A server responds in the order of the requests. */
+/** Pairs each request with its response. A server responds in the order of the requests. */
 function paired(fromClient: readonly Transfer[], fromServer: readonly Transfer[]): Transfer[] {
   const responses = fromServer.filter(({ role }) => role === 'response');
   for (const [index, response] of responses.entries()) {

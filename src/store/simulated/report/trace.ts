@@ -21,7 +21,9 @@ import { withoutInternalFrames } from './stack-frames.ts';
 import { asDetail, asLabel, type Transfer } from './transfer.ts';
 import { transfersOf } from './transfers.ts';
 
-/** A longer run keeps only its last messages and output, up to this many characters, but all of its faults. */
+/**
+ * Maximum size of a trace in characters. A longer run retains only its last messages and output, but all of its faults.
+ */
 const TRACE_LENGTH_MAX = 8_000_000;
 /** A message that has not arrived counts as lost if it was sent this long before the end, and otherwise as in flight. */
 const IN_FLIGHT_MS_MAX = 200;
@@ -32,12 +34,16 @@ export async function saveTrace(run: RunRecord, path: string): Promise<void> {
   await writeFile(path, formatTrace(traceOf(run)));
 }
 
-/** Returns the file's path. It is named by its content, so a failure that recurs adds no files. */
+/**
+ * Saves a trace in the temporary directory, and returns its path. The name has a content hash, so a recurring failure
+ * adds no files.
+ */
 export async function saveTemporaryTrace(run: RunRecord): Promise<string> {
   const text = formatTrace(traceOf(run));
   const hash = createHash('sha256').update(text).digest('hex').slice(0, 8);
   const path = join(tmpdir(), `coterie-seed-${run.seed}-${hash}.trace`);
-  // The directory is shared, and a rename does not follow a link that someone else has put there.
+  // Write and then rename: the directory is shared, and a rename does not follow a symlink that someone else has put
+  // there.
   const partial = `${path}.${randomUUID()}`;
   try {
     await writeFile(partial, text, { flag: 'wx', mode: 0o600 });
@@ -58,7 +64,7 @@ export function traceOf(run: RunRecord): Trace {
       origin: 'sim',
       subject: 'simulation',
       seed,
-      // The studio takes the text before the first colon for the name of the violated property.
+      // The studio reads the text before the first colon as the name of the violated property.
       ...(failure !== null && { reason: `correctness: ${asDetail(failure.summary)}` }),
       hasStates: true,
     },
@@ -90,7 +96,10 @@ class StepWriter {
   readonly #run: RunRecord;
   readonly #endMs: number;
   readonly #steps: TraceStep[] = [];
-  /** The effects of each machine's latest step. What the machine sends at the same time joins them. */
+  /**
+   * The effects of each machine's latest trace step. Messages that the machine sends at the same instant are added to
+   * them.
+   */
   readonly #latest = new Map<NodeId, { readonly at: number; readonly effects: Effect[] }>();
   /** The current partitions, in the order in which they end. */
   readonly #partitions: Partition[] = [];
@@ -152,7 +161,7 @@ class StepWriter {
     }
   }
 
-  /** Returns the step's effects, for the caller to add to. */
+  /** Appends a trace step, and returns its list of effects for the caller to fill. */
   #addStep(at: number, machine: NodeId, event: Event, updates?: readonly StateUpdate[]): Effect[] {
     const effects: Effect[] = [];
     this.#steps.push({ at, process: address(machine), event, choices: [], effects, ...(updates && { updates }) });

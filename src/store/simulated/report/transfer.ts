@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { NodeId } from '../../../kernel/address.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 
-/** What a message says, in a form for people. */
+/** A human-readable description of a message. */
 export interface Content {
   /** A few words for an arrow in a diagram: `POST /charges`, `200 OK`. */
   readonly label: string;
@@ -13,7 +13,7 @@ export interface Content {
   /** True for a response that reports a failure. */
   readonly isError?: boolean;
   readonly storeRequest?: StoreRequest;
-  /** Absent for a failure, and for a read, whose response can be large. */
+  /** The store's decoded response. Absent for a failure, and for a read, whose response can be large. */
   readonly storeResponse?: StoreResponse;
 }
 
@@ -25,7 +25,7 @@ export interface Transfer extends Content {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly sentIn: number;
-  /** Null if the message never arrived in full. */
+  /** Index of the event at which the message was received, or null if it never arrived in full. */
   readonly receivedIn: number | null;
   readonly role: 'request' | 'response' | 'message';
   /** True if one end is the embedded store of the machine, which is then both `from` and `to`. */

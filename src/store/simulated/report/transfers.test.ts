@@ -24,7 +24,7 @@ test('HTTP messages are found across segments, chunks and retransmissions', () =
   ]);
 });
 
-test('a message has not arrived while a gap precedes it', () => {
+test('a message does not count as received while earlier bytes of its stream are missing', () => {
   const run = new RunBuilder().write('shop', 'PING\r\n', [false]).write('shop', Uint8Array.of(0, 255));
   assert.deepEqual(textsOf(run), ['lost: tcp PING\r\n', 'lost: tcp 0x00ff']);
 });
@@ -51,7 +51,7 @@ test('each server-sent event is a message', () => {
   assert.deepEqual(textsOf(run), ['GET /news', '200', 'event data:1', 'lost: event data:2']);
 });
 
-test('a response has not arrived if its client has given up or has restarted', () => {
+test('a response does not count as received if its client has given up or restarted', () => {
   const waiting = () => new RunBuilder().write('shop', 'GET / HTTP/1.1\r\n\r\n');
   const restarted = waiting().add({ type: 'crash', machine: 'shop' }).add({ type: 'boot', machine: 'shop' });
   for (const run of [waiting().close('shop'), restarted]) {
