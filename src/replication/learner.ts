@@ -54,7 +54,7 @@ export class Learner extends Role {
   commandsExecuted: number | null = null;
   /** Whether the command at `commandsExecuted` has not begun. Otherwise the next step resumes it. @internal */
   isBetweenCommands = false;
-  /** The last slot whose execution has paused after a wait for the disk. */
+  /** The last slot whose execution yielded after waiting for the disk, or null if none has. */
   private slowSlot: Slot | null = null;
   /** Slots that are known to be chosen and are being executed a page at a time, or null if there are none. */
   backlog: { readonly through: Slot; readonly ballot: Ballot | null } | null = null;
@@ -129,7 +129,7 @@ export class Learner extends Role {
     return this.commandsExecuted === null ? this.chosen : slotAfter(this.chosen);
   }
 
-  /** Whether chosen slots wait for a further step of execution. @internal */
+  /** Whether some chosen slots are still waiting for their next execution step. @internal */
   get isExecuting(): boolean {
     return this.commandsExecuted !== null || this.backlog !== null;
   }
@@ -307,7 +307,10 @@ export class Learner extends Role {
     if (replica.reader.awaiting.length > 0) replica.reader.answerExecuted(replica);
   }
 
-  /** Keeps a backlog of the state machine's own commands moving, one slot at a time so that clients get the others. */
+  /**
+   * Proposes more of the state machine's own commands if it has a backlog. Keeps only one such slot in flight, so that
+   * client commands get the other slots.
+   */
   private requestMoreDue({ leader }: Replica): void {
     if (leader.term === null || this.machine.hasMoreDue?.() !== true) return;
     for (const [slot, { value }] of leader.term.proposals) if (slot > this.chosen && value.type === 'due') return;
@@ -378,7 +381,10 @@ export class Learner extends Role {
     return executed.outcome;
   }
 
-  /** A machine that disagrees would run the rest of one command in place of another, or one command twice. */
+  /**
+   * Asserts that the state machine agrees on whether a command is partly executed. Otherwise it would run the rest of
+   * one command in place of another, or run a command twice.
+   */
   private assertMidCommand(expected: boolean): void {
     const { isMidCommand = expected } = this.machine;
     assert(
@@ -397,7 +403,7 @@ export class Learner extends Role {
     if (isDue && !this.flushing) this.setTimer('flush', 0);
   }
 
-  /** Returns whether writers are outrunning the steps that precede a flush. */
+  /** Returns whether writes are accumulating faster than the state machine can save its state for the next flush. */
   private isFlushOverdue(limits: Limits): boolean {
     return !this.flushing && this.bytesSinceFlush >= OVERDUE_FACTOR * this.flushThresholdBytes(limits);
   }
@@ -414,14 +420,17 @@ export class Learner extends Role {
     return this.flushing && this.bytesSinceFlush >= leaderUnflushedBytesMax(limits);
   }
 
-  /** Returns whether the writes that wait for the running flush are all that the disk's free space allows in one. @internal */
+  /**
+   * Whether the writes buffered behind the running flush have reached the largest flush that the free disk space
+   * allows. @internal
+   */
   get isNextFlushFull(): boolean {
     return this.flushing && this.bytesSinceFlush >= this.flushBytesMax;
   }
 
   /**
-   * Returns whether clients' commands wait for the running flush. On a disk that is low on space, a flush may never end,
-   * so the deletes that are still admitted wait only for lack of memory. @internal
+   * Returns whether client commands must wait for the running flush (backpressure). When disk space is low, a flush may
+   * never finish. So the deletes that are still admitted then wait only when the memory limit is reached. @internal
    */
   holdsBackCommands({ limits, isLowOnSpace }: Replica): boolean {
     return this.isFlushBehind(limits) || (this.isNextFlushFull && !isLowOnSpace);
@@ -493,7 +502,10 @@ export class Learner extends Role {
     this.output({ type: 'trimmed' }, EARLY);
   }
 
-  /** A peer that lacks one of the dropped slots needs a snapshot afterwards. @internal */
+  /**
+   * Drops the flushed slots up to `through` from the log. A peer that lacks any of them then needs a snapshot.
+   * @internal
+   */
   onTruncate(through: Slot, replica: Replica): void {
     if (through > this.lowWater || this.adopting || replica.catchUp.receiving !== null) return;
     replica.acceptor.log.dropThrough(through);
@@ -509,7 +521,8 @@ export class Learner extends Role {
     this.setTimer('flush', limits.flushMs);
     this.resumeExecution();
     if (this.flushing) return;
-    // The last part of a snapshot is accepted only between flushes, so needless ones could postpone it forever.
+    // The last part of a snapshot is accepted only between flushes, so skip empty flushes, which could postpone it
+    // forever.
     if (this.bytesSinceFlush === 0 && catchUp.lacksOnlyMetadata(this)) return;
     if (catchUp.receiving !== null) return this.beginFlush(this.lowWater); // flush the snapshot rows received so far
     if (this.commandsExecuted !== null) {
@@ -546,7 +559,8 @@ export class Learner extends Role {
       () => `the last flushed slot must not decrease (went from ${this.lowWater} to ${chosen})`,
     );
     if (replica.isLeader && (this.isFlushBehind(replica.limits) || this.isNextFlushFull)) {
-      this.requestMoreDue(replica); // by the next heartbeat, the waiting clients may have filled another flush
+      // propose the machine's own commands now: by the next heartbeat, waiting clients may have filled another flush
+      this.requestMoreDue(replica);
       this.setTimer('propose', 0);
     }
     this.flushing = false;

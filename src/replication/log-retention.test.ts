@@ -24,7 +24,7 @@ test('replicas keep little of the flushed log if every member has executed it', 
   assert.deepEqual([logMib(group, 'a'), logMib(group, 'b')], [4, 4]);
 });
 
-test('the leader keeps the log that a member lacks, so that the member needs no snapshot', () => {
+test('the leader retains log entries that a member lacks, so that the member needs no snapshot', () => {
   const group = writeAndFlush('ab');
   assert.deepEqual([logMib(group, 'a'), logMib(group, 'b')], [6, 4]);
   group.heartbeat('a', 'abc');

@@ -94,12 +94,16 @@ export class Log {
   }
 }
 
-/** Returns an equal value that keeps little more memory alive than `sizeOf` says. */
+/**
+ * Copies a value's bytes out of larger shared buffers where needed, so that it retains little more memory than `sizeOf`
+ * reports.
+ */
 function unpooledValue(value: Value): Value {
   if (value.type === 'packed') return { ...value, bytes: unpooled(value.bytes) };
   if (value.type === 'due') return { ...value, commands: value.commands.map((command) => unpooled(command)) };
   if (value.type !== 'commands') return value;
-  // At a follower, the commands together fill the frame in which they arrived.
+  // At a follower, all commands are slices of the network frame in which they arrived and nearly fill it, so they need
+  // no copy.
   const buffer = value.commands.find((command) => command.type === 'execute')?.body.buffer;
   const isOneBuffer = value.commands.every((command) => command.type !== 'execute' || command.body.buffer === buffer);
   const keptBytes = isOneBuffer ? sizeOf(value) : undefined;

@@ -14,7 +14,7 @@ import type { Executed, Moment } from './state-machine.ts';
 
 const PARTS = 300;
 
-/** Executes a long command in parts, and writes a row in each. */
+/** A state machine that executes a long command in steps, and writes a row in each. */
 class Thinker extends Journal {
   private parts = 0;
 
@@ -36,7 +36,10 @@ class Thinker extends Journal {
   }
 }
 
-/** A part takes 10 ms, so that a long command takes three seconds, and longer than an election. */
+/**
+ * A learner whose steps take 10 ms each, so that a long command takes three seconds, which exceeds the election
+ * timeout.
+ */
 class SlowLearner extends Learner {
   protected override setTimer(timer: ReplicaTimer, minMs: number, maxMs?: number): void {
     super.setTimer(timer, timer === 'execute' ? 10 : minMs, maxMs);
@@ -55,7 +58,7 @@ function groupOf(learner: typeof SlowLearner): Group {
 
 const long = Array.from({ length: PARTS }, () => 'long');
 
-/** Has a long command executed behind a short one of the same entry, and reads meanwhile, at the leader and at a follower. */
+/** Executes a short and then a long command in one slot, and meanwhile reads at the leader and at a follower. */
 function readMeanwhile(learner: typeof SlowLearner): { readonly atLeader: unknown; readonly atFollower: unknown } {
   const group = groupOf(learner);
   const leader = group.lead();
@@ -76,14 +79,14 @@ function readMeanwhile(learner: typeof SlowLearner): { readonly atLeader: unknow
   return { atLeader: atLeader.reply, atFollower: atFollower.reply };
 }
 
-test('while a long command is executed everything else goes on, and a read sees what was answered', () => {
+test('a long command blocks no other work, and reads during it see all acknowledged writes', () => {
   const { atLeader, atFollower } = readMeanwhile(SlowLearner);
   assert.deepEqual(atLeader, ['first', 'short']);
   assert.deepEqual(atFollower, ['first', 'short', ...long]);
   assert.deepEqual(readMeanwhile(Hasty).atFollower, ['first'], 'a follower that does not wait for it is found');
 });
 
-test('a follower that is faster than the leader shows a long command only when the leader does', () => {
+test("a faster follower does not reveal a long command's effects before the leader does", () => {
   class SlowWhileLeading extends Learner {
     protected override setTimer(timer: ReplicaTimer, minMs: number, maxMs?: number): void {
       super.setTimer(timer, timer === 'execute' && this.self.startsWith(`${leader}/`) ? 10 : minMs, maxMs);
@@ -120,7 +123,7 @@ test('a crash in the middle of a long command executes it once, from the beginni
   }
 });
 
-/** Proposes every command, as the leaders of version 0.3 do. */
+/** A leader that proposes every command without validating it, as in version 0.3. */
 class UncheckedLeader extends Leader {
   override onRequest(request: Request, replica: CurrentReplica): void {
     if (this.term === null) return this.send(this.peer(replica.election.leader ?? ''), request);
@@ -130,7 +133,10 @@ class UncheckedLeader extends Leader {
   }
 }
 
-/** Sends a long command that acknowledges itself through a follower, then a correct one, and returns all journals. */
+/**
+ * Sends a long command that acknowledges its own sequence number through a follower, then a valid command. Returns all
+ * journals.
+ */
 function journalsAfterSelfAcknowledged(replica: typeof Replica): unknown[][] {
   const group = new Group('abc', { machine: Thinker, replica });
   const leader = group.lead();
@@ -145,16 +151,16 @@ function journalsAfterSelfAcknowledged(replica: typeof Replica): unknown[][] {
   return group.sim.nodes.map((node) => group.journal(node));
 }
 
-test('a forwarded command that acknowledges itself does not enter the log', () => {
+test('a forwarded command that acknowledges its own sequence number does not enter the log', () => {
   for (const journal of journalsAfterSelfAcknowledged(Replica)) assert.deepEqual(journal, ['first', 'after']);
 });
 
-test('a long command that acknowledges itself and is already in the log runs to its end', () => {
+test('a logged long command that acknowledges its own sequence number runs to completion', () => {
   for (const journal of journalsAfterSelfAcknowledged(replicaWith({ leader: UncheckedLeader })))
     assert.deepEqual(journal, ['first', ...long, 'after']);
 });
 
-test('a replica stops if its state machine is still in the middle of a command that it has reported as finished', () => {
+test('a replica stops if its state machine reports a partly executed command as finished', () => {
   class Unfinished extends Journal {
     isMidCommand = false;
 

@@ -98,7 +98,7 @@ export type Accept = {
   readonly value: Value;
   /** High-water mark: every slot up to this one is chosen. */
   readonly chosen: Slot;
-  /** As in a heartbeat, which may overtake a large proposal. @internal */
+  /** Same as `Heartbeat.busyMs`. It is repeated here because a heartbeat may overtake a large proposal. @internal */
   readonly busyMs?: number;
 };
 export type Accepted = { readonly type: 'accepted'; readonly ballot: Ballot; readonly slot: Slot }; //            2b
@@ -119,7 +119,10 @@ export type Heartbeat = {
   readonly hasWaited?: boolean;
   /** The leader never relies on a lease, so the acceptor need not grant one. `leaseMs` then only paces timeouts. @internal */
   readonly waivesLease?: boolean;
-  /** The leader hears no quorum, so this heartbeat must not prevent an election. See `leader/quorum-contact.ts`. @internal */
+  /**
+   * Whether the leader receives no responses from a quorum. Such a heartbeat must not prevent an election. See
+   * `leader/quorum-contact.ts`. @internal
+   */
   readonly isCutOff?: boolean;
   /** The transfer or execution of a large proposal may hold up the leader's next message for this long. @internal */
   readonly busyMs?: number;
@@ -161,7 +164,9 @@ export type Wake = { readonly type: 'wake' };
  * it. Replaces the replica's previous subscription.
  */
 export type HeartbeatSubscription = Vigil;
-/** The public type `PulseMessage` lists the subscription under its name on the wire. */
+/**
+ * A node heartbeat subscription. `vigil` is its name on the wire, under which the public type `PulseMessage` lists it.
+ */
 export type Vigil = {
   readonly type: 'vigil';
   readonly leader?: NodeId;
@@ -238,10 +243,16 @@ export type Entry = readonly [key: string, value: Uint8Array];
 export type Request = {
   readonly type: 'request';
   readonly command: Command;
-  /** For a large command, the time left until its client gives up. An overloaded leader sheds by it. @internal */
+  /**
+   * For a large command, the time left until its client times out. An overloaded leader uses it for load shedding.
+   * @internal
+   */
   readonly timeoutMs?: number;
 };
-/** A request from the leader's own node. The leader queues an exempt one even in an overload; see `flow-control/send-queue.ts`. */
+/**
+ * A request from the leader's own node. If it is exempt from flow control, the leader queues it even in an overload;
+ * see `flow-control/send-queue.ts`.
+ */
 export type LocalRequest = Request & { readonly isExempt?: true };
 export type Reply = {
   readonly type: 'reply';
@@ -285,14 +296,14 @@ export type ReadReply = {
   readonly type: 'readReply';
   readonly id: number;
   readonly reply: unknown;
-  /** Announces that the sender also answers several such queries in one. Members up to 0.8 omit and ignore this. */
+  /** Whether the sender accepts batches of leader-only queries. Members up to 0.8 omit and ignore this field. */
   readonly acceptsBatches?: boolean;
 };
 /** Read index request: a follower asks which slot it must execute before it may answer its pending reads. */
 export type ReadIndex = {
   readonly type: 'readIndex';
   readonly id: number;
-  /** As in `Consult`. */
+  /** The sender does not trust the leader lease; see `ReadMode`. */
   readonly needsQuorum?: boolean;
   /** The sender's promise, read after the last of its reads arrived. */
   readonly promised?: Ballot;
@@ -354,7 +365,7 @@ export type Room = {
 export type Damaged = {
   readonly type: 'damaged';
   readonly row: string;
-  /** Whether only a read has failed. Otherwise the replica's state counts as invalid. @internal */
+  /** True if the damage only failed a read. Otherwise the replica's state is considered invalid. @internal */
   readonly isRead?: true;
 };
 
@@ -418,7 +429,7 @@ export type ReplicaTimer =
   | 'propose' // proposes the commands that have arrived, as one batch
   | 'news'
   | 'fetch'
-  | 'repair' // asks the peers for damaged rows
+  | 'repair' // requests damaged rows from the peers
   | 'askIndex' // a follower requests a read index, or the leader starts a round of confirmation
   | 'answer' // continues to answer a batch of reads
   | 'flush';

@@ -16,10 +16,10 @@ import { afterPrefix, catchDamage, type Storage } from '../kernel/storage/storag
 import { type Membership, membershipOf } from './membership/membership.ts';
 import type { Limits } from './options.ts';
 
-/** The six-argument constructor chose no cluster id. All its groups have this one. */
+/** Cluster id given to every migrated group, because the old six-argument `Replica` constructor generated none. */
 const CLUSTER_ID = '0000000000000001';
 const OWN_PREFIX = 's/:';
-/** The keys of these layouts, which must not follow a change of today's. */
+/** Row keys of the old layouts. They are duplicated here so that they do not change with the current keys. */
 const APPLIED_ROW = 'p';
 const RECEIVING_ROW = 'r';
 const SESSION_ROWS = ['s/0', OWN_PREFIX] as const;
@@ -39,7 +39,7 @@ export function sessionLimitsOf({ cluster }: Membership, limits: Limits): Limits
   return { ...limits, sessionsMax: Number.POSITIVE_INFINITY, outcomeBytesMax: Number.POSITIVE_INFINITY };
 }
 
-/** An `asking` record counted restarts, as `Boot.life` does now. */
+/** Returns whether this is an obsolete `asking` record. Such records counted restarts, as `Boot.life` does now. */
 export function isObsoleteRecord(record: unknown): boolean {
   return isRecord(record) && record['type'] === 'asking';
 }
@@ -101,7 +101,8 @@ export function upgradeRows(storage: Storage): number {
 }
 
 function prefixedRows(storage: Storage): Row[] {
-  // Each flush wrote one of the two, and a scan could run into a damaged row of another layout.
+  // In this layout, every flush wrote one of these two rows. Check them first, because a scan could hit a damaged row
+  // of another layout.
   if ([APPLIED_ROW, RECEIVING_ROW].every((key) => storage.get(OWN_PREFIX + key) === undefined)) return [];
   const rows = storage.entries(OWN_PREFIX, afterPrefix(OWN_PREFIX));
   return Array.from(rows, ([key, value]) => [key.slice(OWN_PREFIX.length), value]);
@@ -112,7 +113,7 @@ function rowsOfV1(storage: Storage, applied: Uint8Array): Row[] {
   if (!isMembershipV1(membership)) return [];
   const sessions = Array.from(storage.entries(...SESSION_ROWS), ([key, row]): Row => {
     const [id, activeAtMs, acknowledged, replies] = decode(row) as SessionV1;
-    // An outcome has only numbers, so it holds the bytes of the encoded reply, as it did up to 0.10.
+    // An outcome is an array of numbers, so it stores the bytes of the encoded reply, as it did up to 0.10.
     const outcomes = new Map(Array.from(replies, ([sequence, reply]) => [sequence, Array.from(encode(reply))]));
     return [key, encode([id, activeAtMs, acknowledged, outcomes])];
   });

@@ -73,7 +73,10 @@ export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
    * chosen values instead of proposals and heartbeats. Cannot be combined with `rests`. Default: never.
    */
   readonly audienceFrom?: number;
-  /** Default: replicated time continues from the log. @internal */
+  /**
+   * Makes replicated time include the time for which the member was down. Default: it continues from the last logged
+   * time. @internal
+   */
   readonly resumption?: ClockResumption | undefined;
   readonly storage: Storage;
   readonly machine: StateMachine;
@@ -124,7 +127,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   readonly firstCommands: readonly Uint8Array[] | null;
   /** @internal */
   readonly waivesLease: boolean;
-  /** Applies only to this replica's first leadership, which clears it. @internal */
+  /** Clock adjustment for this replica's first term as leader. It is cleared once used. @internal */
   resumption: ClockResumption | undefined;
   /** Whether this node is low on disk space. @internal */
   isLowOnSpace = false;
@@ -533,7 +536,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.isLowOnSpace = isLowOnSpace;
     this.quiescence?.wake(this);
     if (this.isLeader) this.setTimer('heartbeat', 0); // announce the change at once
-    // The local disk decides if there is no leader to announce a verdict, or no other voter.
+    // Use the local disk's state if there is no leader to announce the group's, or no other voter.
     if (this.isLeader ? this.isAlone : this.election.leader === null) this.isFull = isLowOnSpace;
   }
 
@@ -563,7 +566,10 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     }
   }
 
-  /** A pinned snapshot keeps its damaged rows, so the receiver's retry must get a new one. */
+  /**
+   * Serves a snapshot request, and withdraws the offer if a row is damaged. A pinned snapshot keeps its damaged rows,
+   * so the receiver's retry must get a new snapshot.
+   */
   private serveSnapshot(serve: () => void): void {
     if (!this.repair.tryRead(serve, this)) this.catchUp.withdrawOffer(this.learner);
   }

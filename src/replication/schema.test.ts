@@ -5,7 +5,7 @@ import { decode, encode, type Message, nodeOf, Random } from '../exports/kernel.
 import { Replica } from '../exports/protocols.ts';
 import { isPeerMessage } from './schema.ts';
 
-/** Every message that one node sent to another in a run that has all kinds: by its type, a few of each. */
+/** Returns a few sample messages of each type, recorded from a run in which peers exchange every type. */
 function messagesOfARun(): Map<string, Message[]> {
   const sent = new Map<string, Message[]>();
   class Watched extends Replica {
@@ -37,7 +37,10 @@ function messagesOfARun(): Map<string, Message[]> {
   return sent;
 }
 
-/** A lying member can get values chosen that no client wrote, but these alone must change nothing. */
+/**
+ * Message types that are safe to deliver even if corrupted. With other types, a faulty member can get values chosen
+ * that no client wrote.
+ */
 const HARMLESS: ReadonlySet<string> = new Set([
   'heartbeatAck',
   'reply',
@@ -47,7 +50,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
   'preVote',
 ]);
 
-/** The same value with one part of it replaced by another kind of thing, or gone. */
+/** Returns a copy of the value in which one part is removed, or replaced by a value of another type. */
 function damaged(value: unknown, random: Random): unknown {
   if (typeof value === 'object' && value !== null && !(value instanceof Uint8Array) && random.chance(0.8)) {
     const copy = structuredClone(value) as Record<string, unknown>;

@@ -89,7 +89,7 @@ export interface StateMachine {
 
   /**
    * Returns a generous estimate of how long a large command blocks a member. The leader announces that time, so that
-   * the silence starts no election. Default: 0.
+   * followers do not start an election meanwhile. Default: 0.
    * @internal
    */
   estimateExecutionMs?(command: Uint8Array): number;
@@ -197,7 +197,7 @@ export interface StateMachine {
   trim(): void;
 
   /**
-   * Runs one step of removing what is left of discarded history from the derived data. Calls with the same `revision`
+   * Runs one step of purging the remains of discarded history from the derived data. Calls with the same `revision`
    * continue one pass. @internal
    */
   scrub?(revision: number): void;

@@ -12,7 +12,7 @@ import { multiPaxosSpec } from '../verification/spec.ts';
 import { journalNode, Synod, TimelessCatchUp, to } from '../verification/synod.fixture.ts';
 
 const [A, B] = ['a', 'b'];
-/** One row a message, and nothing of the log is kept that is in the storage. */
+/** Limits that send one row per message, and truncate the log as soon as it is flushed. */
 const LIMITS = { ...DEFAULT_LIMITS, pageBytesMax: 1, retainedBytes: 0, flushBytes: 1 };
 
 function write(sequence: number): Input {
@@ -20,7 +20,7 @@ function write(sequence: number): Input {
   return to(A, { type: 'request', command: { type: 'execute', ...at, body: encode(sequence) } });
 }
 
-/** A writes, and drops its log; B is away for a while, and A writes on, and drops its log again, while it catches up. */
+/** A writes and truncates its log while B is away, and does both again while B catches up. */
 const INPUTS: readonly Input[] = [
   to(A, { type: 'takeOver', released: NO_BALLOT }),
   to(A, { type: 'request', command: { type: 'open', client: address('client'), nonce: 'a' } }),
@@ -53,15 +53,15 @@ function check(replica: typeof Replica): Result<unknown, unknown> {
   return explore(model, { limits: { states: 3_000_000 } });
 }
 
-describe('every run of a member that catches up by a snapshot while the other writes on', () => {
-  test('leaves both with the same rows: 177,668 states', () => {
+describe('model check of snapshot catch-up during concurrent writes', () => {
+  test('both members end with the same rows in all 177,668 states', () => {
     const result = check(Synod);
     assert.equal(result.verdict, 'holds', print(result.violations[0]));
     assert.equal(result.states, 177_668);
     for (const [goal, witness] of Object.entries(result.goals)) assert.ok(witness !== null, `never: ${goal}`);
   });
 
-  test('and the checker finds one that takes a snapshot for whole before its last rows are there', () => {
+  test('the checker catches a receiver that completes a snapshot before its last rows arrive', () => {
     class Hasty extends TimelessCatchUp {
       override onSnapshotRows(message: SnapshotRows, source: NodeId, replica: Replica): void {
         super.onSnapshotRows(message, source, replica);

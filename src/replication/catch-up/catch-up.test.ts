@@ -10,13 +10,13 @@ import type { Replica } from '../replica.ts';
 import type { Executed, Moment } from '../state-machine.ts';
 import { CatchUp } from './catch-up.ts';
 
-/** They are so small that a member is behind the log after a few commands. */
+/** Limits so small that a lagging member needs a snapshot after a few commands. */
 const SMALL = { flushBytes: 4_000, flushMs: 300, retainedBytes: 2_000, pageBytesMax: 1_000, batchBytesMax: 300 };
 const VALUE = 'v'.repeat(100);
-/** To compare the rows of all members after every step takes most of the time. */
+/** Checks invariants only every 30 steps, because comparing all members' rows dominates the run time. */
 const SPARING = { checkEverySteps: 30 };
 
-/** A command that names a row removes it; the others write one. */
+/** A state machine in which a command that names a row deletes it. Any other command writes a row. */
 class Forgetful extends Journal {
   override apply(command: Uint8Array, at: Moment): Executed | null {
     const entry = decode(command);
@@ -32,7 +32,7 @@ class Forgetful extends Journal {
   }
 }
 
-/** Where this row is held it can't be read, until it is written again. */
+/** A state machine with one damaged row, which cannot be read until it is overwritten. */
 class Rotting extends Journal {
   rotten: string | null = null;
 
@@ -59,7 +59,7 @@ class Thorough extends Journal {
   }
 }
 
-/** Notes the keys of the rows that members receive, and otherwise does as `Base`. */
+/** Returns a subclass of `Base` that records the keys of the snapshot rows that members receive. */
 function noting(
   received: string[],
   Base: typeof CatchUp = CatchUp,
@@ -81,7 +81,7 @@ function write(group: Group, node: NodeId, count: number): void {
   for (let index = 0; index < count; index += 1) group.execute(node, VALUE);
 }
 
-/** One of the members is away while the others write; returns it and the leader. */
+/** Takes one member down while the others write. Returns the leader and that member. */
 function leaveOneBehind(group: Group, before: number, meanwhile: number): readonly [leader: NodeId, away: NodeId] {
   const leader = group.lead();
   const [away = ''] = group.others(leader);
@@ -92,9 +92,9 @@ function leaveOneBehind(group: Group, before: number, meanwhile: number): readon
   return [leader, away];
 }
 
-describe('a member that comes back behind the log', () => {
-  // Each time that the others' logs had moved on, the transfer began again.
-  test('catches up over a slow link while the others write on', () => {
+describe('snapshot catch-up', () => {
+  // Regression: the transfer restarted each time that the other members truncated their logs.
+  test('a lagging member catches up over a slow link while writes continue', () => {
     const group = new Group('abc', { limits: SMALL, simulation: SPARING });
     const [leader, away] = leaveOneBehind(group, 0, 300);
     group.sim.degrade(linksBetween([away], group.others(away)), { loss: 0, extraMs: 0, bytesPerSecond: 50_000 });
@@ -111,7 +111,7 @@ describe('a member that comes back behind the log', () => {
     ['that loses 19% of the messages', { loss: 0.19, extraMs: 0 }, 12_000],
     ['of 200 kB/s, without fetching pages twice', { loss: 0, extraMs: 0, bytesPerSecond: 200_000 }, 400],
   ] as const) {
-    test(`catches up within ${withinMs} ms over a link ${link}`, () => {
+    test(`a lagging member catches up within ${withinMs} ms over a link ${link}`, () => {
       const limits = { ...SMALL, flushMs: 10_000, pageBytesMax: degradation.loss > 0 ? 200 : 2_000 };
       const group = new Group('abc', { limits, simulation: SPARING });
       const [leader, away] = leaveOneBehind(group, 0, 300);
@@ -123,7 +123,7 @@ describe('a member that comes back behind the log', () => {
     });
   }
 
-  test('completes a snapshot although each flush takes longer than the flush interval', () => {
+  test('a snapshot completes although each flush takes longer than the flush interval', () => {
     const lasting = (ms: number) => ({ minMs: ms, meanMs: ms, maxMs: ms });
     const simulation = { ...SPARING, network: { latency: lasting(30) }, disk: { flush: lasting(590) } };
     const group = new Group('abc', { limits: { ...SMALL, flushMs: 100 }, simulation });
@@ -138,7 +138,7 @@ describe('a member that comes back behind the log', () => {
     assert.deepEqual(group.journal(away), group.journal(leader));
   });
 
-  test('waits no longer for what was lost once other rows have come', () => {
+  test('the fetch backoff is reset once snapshot rows arrive again', () => {
     const timeouts = new Set<number>();
     class Losing extends CatchUp {
       override onSnapshotRows(...[message, source, replica]: Parameters<CatchUp['onSnapshotRows']>): void {
@@ -158,7 +158,7 @@ describe('a member that comes back behind the log', () => {
     );
   });
 
-  test('receives only the rows that it lacks', () => {
+  test('a lagging member receives only the rows that it lacks', () => {
     const received: string[] = [];
     const group = new Group('abc', noting(received));
     const [leader, away] = leaveOneBehind(group, 200, 100);
@@ -168,7 +168,7 @@ describe('a member that comes back behind the log', () => {
     assert.ok(received.length > 0 && received.length <= 100, `${received.length} rows`);
   });
 
-  test('goes on where it was after a crash, and reads nothing until it has all', () => {
+  test('a snapshot transfer resumes after a crash, and no reads are served until it completes', () => {
     const received: string[] = [];
     const group = new Group('abc', { ...noting(received), limits: { ...SMALL, flushBytes: 1_000, pageBytesMax: 200 } });
     const [leader, away] = leaveOneBehind(group, 0, 300);
@@ -188,7 +188,7 @@ describe('a member that comes back behind the log', () => {
     assert.ok(received.length < 500, `${received.length} rows for 300`);
   });
 
-  test('takes up a snapshot in parts, between which it votes, and reads nothing; a crash may come in between', () => {
+  test('a member that loads a snapshot in steps votes, serves no reads, and survives a crash', () => {
     class Slow extends CatchUp {
       protected override setTimer(timer: ReplicaTimer, minMs: number, maxMs?: number): void {
         super.setTimer(timer, timer === 'execute' ? 10 : minMs, maxMs);
@@ -215,7 +215,7 @@ describe('a member that comes back behind the log', () => {
   });
 
   for (const who of ['follower', 'leader']) {
-    test(`a ${who} receives the row that it found damaged, and no other`, () => {
+    test(`a ${who} with a damaged row fetches only that row`, () => {
       const received: string[] = [];
       const group = new Group('abc', { ...noting(received), machine: Rotting });
       const leader = group.lead();
@@ -235,7 +235,7 @@ describe('a member that comes back behind the log', () => {
     });
   }
 
-  test('a row that is found damaged during the repair of another is received too, wherever it lies', () => {
+  test("a row found damaged during another row's repair is also repaired, in any key order", () => {
     for (const second of ['j000002', 'j000040', 'j000100']) {
       const group = new Group('abc', { limits: { ...SMALL, comparedRowsMax: 10 }, simulation: SPARING });
       const leader = group.lead();
@@ -252,7 +252,7 @@ describe('a member that comes back behind the log', () => {
     }
   });
 
-  /** Rows go that the member has, among them some that it got while it was catching up. */
+  /** Deletes rows that the lagging member holds, including some that it received during the catch-up. */
   function forgetMeanwhile(catchUp: typeof CatchUp): readonly [string[], unknown[], unknown[]] {
     const received: string[] = [];
     const group = new Group('abc', { ...noting(received, catchUp), machine: Forgetful });
@@ -264,14 +264,14 @@ describe('a member that comes back behind the log', () => {
     return [received, group.journal(away), group.journal(leader)];
   }
 
-  test('removes the rows that are gone', () => {
+  test('catch-up deletes local rows that are no longer in the snapshot', () => {
     const [received, journal, expected] = forgetMeanwhile(CatchUp);
     assert.equal(expected.length, 149);
     assert.deepEqual(journal, expected);
     assert.ok(received.length <= 60, `${received.length} rows`);
   });
 
-  test('keeps them if it asks only for what is newer, which the specification finds', () => {
+  test('the specification catches a catch-up that fetches only newer rows and keeps deleted ones', () => {
     class OnlyNewer extends CatchUp {
       protected override firstMissing(...[next, , learner]: Parameters<CatchUp['firstMissing']>): string {
         return super.firstMissing(next, '', learner);

@@ -82,7 +82,10 @@ export class CatchUp extends Role {
    */
   position: TransferProgress | null = null;
   offer: Offer | null = null;
-  /** The peer to ask for any missing slots up to `chosen` when execution in steps has ended, or null. @internal */
+  /**
+   * Fetch to start once stepwise execution ends: the source peer and the last slot to fetch. Null if none is pending.
+   * @internal
+   */
   nextFetch: { readonly source: NodeId; readonly chosen: Slot } | null = null;
   /** Whether the snapshot transfer has no request in flight, because it waits for a flush. */
   isPaused = false;
@@ -99,7 +102,10 @@ export class CatchUp extends Role {
     if (learner.storage.get(DAMAGED_ROW) !== undefined) this.damage = 'invalid';
   }
 
-  /** Handles a damaged row that the start has found before executing anything. Rethrows if it needs a snapshot. */
+  /**
+   * Defers loading the state until a damaged metadata row, found at start-up before any execution, is repaired.
+   * Rethrows the error if the repair needs a snapshot.
+   */
   postponeLoad(error: DamagedRowError, replica: Replica): void {
     const { chosen, machine } = replica.learner;
     const isMetadata = !error.row.startsWith(machine.rows) && !error.row.startsWith(machine.derived);
@@ -205,7 +211,7 @@ export class CatchUp extends Role {
     if (this.source === null && replica.learner.lacks(chosen)) this.fetchFrom(source, replica);
   }
 
-  /** Runs after each step of execution. @internal */
+  /** Starts the deferred fetch, if there is one. Called after each execution step. @internal */
   continueFetching(replica: Replica): void {
     if (this.nextFetch !== null) this.fetchMissing(this.nextFetch.source, this.nextFetch.chosen, replica);
   }
@@ -239,7 +245,8 @@ export class CatchUp extends Role {
    */
   onFetchRows(receiver: Address, { slot, from, to, held }: FetchRows, replica: Replica): void {
     const { learner, limits } = replica;
-    // An unloaded replica may be quarantined without knowing it. It supplies only metadata, which the receiver verifies.
+    // A replica that could not load its state may be quarantined without knowing it. So it serves only metadata, which
+    // the receiver verifies.
     if (this.damage === 'unloaded' && (from.startsWith(learner.machine.rows) || to === END)) return;
     const view = learner.storage.pinned(OFFER);
     if (this.offer?.slot !== slot || view === undefined) return this.offerSnapshot(receiver, slot, replica);
@@ -433,15 +440,18 @@ export class CatchUp extends Role {
   }
 
   /**
-   * Returns whether the replica may vote for a proposed value. Backpressure applies only to clients' commands, as at the
-   * leader, because the renewal of a lease may wait for another value. @internal
+   * Returns whether the replica may vote for a proposed value. As at the leader, backpressure applies only to client
+   * commands, because a lease renewal may be waiting for a value of another type. @internal
    */
   hasRoomFor({ type }: Value, replica: Replica): boolean {
     const isExempt = this.receiving === null && type !== 'commands' && type !== 'packed';
     return isExempt || !this.isOverfull(replica);
   }
 
-  /** Resumes a snapshot transfer that was waiting for the flush. Any other would then get its pages twice. */
+  /**
+   * Resumes a snapshot transfer that was waiting for the flush. A running transfer is not restarted, because it would
+   * receive its pages twice.
+   */
   onFlushed(replica: Replica): void {
     const isWaiting = this.isPaused || this.isFullyReceived;
     if (isWaiting && this.receiving !== null && this.source !== null) this.fetchFrom(this.source, replica);

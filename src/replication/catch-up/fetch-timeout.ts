@@ -4,9 +4,9 @@ import type { Timing } from '../options.ts';
 const RETRIES_MAX = 32;
 /** The timeout is this multiple of the longest recent response time. */
 const RESPONSE_TIMES = 2;
-/** Factor by which an old response time fades with each new one. */
+/** Decay factor applied to the response time estimate with each new sample. */
 const FADING = 0.9;
-/** Backoff factors, for a link that may be busy with the response and for one that evidently is not. */
+/** Backoff factors for a link that may still be carrying the response, and for an idle link. */
 const BACKOFF = { busy: 2, idle: 1.25 };
 /** Maximum total backoff on an idle link, where waiting longer cannot help. */
 const IDLE_BACKOFF_MAX = 4;
@@ -22,7 +22,7 @@ export class FetchTimeout {
   backoff = 1;
   /** Send time of the latest request, or null between catch-ups. */
   sinceMs: number | null = null;
-  /** Whether the request was resent. Its response may then answer either copy, and so can only raise `responseMs`. */
+  /** Whether the request was resent. The response time is then ambiguous, so the sample may only raise `responseMs`. */
   isResent = false;
   hasExpired = false;
 
@@ -57,7 +57,8 @@ export class FetchTimeout {
   onExpired(isLinkIdle: boolean, timing: Timing): void {
     this.hasExpired = true;
     this.isResent = true;
-    // One pause of a node inflates the estimate, and only pages make it fade. RFC 6298, section 5, also clears it.
+    // A single node pause inflates the estimate, which decays only when pages arrive. So reset it, as RFC 6298, section
+    // 5, does.
     if (isLinkIdle && this.responseMs !== null && this.responseMs > timing.retryMs) this.responseMs = null;
     if (isLinkIdle) this.backoff = Math.min(this.backoff * BACKOFF.idle, IDLE_BACKOFF_MAX);
     else if (this.lengthMs(timing) < timing.retryMs * RETRIES_MAX) this.backoff *= BACKOFF.busy;

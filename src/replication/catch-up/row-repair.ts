@@ -21,7 +21,7 @@ import { keyAfter } from './catch-up.ts';
 const RETRY_MS = 500;
 /** How long after a request an offer still counts as its reply. */
 const LATE_OFFER_MS = 10_000;
-/** Further rows are repaired when they are read again. */
+/** Maximum number of rows under repair at once. Other damaged rows are repaired when they are next read. */
 const PENDING_ROWS_MAX = 16;
 
 interface PendingRow {
@@ -31,7 +31,7 @@ interface PendingRow {
   mismatchAtMs: number | null;
 }
 
-/** A new cluster cannot start from a replica that a damaged row has stopped. */
+/** Thrown on an attempt to start a new cluster from a replica that has stopped because of a damaged row. */
 export class DamagedStateError extends Error {
   constructor(node: NodeId) {
     super(
@@ -44,7 +44,10 @@ export class RowRepair extends Role {
   readonly pending: Map<string, PendingRow> = new Map();
   askedAtMs: number = Number.NEGATIVE_INFINITY;
 
-  /** A slower peer's offer arrives after the repair, and must not start a snapshot transfer. */
+  /**
+   * Returns whether snapshot offers may be replies to a repair request. A slow peer's offer can arrive after the
+   * repair, and must not start a snapshot transfer.
+   */
   expectsOffers(): boolean {
     return this.pending.size > 0 || this.now() - this.askedAtMs < LATE_OFFER_MS;
   }
@@ -83,7 +86,8 @@ export class RowRepair extends Role {
     if (this.pending.size === 0) return;
     this.askedAtMs = this.now();
     this.setTimer('repair', RETRY_MS);
-    // A catch-up would take its source's offer for the reply to its own request.
+    // Skip the peer that this replica is catching up from: catch-up would mistake its offer for the reply to its own
+    // request.
     for (const peer of replica.participants())
       if (peer !== node && peer !== catchUp.source) this.requestOffer(peer, slotAfter(NO_SLOT));
   }

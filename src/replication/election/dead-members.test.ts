@@ -21,7 +21,7 @@ for (const [name, options] of Object.entries({
 
   describe(`with ${name}, a member that has just died`, () => {
     for (const type of ['remove', 'demote']) {
-      test(`does not count towards the quorum that would remain after "${type}"`, () => {
+      test(`a dead member does not count towards the quorum that would remain after "${type}"`, () => {
         const { group, leader, followers } = start();
         const [dead, live] = followers;
         group.sim.crash(dead);
@@ -32,7 +32,7 @@ for (const [name, options] of Object.entries({
       });
     }
 
-    test('does not delay a removal that needs only the others', () => {
+    test('a dead member does not delay a removal that leaves a live quorum', () => {
       const { group, leader, followers } = start('abcde');
       group.sim.crash(followers[0]);
       const startMs = group.sim.nowMs;
@@ -40,14 +40,14 @@ for (const [name, options] of Object.entries({
       assert(group.sim.nowMs - startMs < 500);
     });
 
-    test('is not promoted', () => {
+    test('a dead learner is not promoted', () => {
       const { group, leader } = start('ab', { initial: { ...membershipOf(['a']), learners: ['b'] } });
       group.sim.crash('b');
       assert.match(String(group.change(leader, { type: 'promote', node: 'b' })), /b is not responding/);
       group.execute(leader, 'second');
     });
 
-    test('is passed over by a leader that stops', () => {
+    test('a stopping leader does not transfer leadership to a dead member', () => {
       for (const index of [0, 1]) {
         const { group, leader, followers } = start();
         group.sim.crash(followers[index]);
@@ -57,7 +57,7 @@ for (const [name, options] of Object.entries({
       }
     });
 
-    test('does not get the leadership by name, neither now nor when it returns', () => {
+    test('a leadership transfer to a named dead member is abandoned, even if that member returns', () => {
       const { group, leader, followers } = start();
       const { ballot } = group.replica(leader).leader.term;
       group.sim.crash(followers[0]);
@@ -68,7 +68,7 @@ for (const [name, options] of Object.entries({
       assert.deepEqual(group.replica(leader).leader.term?.ballot, ballot);
     });
 
-    test('delays a stop only briefly if no other can take over', () => {
+    test('a stopping leader steps down after a short wait if all followers are dead', () => {
       const { group, leader, followers } = start();
       for (const follower of followers) group.sim.crash(follower);
       group.toReplica(leader, { type: 'abdicate' });

@@ -67,7 +67,10 @@ export class Election extends Role {
   isTimeoutExtended = false;
   /** @internal */
   readonly pageRequests: PageRequests = new PageRequests();
-  /** The candidate, which may be this node, that is fetching a page of votes, and until when. Otherwise null. @internal */
+  /**
+   * The candidate (possibly this node) that is fetching a page of votes, with its deadline. Null if there is none.
+   * @internal
+   */
   paging: { readonly candidate: NodeId; readonly untilMs: number } | null = null;
 
   awaitLeader(replica: Replica): void {
@@ -77,7 +80,10 @@ export class Election extends Role {
     this.setTimer('election', extraMs + timeoutMs, extraMs + SPREAD * timeoutMs);
   }
 
-  /** Restarts the election timer, and leaves `candidate` alone while it waits for a page of votes. @internal */
+  /**
+   * Restarts the election timer, extended so that this node does not compete with `candidate` while that fetches a page
+   * of votes. @internal
+   */
   awaitPage(candidate: NodeId, timeoutMs: number, replica: Replica): void {
     if (timeoutMs > 0) this.paging = { candidate, untilMs: this.now() + Math.max(timeoutMs, this.pagingMs) };
     this.awaitLeader(replica);
@@ -214,7 +220,7 @@ export class Election extends Role {
     else this.sendPrepare(voter, candidate);
   }
 
-  /** Asks a voter for its next page, of about `bytes`, and restarts the election timers of both sides. */
+  /** Requests a voter's next page of votes, of about `bytes`, and restarts the election timers of both sides. */
   private requestPage(voter: NodeId, bytes: number, candidate: Candidate, replica: Replica): void {
     const isSlow = isLarge(bytes) && voter !== replica.node;
     const pageTimeoutMs = isSlow ? this.pageRequests.begin(voter, bytes, replica.timing.retryMs, this.now()) : 0;

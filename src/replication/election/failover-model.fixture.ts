@@ -48,7 +48,7 @@ interface Term {
   readonly ballot: number;
   readonly released: number;
   readonly promises: number;
-  /** Time has passed since the prepare was sent; only the mistake that needs it notes it. */
+  /** Whether time has passed since the prepare was sent. Tracked only for the injected mistake that depends on it. */
   readonly isLate: boolean;
   readonly wait: number;
   readonly lease: number;
@@ -59,7 +59,10 @@ interface Term {
 
 interface State {
   readonly acceptors: readonly Acceptor[];
-  /** These stand or lead. None hears that it was replaced, and one that crashes just does nothing more. */
+  /**
+   * The terms of all candidates and leaders. A leader never learns that it was replaced, and a crash is modelled as
+   * taking no more steps.
+   */
   readonly terms: readonly Term[];
   readonly ballot: number;
   readonly isRevealed: boolean;
@@ -105,7 +108,10 @@ function tick(state: State, notesDelay: boolean): State {
   return at({ ...state, terms }, state.acceptors, ({ left }) => ({ left: less(left) }));
 }
 
-/** The other rules are broken without a waiver, which keeps their searches small. */
+/**
+ * Returns the choices for waiving the lease. Mistakes in rules other than 9 need no waiver, which keeps their state
+ * spaces small.
+ */
 function waiverChoices(mistake: Mistake): boolean[] {
   return mistake === null || mistake.startsWith('9') ? [false, true] : [false];
 }
@@ -122,7 +128,7 @@ function stand(state: State, released: number, mistake: Mistake): State[] {
   }));
 }
 
-/** Terms 2 and 3 are of the same node. */
+/** Models an acceptor's promise to a candidate. Terms 2 and 3 belong to the same node. */
 function promise(state: State, term: Term, acceptor: Acceptor, mistake: Mistake): State {
   const isExempt = mistake === '6: a grant does not count against its holder' && acceptor.granted === 2;
   const isHasty = term.waives && mistake === '9: a leader that waives its lease does not wait';
@@ -178,7 +184,10 @@ function within(state: State, term: Term, change: Partial<Term>): State {
   return { ...state, terms: state.terms.map((each) => (each === term ? { ...term, ...change } : each)) };
 }
 
-/** Changes some acceptors. All are alike, so they are kept sorted. */
+/**
+ * Applies `change` to the acceptors in `group`. Acceptors are interchangeable, so they are kept sorted (symmetry
+ * reduction).
+ */
 function at(state: State, group: readonly Acceptor[], change: (acceptor: Acceptor) => Partial<Acceptor>): State {
   const acceptors = state.acceptors
     .map((each) => (group.includes(each) ? { ...each, ...change(each) } : each))

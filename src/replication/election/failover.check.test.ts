@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { explore } from '../../exports/check.ts';
 import { failover, MISTAKES } from './failover-model.fixture.ts';
 
-test('no read is stale in any run of three leaders that are elected at once and wait out the old lease, whichever waive theirs', () => {
+test('no read is stale across three leaders that wait out earlier leases, with or without waivers', () => {
   const { verdict, states, goals } = explore(failover(null));
   assert.deepEqual([verdict, states], ['holds', 165_782]);
   for (const [goal, witness] of Object.entries(goals)) assert.ok(witness !== null, `never: ${goal}`);

@@ -15,7 +15,7 @@ import { Replica } from '../replica.ts';
 import { HandGroup, run } from '../verification/by-hand.fixture.ts';
 import { Election } from './election.ts';
 
-/** Makes a group in which a leads by the longest lease, which b has granted just now, and c long ago. */
+/** Creates a group whose leader `a` holds a maximum-length lease, granted by `b` just now and by `c` long ago. */
 function leased(replica: typeof Replica = Replica): HandGroup {
   const group = new HandGroup('abc', {}, replica);
   group.begin('a');
@@ -27,7 +27,7 @@ function leased(replica: typeof Replica = Replica): HandGroup {
   return group;
 }
 
-/** The others lose their connections to a, which notices nothing, and elect c. */
+/** Disconnects the other members from `a` without `a` noticing, and elects `c`. */
 function failOver(group: HandGroup, keeps?: Parameters<HandGroup['settle']>[1]): void {
   for (const node of 'bc') {
     group.give(node, { type: 'disconnected', node: 'a' });
@@ -35,7 +35,7 @@ function failOver(group: HandGroup, keeps?: Parameters<HandGroup['settle']>[1]):
   }
 }
 
-/** Returns what a node answers at once to a read; null if nothing. */
+/** Sends a read to a node. Returns the immediate reply, or null if there is none. */
 function ask(group: HandGroup, node: string): unknown {
   group.give(node, READ);
   const [answer] = group.take(({ message }) => message.type === 'readReply');
@@ -57,7 +57,7 @@ function readsStale(group: HandGroup): boolean {
   return false;
 }
 
-/** Lets a mutant act as if some of its state were otherwise. */
+/** Runs `act` with part of a mutant's state temporarily overridden. */
 function asIf<T extends object>(state: T | null, change: Partial<T>, act: () => void): void {
   if (state === null) return act();
   const before = Object.entries(state).filter(([field]) => field in change);
@@ -66,7 +66,7 @@ function asIf<T extends object>(state: T | null, change: Partial<T>, act: () => 
   Object.assign(state, Object.fromEntries(before));
 }
 
-/** Makes a leader that executes during its wait, if the term is such. */
+/** Returns a faulty leader class that executes before earlier leases have expired, in terms that satisfy `when`. */
 function hasty(when: (term: Term) => boolean): typeof Leader {
   return class extends Leader {
     override executeChosen(replica: Replica): void {
@@ -98,7 +98,7 @@ const RULES: Readonly<Record<string, readonly [Parameters<typeof replicaWith>[0]
       group.settle('bc');
     },
   ],
-  '1: the largest report counts': [
+  '1: a new leader waits for the longest reported lease': [
     {
       election: class extends Election {
         protected override noteLease(leftMs: number): void {
@@ -109,7 +109,7 @@ const RULES: Readonly<Record<string, readonly [Parameters<typeof replicaWith>[0]
     failOver,
   ],
   '2: nothing is executed during the wait': [{ leader: hasty(() => true) }, failOver],
-  '2: not even what phase 1 found': [
+  '2: recovered values are not executed during the wait either': [
     { leader: hasty(({ recovered }) => recovered.size > 0) },
     (group) => {
       group.give('a', run(1, 'new'));
@@ -161,7 +161,7 @@ const RULES: Readonly<Record<string, readonly [Parameters<typeof replicaWith>[0]
       group.settle('bc');
     },
   ],
-  '6: a grant counts against its holder': [
+  '6: a lease is also reported to its own holder': [
     {
       election: class extends Election {
         override campaign(_released: Ballot | null, replica: Replica): void {
@@ -178,7 +178,7 @@ const RULES: Readonly<Record<string, readonly [Parameters<typeof replicaWith>[0]
       group.settle('bc');
     },
   ],
-  '7: a handover follows the wait': [
+  '7: leadership is transferred only after the wait': [
     {
       leader: class extends Leader {
         override continueTransfer(replica: Replica): void {
@@ -192,7 +192,7 @@ const RULES: Readonly<Record<string, readonly [Parameters<typeof replicaWith>[0]
       group.settle('bc');
     },
   ],
-  '8: a read needs what phase 1 found': [
+  '8: a read waits until recovered values are executed': [
     {
       reader: class extends Reader {
         override onRead(client: Address, read: Read, replica: Replica): void {
@@ -219,12 +219,12 @@ const RULES: Readonly<Record<string, readonly [Parameters<typeof replicaWith>[0]
   ],
 };
 
-/** A rumour of a higher ballot makes c resign. */
+/** Makes `c` step down by reporting a higher ballot to it. */
 function depose(group: HandGroup): void {
   group.give('c', { type: 'rejected', promised: { round: 9, node: 'a' } });
 }
 
-describe('a read is stale without, and not with, rule', () => {
+describe('a stale read occurs only when this failover rule is broken:', () => {
   for (const [rule, [roles, prepare]] of Object.entries(RULES)) {
     test(rule, () => {
       const groups = [leased(replicaWith(roles)), leased()];
@@ -234,8 +234,8 @@ describe('a read is stale without, and not with, rule', () => {
   }
 });
 
-describe('a leader that waits', () => {
-  test("replicates, and neither renews nor ends clients' leases, which the old leader may still renew", (t) => {
+describe('a new leader that waits for earlier leader leases to expire', () => {
+  test('a waiting leader replicates, but neither renews nor expires client leases', (t) => {
     const group = leased();
     const { machine } = group.replica('c').learner;
     const asked = [t.mock.method(machine, 'due'), t.mock.method(machine, 'consult', () => null)];
@@ -250,7 +250,7 @@ describe('a leader that waits', () => {
     assert.deepEqual(wereAsked(), [true, true]);
   });
 
-  test('transfers leadership afterwards, and the transferee does not wait', () => {
+  test('a waiting leader defers a leadership transfer, so the transferee need not wait', () => {
     const group = leased();
     failOver(group);
     group.give('c', { type: 'abdicate', heir: 'b' });
@@ -268,7 +268,7 @@ test('a restarted acceptor reports the longest lease only until a later leader h
     group.boot(node);
   }
   group.heartbeat('c', 'abc');
-  assert.deepEqual([leftMs('a'), leftMs('b')], [250, 900]); // b may have granted c itself a long one
+  assert.deepEqual([leftMs('a'), leftMs('b')], [250, 900]); // b may have granted a long lease to c itself
 });
 
 describe('a restarted sole voter', () => {
@@ -283,7 +283,7 @@ describe('a restarted sole voter', () => {
     group.give(leader, { type: 'changeMembership', client: address('client'), id: 1, change });
   }
 
-  test('serves at once if it has always been alone, including a write that it had not recorded as chosen', () => {
+  test('a member that has always been alone serves at once, including a write not recorded as chosen', () => {
     const group = new HandGroup('a');
     group.begin('a');
     group.give('a', run(1, 'last'));
@@ -295,7 +295,7 @@ describe('a restarted sole voter', () => {
     }
   });
 
-  test('waits if it has voted for a new member, and not executed that change', () => {
+  test('a restarted sole voter waits for leases if it voted for an unexecuted member addition', () => {
     const group = new HandGroup('a');
     group.begin('a');
     change(group, 'a', { type: 'addLearner', node: 'b' });
@@ -305,7 +305,7 @@ describe('a restarted sole voter', () => {
   });
 
   for (const type of ['remove', 'demote'] as const) {
-    test(`waits at every start while a former leader has a lease after its own '${type}'`, () => {
+    test(`a sole voter waits at every start while a former leader holds a lease after its own '${type}'`, () => {
       const group = new HandGroup('ab');
       group.begin('b');
       change(group, 'b', { type, node: 'b' });
@@ -316,7 +316,7 @@ describe('a restarted sole voter', () => {
     });
   }
 
-  test('has not always been alone if its shard has moved, which lists no removed members', () => {
+  test('a sole voter whose shard was moved by a placement plan counts as having had peers', () => {
     assert.equal(hasOnlyEverHad({ ...membershipOf(['a']), plan: 1 }, 'a'), false);
   });
 });
@@ -329,7 +329,7 @@ describe('a leader that waives its lease', () => {
       }
     };
 
-  test('holds none, still polls for expired client leases, and is replaced without a wait', (t) => {
+  test('a leader that waives its lease still expires client leases, and is replaced without a wait', (t) => {
     const group = new HandGroup('abc', {}, waiving('a'));
     group.begin('a');
     const due = t.mock.method(group.replica('a').learner.machine, 'due');
@@ -341,7 +341,7 @@ describe('a leader that waives its lease', () => {
     assert.equal(readsStale(group), false);
   });
 
-  test('waits out an earlier lease, and leaves it standing for its own successor', () => {
+  test('a leader that waives its lease waits out an earlier lease, which also binds its successor', () => {
     const group = leased(waiving('bc'));
     failOver(group);
     assert.ok(group.replica('c').leader.term.isWaiting);
@@ -352,7 +352,7 @@ describe('a leader that waives its lease', () => {
     assert.equal(readsStale(group), false);
   });
 
-  test('is not deposed by a member that rejoins', () => {
+  test('a leader that waives its lease is not deposed by a rejoining member', () => {
     const group = new HandGroup('abc', {}, waiving('abc'));
     group.begin('a');
     group.crash('c');
@@ -363,7 +363,7 @@ describe('a leader that waives its lease', () => {
   });
 });
 
-test('members that know of no wait are granted a second, and are promised nothing during it', () => {
+test('a leader of an older version gets a one-second lease, during which older candidates get no promise', () => {
   const group = new HandGroup('abc');
   const ballot = { round: 1, node: 'a' };
   group.give('b', { type: 'heartbeat', ballot, beat: 1, sentAtMs: 0, chosen: 0, isFull: false });
@@ -375,8 +375,8 @@ test('members that know of no wait are granted a second, and are promised nothin
   assert.deepEqual(promises, [0, 1]);
 });
 
-describe('in virtual time', () => {
-  /** Returns after how long another node holds the lease, when the leader stands still from now on. */
+describe('failover in virtual time', () => {
+  /** Pauses the leader, and returns the time until another node holds the leader lease. */
   function failoverMs(group: Group): number {
     const { sim } = group;
     const [leader, fromMs] = [group.lead(), sim.nowMs];
@@ -394,7 +394,7 @@ describe('in virtual time', () => {
     return { group, leader, isKept: () => group.replica(leader).leader.term === term };
   }
 
-  test('one frozen leader after the other is replaced within half a second', () => {
+  test('successive frozen leaders are each replaced within half a second', () => {
     const { group } = settled();
     for (let round = 0; round < 10; round += 1) {
       assert.ok(failoverMs(group) < 500, `round ${round}`);
@@ -402,7 +402,7 @@ describe('in virtual time', () => {
     }
   });
 
-  test('a closed connection deposes no leader that another still hears', () => {
+  test('one closed connection does not depose a leader that another follower still reaches', () => {
     const group = leased();
     group.give('c', { type: 'disconnected', node: 'a' });
     group.settle('abc');
@@ -410,7 +410,7 @@ describe('in virtual time', () => {
     assert.ok(group.replica('a').isLeader);
   });
 
-  test('timeouts widen while the leader stalls ever longer, and narrow afterwards', () => {
+  test("election timeouts grow while the leader's stalls lengthen, and shrink afterwards", () => {
     const { group, leader, isKept } = settled();
     for (const ms of [180, 300, 500, 900, 900]) {
       group.sim.pause(leader, ms);
@@ -428,7 +428,7 @@ describe('in virtual time', () => {
     assert.ok(isKept());
   });
 
-  test('a machine that holds up all members at once changes no leader', () => {
+  test('pausing all members at once does not change the leader', () => {
     const { group, isKept } = settled();
     for (const node of 'abc') group.sim.pause(node, 5_000);
     group.run(6_000);
@@ -438,7 +438,7 @@ describe('in virtual time', () => {
   const about = (ms: number) => ({ minMs: 0.9 * ms, meanMs: ms, maxMs: 1.2 * ms });
   const SLOW = { links: { network: { latency: about(350) } }, disks: { disk: { sync: about(700) } } };
   for (const [name, simulation] of Object.entries(SLOW)) {
-    test(`${name} that are slower than the timeout let a leader be elected, and hold a lease`, () => {
+    test(`a leader is elected and holds a lease although ${name} are slower than the election timeout`, () => {
       const group = new Group('abcde', { simulation: { ...simulation, paranoid: false } });
       const hasChosen = () => group.leaders().some((node) => group.replica(node).learner.chosen > 0);
       group.run(20_000, hasChosen);

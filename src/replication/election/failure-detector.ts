@@ -22,7 +22,10 @@ export class FailureDetector {
   failed: Ballot = NO_BALLOT;
   /** Time until which an announced large proposal explains the leader's silence, or null if none is announced. */
   busyUntilMs: number | null = null;
-  /** Arrival time minus send time of the latest heartbeat. The two clocks differ, so only its changes have a meaning. */
+  /**
+   * Arrival time minus send time of the latest heartbeat. It includes the clock offset, so only changes in it are
+   * meaningful.
+   */
   transitMs = 0;
   /** The last gap in this leader's heartbeats that exceeded the timeout, and `transitMs` before it. Otherwise null. */
   gap: { readonly endedAtMs: number; readonly transitBeforeMs: number } | null = null;
@@ -57,8 +60,9 @@ export class FailureDetector {
   }
 
   /**
-   * A large proposal counts as a heartbeat. If it was announced, the gap before it was no outage, and counts in full.
-   * @param busyMs  for how long the leader expects to be blocked by its execution
+   * Treats a large proposal as a heartbeat. If the leader announced the proposal, the preceding gap was not an outage,
+   * so it widens the timeout without the usual cap.
+   * @param busyMs  how long the leader expects to be blocked executing the proposal
    */
   onLargeProposal(nowMs: number, timing: Timing, busyMs?: number): void {
     const gapMs = nowMs - this.heardAtMs;
@@ -68,12 +72,15 @@ export class FailureDetector {
     this.busyUntilMs = busyMs === undefined ? null : nowMs + busyMs;
   }
 
-  /** Returns for how much longer an announced large proposal explains the leader's silence. */
+  /** Returns how much longer the leader may stay silent because it announced a large proposal. */
   busyMs(nowMs: number): number {
     return Math.max(0, (this.busyUntilMs ?? nowMs) - nowMs);
   }
 
-  /** Returns whether heartbeats have recently begun to arrive late, and still do. That explains why the leader hears nothing. */
+  /**
+   * Returns whether heartbeats recently began to arrive late, and still do. Such a network delay would explain why the
+   * leader receives no acknowledgements.
+   */
   isDelayed({ sentAtMs }: Heartbeat, nowMs: number, { electionMs }: Timing): boolean {
     const { gap } = this;
     if (gap === null || nowMs - gap.endedAtMs > WIDENING_MAX * electionMs) return false;

@@ -3,13 +3,13 @@ import { assert } from '../../kernel/assert.ts';
 import { RetryTimeout, type Transmission } from '../flow-control/retry-timeout.ts';
 import { type Slot, slotAfter } from '../log.ts';
 
-/** A candidate waits for a large page for this many retry timeouts, so that a second request has a chance. */
+/** Number of retry timeouts that a candidate waits for a large page of votes, which leaves time for a retry. */
 const PAGE_TIMEOUTS = 1.5;
-/** No log ever reaches this slot. */
+/** First slot number used for probes. No log ever reaches it. */
 export const FIRST_PROBE: Slot = (2 ** 52) as Slot;
 
 interface PageRequest extends Transmission {
-  /** The last probe that was sent before the latest copy. */
+  /** Number of the last probe sent before this request was last transmitted. */
   lastProbe: Slot;
 }
 
@@ -24,11 +24,14 @@ export class PageRequests {
   readonly requests: Map<NodeId, PageRequest> = new Map();
   /** The size of the first page of each voter that has reported a large one with its pre-vote. */
   readonly firstPageBytes: Map<NodeId, number> = new Map();
-  /** Measurements by voter. They outlast a failed ballot, so that the next one allows more time. */
+  /** Retry timeouts by voter. They are kept after a failed ballot, so that the next campaign allows more time. */
   readonly timeouts: Map<NodeId, RetryTimeout> = new Map();
   lastProbe: Slot = FIRST_PROBE;
 
-  /** A voter that has not reported the size of its first page probably has the same votes as the others. */
+  /**
+   * Estimates the size of a voter's first page of votes. A voter that has not reported it is assumed to have the same
+   * votes as the others.
+   */
   expectedFirstPageBytes(voter: NodeId, ownBytes: number): number {
     return this.firstPageBytes.get(voter) ?? Math.max(ownBytes, ...this.firstPageBytes.values());
   }
@@ -61,7 +64,10 @@ export class PageRequests {
     return true;
   }
 
-  /** Returns whether a page from slot `first` answers a probe that followed the request, and if so records a repeat. */
+  /**
+   * Returns whether the page from slot `first` answers a probe sent after the page request, which means that the real
+   * page was lost. If so, records a retry.
+   */
   tryRepeatOvertaken(voter: NodeId, first: Slot, nowMs: number): boolean {
     const request = this.requests.get(voter);
     if (request === undefined || first <= request.lastProbe) return false;
@@ -85,7 +91,7 @@ export class PageRequests {
     this.firstPageBytes.clear();
   }
 
-  /** The backoff towards a dead voter must not outlast the election. */
+  /** Resets the timeouts, so that the backoff for a dead voter does not carry over to the next election. */
   onLeaderFound(): void {
     this.onCampaignEnded();
     this.timeouts.clear();

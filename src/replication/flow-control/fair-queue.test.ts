@@ -54,7 +54,7 @@ test("a small item goes ahead of other clients' large ones, which still get thei
   assert.equal(order, 'sssssssssabssssssssssabs');
 });
 
-test('a client neither pays for dropped items nor saves up while it has none', () => {
+test('a client is not charged for dropped items, and earns no credit while idle', () => {
   const { queue, push, serve } = createQueue();
   push('a', 100, 30);
   for (let count = 0; count < 10; count += 1) serve();

@@ -18,9 +18,9 @@ interface Sized {
   readonly bytes: number;
 }
 
-/** A client that has items. */
+/** State of a client that has queued items. */
 interface Flow {
-  /** The numbers of its items. */
+  /** Sequence numbers of the client's queued items. */
   readonly numbers: NumberedQueue<number>;
   startTime: number;
 }
@@ -51,7 +51,7 @@ export class FairQueue<Item extends Sized> {
     return this.arrivals.newest?.item ?? null;
   }
 
-  /** The item whose turn it is. */
+  /** The next item to serve, or null if the queue is empty. */
   get next(): Item | null {
     const head = this.heads.first();
     return head === undefined ? null : this.itemAt(head[1]);
@@ -73,7 +73,7 @@ export class FairQueue<Item extends Sized> {
     this.heads.set(this.headKey(flow, number), number);
   }
 
-  /** Does nothing if the item has been removed before. */
+  /** Removes the item with this sequence number. Does nothing if it was already removed. */
   remove(number: number, outcome: 'served' | 'dropped'): void {
     const arrival = this.arrivals.get(number);
     if (arrival === null) return;

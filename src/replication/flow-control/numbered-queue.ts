@@ -25,7 +25,7 @@ export class NumberedQueue<Item> {
     return this.get(this.lastNumber);
   }
 
-  /** Returns the item's number. */
+  /** Appends an item, and returns its sequence number. */
   push(item: Item): number {
     this.size += 1;
     this.lastNumber = this.nextNumber;
@@ -37,7 +37,7 @@ export class NumberedQueue<Item> {
     return number < this.firstNumber ? null : (this.items[number - this.baseNumber] ?? null);
   }
 
-  /** Returns the item, or null if it has been removed before. */
+  /** Removes and returns the item with this sequence number. Returns null if it was already removed. */
   remove(number: number): Item | null {
     const item = this.get(number);
     if (item === null) return null;

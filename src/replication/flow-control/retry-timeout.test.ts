@@ -29,7 +29,7 @@ test('a resent request gives no sample, and later requests inherit its backoff u
   assert.equal(timeout.lengthMs(SMALL), 250);
 });
 
-test('for a while after a large reply, a small request gets the time that another would take', () => {
+test("for a while after a large reply, a small request's timeout allows for another large reply", () => {
   const timeout = new RetryTimeout(250);
   timeout.onReply(sent(SMALL), LARGE, 500);
   assert.equal(timeout.isOverdue(sent(SMALL, 1_000), 1_900), false);
@@ -43,7 +43,7 @@ test('the reply to a large request restarts the timers of later requests, and no
   assert.equal(timeout.isOverdue(sent(LARGE, 20), 2_500), false);
 });
 
-test('the backoff of a request is limited by its size only once a later message has overtaken it', () => {
+test("a request's backoff is capped according to its size only after a later message overtakes it", () => {
   const timeout = new RetryTimeout(250);
   const request = { ...sent(20_000), doublings: 4 };
   assert.deepEqual(

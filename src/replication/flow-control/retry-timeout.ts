@@ -16,24 +16,27 @@
 const LARGE_BYTES = 16 * 1024;
 /** The speed of an unmeasured link: 8 Mbit/s. */
 const SLOW_MS_PER_BYTE = 0.001;
-/** For up to a second, an unmeasured link may be as slow as 1 Mbit/s. Copies would congest it before it is measured. */
+/**
+ * An unmeasured link is assumed to be as slow as 1 Mbit/s, for a wait of up to a second. Earlier retransmissions would
+ * congest it before it is measured.
+ */
 const CAUTIOUS = { msPerByte: 0.008, msMax: 1_000 };
-/** The slowest link for which a request waits if no queue is ahead of it: 0.5 Mbit/s. */
+/** Slowest link speed that a request's timeout allows for when nothing is queued ahead of it: 0.5 Mbit/s. */
 const SLOWEST_MS_PER_BYTE = 0.016;
 /** A command crosses a link to the leader, and then one to a follower. */
 const LINKS_PER_COMMAND = 2;
 const TRANSIT_MS_MAX = 5_000;
 /** The timeout is this multiple of the expected response time. */
 const RESPONSE_TIMES = 2;
-/** Factor by which the longest response time of small exchanges fades with each new sample. */
+/** Decay factor applied to the longest response time of small exchanges with each new sample. */
 const FADING = 0.9;
 /** Weight of a new sample in the averages of large exchanges. */
 const GAIN = 0.5;
 const DOUBLINGS_MAX = { small: 2, large: 4 };
-/** For this long after a large exchange, more are expected. */
+/** Time after a large exchange during which further large exchanges are expected. */
 const MEMORY_MS = 10_000;
 
-/** What the rule needs to know of a request that has been sent and not answered. */
+/** Retransmission state of a request in flight. */
 export interface Transmission {
   /** Size of the request, and of its reply if that is known in advance. */
   readonly bytes: number;
@@ -62,7 +65,7 @@ export function slowestTransferMs(bytes: number): number {
   return bytes * SLOWEST_MS_PER_BYTE;
 }
 
-/** The measurements of one sender, for one peer or group. */
+/** Adaptive retransmission timeout of one sender, for one peer or group. */
 export class RetryTimeout {
   /** Longest recent response time of a small exchange. */
   smallMs = 0;
@@ -109,7 +112,7 @@ export class RetryTimeout {
     return this.doublings[sizeClassOf(bytes)];
   }
 
-  /** Returns whether a needless copy of a request of this size would hold up its link noticeably. */
+  /** Returns whether a spurious retransmission of a request of this size would noticeably delay its link. */
   isExpensive(bytes: number, nowMs: number): boolean {
     const exchangeBytes = this.withReply(bytes, nowMs);
     return isLarge(exchangeBytes) && this.lengthMs(exchangeBytes) > this.retryMs;
@@ -141,7 +144,9 @@ export class RetryTimeout {
     return waitedMs >= Math.max(this.baseMs(exchangeBytes), 2 * this.retryMs) + slowestTransferMs(exchangeBytes);
   }
 
-  /** Returns whether a large command that has not been lost could still be on its way, on the slowest links. */
+  /**
+   * Returns whether a large command could still be in transit on the slowest supported link, and so may not be lost.
+   */
   mayBeInTransit({ bytes, sentAtMs }: Transmission, nowMs: number): boolean {
     const transitMs = Math.min(TRANSIT_MS_MAX, LINKS_PER_COMMAND * slowestTransferMs(bytes));
     return nowMs - sentAtMs < transitMs && this.isExpensive(bytes, nowMs);
@@ -154,7 +159,10 @@ export class RetryTimeout {
     if (!isResent) transmission.doublings = this.inheritedDoublings(transmission.bytes);
   }
 
-  /** Backs off. Other large requests do so at once, because their copies would add to a congestion. */
+  /**
+   * Doubles the request's timeout. Other large requests inherit the backoff at once, because their retransmissions
+   * would add to the congestion.
+   */
   onTimeout(transmission: Transmission): void {
     const sizeClass = sizeClassOf(transmission.bytes);
     transmission.doublings = Math.min(transmission.doublings + 1, DOUBLINGS_MAX[sizeClass]);

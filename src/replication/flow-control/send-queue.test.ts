@@ -16,7 +16,9 @@ const takeAll = (queue: SendQueue, nowMs: number): QueuedRequest[] => {
   return next === null ? [] : [next, ...takeAll(queue, nowMs)];
 };
 
-/** Sends writes to a server that takes them in order, each for `serviceMs`, and from `upAtMs` on. */
+/**
+ * Sends writes to a simulated server that starts at `upAtMs` and processes them in order, taking `serviceMs` for each.
+ */
 function serve(arrivalsMs: readonly number[], bytes: number, serviceMs: number, upAtMs = 0) {
   const queue = new SendQueue();
   const counts = { inTime: 0, late: 0, shed: 0 };
@@ -70,18 +72,18 @@ test('the response time follows reads whose replies are all large and slow', () 
   assert.equal(queue.lanes.read.window.responseMs, 2_500);
 });
 
-test('an outage that ends in time sheds nothing', () => {
+test('an outage that ends before the deadlines sheds no request', () => {
   assert.deepEqual(serve(every(10, 600), SMALL, 1, 3_500), { inTime: 600, late: 0, shed: 0 });
 });
 
-test('requests that a later one has overtaken leave the window', () => {
+test('requests overtaken by the reply to a later request leave the send window', () => {
   const queue = new SendQueue();
   const requests = every(1, 50).map((id) => queue.add(request(id, 'write', LARGE, 0), 0));
   queue.onReply(requests.at(-1), 0, 1);
   assert.equal(queue.writeBytes, 0);
 });
 
-test('a read that just catches a batch of slow replies does not inflate the window', () => {
+test('a read answered quickly at the end of a slow batch does not inflate the window', () => {
   const queue = new SendQueue();
   const add = (id: number, nowMs: number) => queue.add(request(id, 'read', SMALL, nowMs), nowMs);
   const batch = every(1, 100).map((id) => add(id, 0));
@@ -94,7 +96,7 @@ test('a read that just catches a batch of slow replies does not inflate the wind
   assert(admitted > 0 && admitted <= batch.length, `${admitted} reads were admitted`);
 });
 
-test("handles still work in a copy of their process's state", () => {
+test("request handles stay valid after the queue's state is cloned", () => {
   const original = new SendQueue();
   const handles = [0, 300].map((nowMs, id) => original.add(request(id, 'write', LARGE, nowMs), nowMs));
   const { queue, requests } = clone({ queue: original, requests: handles });
@@ -112,7 +114,7 @@ function fillWindow(access: Access, timeoutMs = TIMEOUT_MS) {
   return { queue, add, sent: Array.from({ length: 500 }, () => add(10)) };
 }
 
-test('an election does not shed a request whose short timeout outlasts it', () => {
+test('an election does not shed a request whose short timeout is still longer than the election', () => {
   const { queue, add, sent } = fillWindow('write', 1_000);
   const { id } = add(300);
   assert.equal(queue.takeNext(900), null);
@@ -159,7 +161,7 @@ test("small writes do not wait behind another client's large ones", () => {
   );
 });
 
-test('a value beyond the limit does not wait until the small writes of others have all ended', () => {
+test("a write larger than the window is not starved by other clients' small writes", () => {
   const queue = new SendQueue(0);
   queue.add({ ...request(1, 'write', SMALL, 0), client: 'other' }, 0);
   assert.equal(queue.add(request(2, 'write', LARGE, 0), 0).heldAs, null);
@@ -174,7 +176,7 @@ test('writes are still sent in time after all earlier ones have timed out', () =
   assert(sent.deadlineMs - TIMEOUT_MS >= TIMEOUT_MS / 3, `it was sent with ${sent.deadlineMs - TIMEOUT_MS} ms left`);
 });
 
-/** Gives a request up after `ms`, and returns the time for which the next one is then expected to wait. */
+/** Abandons a request after `ms`, and returns the expected response time of the next request. */
 function expectedAfterGivingUp(queue: SendQueue, sentAtMs: number, ms: number): number {
   const sent = queue.add(request(0, 'write', SMALL, sentAtMs), sentAtMs);
   queue.remove(sent, sentAtMs + ms);
@@ -188,20 +190,20 @@ function answeredAfter(ms: number): SendQueue {
   return queue;
 }
 
-test('a request that times out after a quick reply may have met an outage, so its wait counts only in part', () => {
+test('a timeout after a fast reply raises the expected response time only partly, as it may be an outage', () => {
   assert.equal(expectedAfterGivingUp(answeredAfter(5), 5_000, 3_000), 500);
 });
 
-test('a request that times out after a slow reply counts with its whole wait', () => {
+test('a timeout after a slow reply raises the expected response time to its full wait', () => {
   assert.equal(expectedAfterGivingUp(answeredAfter(4_000), 5_000, 3_000), 3_000);
 });
 
-test('a minute after a slow reply, the wait of a request that times out again counts only in part', () => {
+test('a timeout a minute after a slow reply raises the expected response time only partly', () => {
   const queue = answeredAfter(4_000);
   assert(expectedAfterGivingUp(queue, 65_000, 3_000) <= 1_000);
 });
 
-test('a request that times out after a late reply counts for longer than the one before', () => {
+test('a timeout after a late reply raises the expected response time more than the previous timeout', () => {
   const queue = answeredAfter(5);
   expectedAfterGivingUp(queue, 10, 900);
   queue.onLateWriteReply(1_000);
@@ -221,7 +223,7 @@ test('the reply to a request that was cancelled at once does not make an outage 
   assert.equal(expectedAfterGivingUp(queue, 5_000, 3_000), 500);
 });
 
-test('reads that wait for a dead shard or a lock let others pass, one at a time until one is answered', () => {
+test('while reads are stuck on a dead shard or a lock, later reads are sent singly until one is answered', () => {
   const { queue, add } = fillWindow('read');
   const [first, second] = [add(300), add(300)];
   const trial = queue.takeNext(300);
@@ -231,7 +233,7 @@ test('reads that wait for a dead shard or a lock let others pass, one at a time 
   assert.partialDeepStrictEqual(queue.takeNext(305), { id: first.id, flight: { sentAtMs: 305 } });
 });
 
-test('the work for a held request does not grow with their number, or that of the clients', () => {
+test('the cost per queued request does not grow with the number of requests or clients', () => {
   const queue = new SendQueue(0);
   const requests = every(1, 1_000).map((id) =>
     queue.add({ ...request(id, 'read', SMALL, 0), client: `${id % 500}` }, 0),

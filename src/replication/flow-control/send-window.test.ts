@@ -35,6 +35,6 @@ test('without an overload, the window adapts to a path that takes most of the ti
 
 // This is a router's window. A wider one would suit a path that has become this slow. But after a minute of overload, it lets queues delay the
 // coordinators' heartbeats, and transactions across shards then fall to a quarter of the capacity at times.
-test('in an overload, replies that take half of the timeout count as queued', () => {
+test('in an overload, replies that take half of the timeout are attributed to queueing', () => {
   assert.equal(sendRounds(TIMEOUT_MS / 2, { isShedding: true }), LEAST_REQUESTS);
 });

@@ -23,12 +23,14 @@ export class StandingDelay {
     this.answeredAtMs = nowMs;
   }
 
-  /** Returns the wait that queues explain. */
+  /** Returns the minimum retry timeout that the measured queueing delay justifies, or 0 without recent replies. */
   timeoutMs(nowMs: number): number {
     return nowMs - this.answeredAtMs < TIMEOUT_MS_MAX ? Math.min(TIMEOUT_MS_MAX, DELAYS * this.shortestMs) : 0;
   }
 
-  /** Forgets the samples, and those of the requests in flight, because a failure has explained them. */
+  /**
+   * Discards the samples, including those still to come from requests in flight, because a failure caused their delay.
+   */
   reset(nowMs: number): void {
     this.resetAtMs = nowMs;
     this.samplesMs.fill(0);

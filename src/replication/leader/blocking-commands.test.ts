@@ -35,7 +35,7 @@ for (const names of ['abc', 'abcde']) {
     [0, false],
   ] as const) {
     const verdict = isKept ? 'stays' : 'is replaced without an estimate';
-    test(`a leader of ${names.length} that is blocked by a command ${verdict}`, () => {
+    test(`the leader of ${names.length} members, blocked by a long command, ${verdict}`, () => {
       const { group, leader, hasKeptLeader } = afterLargeProposal(names, estimateMs);
       group.sim.pause(leader, 1_500);
       assert.equal(hasKeptLeader(), isKept);
@@ -43,7 +43,7 @@ for (const names of ['abc', 'abcde']) {
   }
 }
 
-test('a leader does not take itself for cut off while a command blocks its followers', () => {
+test('a leader does not assume a partition while a long command blocks its followers', () => {
   const hasGivenWay = (estimateMs: number) => {
     const { group, leader } = afterLargeProposal('abc', estimateMs);
     for (const node of group.others(leader)) group.sim.pause(node, 2_000);
@@ -54,14 +54,14 @@ test('a leader does not take itself for cut off while a command blocks its follo
   assert.deepEqual([hasGivenWay(3_000), hasGivenWay(0)], [false, true]);
 });
 
-test('a leader that stops for good during a command is replaced within five seconds, whatever the estimate', () => {
+test('a leader that dies during a long command is replaced within five seconds, whatever its estimated duration', () => {
   const { group, leader } = afterLargeProposal('abc', 60_000);
   group.sim.pause(leader);
   group.run(5_000);
   assert.ok(group.others(leader).some((node) => group.replica(node).isLeader));
 });
 
-test('the announcement ends with the estimated time', () => {
+test("the leader's announced busy period ends at the command's estimated duration", () => {
   const { group, leader } = afterLargeProposal('abc', 3_000);
   group.run(3_000);
   group.sim.pause(leader);
@@ -69,7 +69,10 @@ test('the announcement ends with the estimated time', () => {
   assert.ok(group.others(leader).some((node) => group.replica(node).isLeader));
 });
 
-/** Returns how long the others take to replace a leader that hears nobody, while its own client keeps sending. */
+/**
+ * Returns how long the followers take to replace a leader that can send but not receive, while its local client keeps
+ * writing.
+ */
 function failoverUnderOneWayCut(names: string, estimateMs: number, everyMs: number, cutAtMs: number): number {
   const group = new Group(names, { machine: machineWithEstimate(estimateMs) });
   const leader = group.lead();
@@ -86,7 +89,7 @@ function failoverUnderOneWayCut(names: string, estimateMs: number, everyMs: numb
 }
 
 for (const names of ['abc', 'abcde']) {
-  test(`large commands delay the failover from a leader of ${names.length} that hears nobody by at most 4 s`, () => {
+  test(`large commands delay failover from a leader of ${names.length} members that cannot receive by at most 4 s`, () => {
     for (const everyMs of [350, 900, 3_700]) {
       for (const cutAtMs of [100, 3_000]) {
         const usualMs = failoverUnderOneWayCut(names, 0, everyMs, cutAtMs);
@@ -101,7 +104,7 @@ for (const [when, rests] of [
   ['that keeps hearing its followers', false],
   ['of a group that was quiescent', true],
 ] as const) {
-  test(`a leader ${when} announces each large command in full`, () => {
+  test(`a leader ${when} announces the full busy period for each large command`, () => {
     const group = new Group('abc', { machine: machineWithEstimate(60_000), rests });
     const leader = group.lead();
     const replica = group.replica(leader);
@@ -114,7 +117,7 @@ for (const [when, rests] of [
   });
 }
 
-test("the time for which a command blocks the leader does not shorten the next one's announcement", () => {
+test('time spent blocked on one command does not shorten the busy period announced for the next', () => {
   const { group, leader } = afterLargeProposal('abc', 60_000);
   const { term } = group.replica(leader).leader;
   group.run(1_000, () => term.proposals.size === 0);
@@ -126,7 +129,7 @@ test("the time for which a command blocks the leader does not shorten the next o
   assert.ok(term.contact.busyMs(term.beatAtMs) > 3_900);
 });
 
-test('the stalls of a leader that hears nobody do not renew its announcement', () => {
+test('stalls of a leader that receives no responses do not extend its announced busy period', () => {
   const { group, leader } = afterLargeProposal('abc', 60_000);
   const { term } = group.replica(leader).leader;
   group.run(100);

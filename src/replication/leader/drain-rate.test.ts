@@ -12,6 +12,6 @@ test('the rate is measured only during a backlog', () => {
   assert.deepEqual([drainMsAfter([0, 300, 600]), drainMsAfter([0, 300, 600], false)], [3_000, 0]);
 });
 
-test('one stall is not taken for the capacity', () => {
+test('a single stall does not lower the measured rate', () => {
   assert.equal(drainMsAfter([0, 2_000, 2_010]), 100);
 });

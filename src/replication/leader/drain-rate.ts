@@ -1,6 +1,6 @@
 import { isLarge } from '../flow-control/retry-timeout.ts';
 
-/** Large slots that must have been chosen during a backlog before its rate counts. */
+/** Minimum number of large slots chosen during a backlog before the measured rate is used. */
 const SLOTS_MIN = 2;
 /** The measurement covers at most this time, so that it follows a change of capacity. */
 const MEMORY_MS = 4_000;
@@ -16,7 +16,7 @@ interface Gap {
  * would show the load, and not the capacity. The slowest slot is left out, because it may have met a stall.
  */
 export class DrainRate {
-  /** What has been chosen since the first slot of the current backlog, or null if there is no backlog. */
+  /** Totals of the slots chosen since the first slot of the current backlog, or null if there is no backlog. */
   backlog: { lastAtMs: number; ms: number; bytes: number; slots: number; slowest: Gap } | null = null;
 
   onChosen(bytes: number, hasBacklog: boolean, nowMs: number): void {
@@ -34,7 +34,7 @@ export class DrainRate {
     if (isLarge(bytes)) backlog.slots += 1;
   }
 
-  /** Returns the time that these bytes will take, or 0 if that is not known. */
+  /** Estimates the time needed to get this many bytes chosen. Returns 0 if the rate is not known. */
   drainMs(bytes: number): number {
     const { backlog } = this;
     return backlog === null || backlog.slots < SLOTS_MIN ? 0 : (bytes * backlog.ms) / backlog.bytes;

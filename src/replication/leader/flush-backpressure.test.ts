@@ -7,7 +7,7 @@ import { Replica } from '../replica.ts';
 import type { Executed, Moment } from '../state-machine.ts';
 import { HandGroup, run } from '../verification/by-hand.fixture.ts';
 
-test('a leader holds commands back while too much waits for its flush, and goes on when the flush ends', () => {
+test('a leader holds back commands while too many writes await its flush, and resumes after it', () => {
   const group = new HandGroup('abc', { flushBytes: 1_000, retainedBytes: 10_000 });
   group.begin('a');
   const commands = 18;
@@ -21,7 +21,10 @@ test('a leader holds commands back while too much waits for its flush, and goes 
   assert.equal(group.journal('a').length, commands);
 });
 
-/** Like scattered keys: a short command fills a step, writes 1,000 bytes, and takes five steps to save. */
+/**
+ * A state machine that mimics scattered keys: a short command fills a step, writes 1,000 bytes, and takes five steps to
+ * save.
+ */
 class CostlyJournal extends Journal {
   private unsavedSteps = 0;
   private writtenBytes = 0;
@@ -58,7 +61,7 @@ function submit(group: HandGroup, count: number, bytes = 1): string[] {
   return bodies;
 }
 
-test('writers that outrun the saving of the state wait for the flush to begin, on every replica', () => {
+test('on every replica, execution waits for a flush to begin when writes outrun state saving', () => {
   const group = new HandGroup('abc', { flushBytes: 8_000, batchBytesMax: 1 }, Replica, CostlyJournal);
   group.begin('a');
   const bodies = submit(group, 40);
@@ -71,7 +74,7 @@ test('writers that outrun the saving of the state wait for the flush to begin, o
   }
 });
 
-test('a restart replays a log that is longer than a flush allows, and goes on', () => {
+test('a restart replays a log larger than the flush threshold, and continues', () => {
   const group = new HandGroup('abc', { flushBytes: 2_000, batchBytesMax: 1 }, Replica, CostlyJournal);
   group.begin('a');
   const bodies = submit(group, 40);
@@ -97,7 +100,7 @@ test('a costly batch runs in steps, and a flush that is due meanwhile follows it
   assert.equal(group.replica('a').learner.flushing, true);
 });
 
-test('the state machine learns that its own commands would wait behind a costly batch', (t) => {
+test('the state machine is told when its own commands would wait behind a costly batch', (t) => {
   const group = new HandGroup('abc', {}, Replica, CostlyJournal);
   group.begin('a');
   const due = t.mock.method(group.replica('a').learner.machine, 'due');
@@ -112,7 +115,7 @@ test('the state machine learns that its own commands would wait behind a costly 
   );
 });
 
-test('a follower whose flush is far behind takes no more values, and catches up afterwards', () => {
+test('a follower whose flush is far behind stops accepting values, and catches up afterwards', () => {
   const group = new HandGroup('abc', { flushBytes: 1_000, queueBytesMax: 10_000 });
   group.begin('a');
   for (let sequence = 1; sequence <= 20; sequence += 1) {
@@ -129,7 +132,7 @@ test('a follower whose flush is far behind takes no more values, and catches up 
   assert.equal(group.journal('c').length, 20);
 });
 
-test('a follower whose execution is far behind takes no more values, and catches up afterwards', () => {
+test('a follower whose execution is far behind stops accepting values, and catches up afterwards', () => {
   const limits = { batchBytesMax: 1, pipelineBytesMax: 1_000, retainedBytes: 4_000, pageBytesMax: 3_000 };
   const group = new HandGroup('abc', limits, Replica, CostlyJournal);
   group.begin('a');
@@ -142,7 +145,7 @@ test('a follower whose execution is far behind takes no more values, and catches
   assert.deepEqual(group.journal('c'), bodies);
 });
 
-/** Proposes a command of the state machine, like the one that a lease renewal may wait for. */
+/** Asserts that a command issued by the state machine, such as one that a lease renewal waits for, is executed. */
 function assertOwnCommandIsExecuted(t: TestContext, group: HandGroup): void {
   const due = t.mock.method(group.replica('a').learner.machine, 'due');
   due.mock.mockImplementationOnce(() => [encode('own')]);
@@ -175,7 +178,7 @@ test('when all flushes stall, the leader holds commands back before its follower
   assertOwnCommandIsExecuted(t, group);
 });
 
-test('on an almost full disk, commands wait while the next flush is as large as it may be, unless space is low', () => {
+test('on an almost full disk, commands wait once the next flush reaches its size limit, unless space is low', () => {
   const group = new HandGroup('abc');
   group.begin('a');
   const room = { type: 'room', isShort: false, flushBytesMax: 1_500 } as const;
@@ -190,7 +193,7 @@ test('on an almost full disk, commands wait while the next flush is as large as 
   assert.equal(group.journal('a').length, 6);
 });
 
-/** Has a bulk write due whenever `isDue` is set, like the expiry of keys. */
+/** A state machine that issues a bulk write whenever `isDue` is set, as key expiry does. */
 class ExpiringJournal extends Journal {
   isDue = false;
 
@@ -205,7 +208,7 @@ class ExpiringJournal extends Journal {
   }
 }
 
-test('a bulk write that has waited for a flush goes before the commands that would fill the next one', () => {
+test('a bulk write that waited for a flush runs before client commands can fill the next flush', () => {
   const group = new HandGroup('abc', { batchBytesMax: 1 }, Replica, ExpiringJournal);
   group.begin('a');
   group.give('a', { type: 'room', isShort: false, flushBytesMax: 1_500 });
@@ -222,7 +225,7 @@ test('a bulk write that has waited for a flush goes before the commands that wou
   assert.equal(group.journal('a').indexOf('expiry'), 4);
 });
 
-test('background work slows down while the next flush is as large as it may be, and resumes with the flush', (t) => {
+test('background work slows down while the next flush is at its size limit, and resumes after the flush', (t) => {
   const group = new HandGroup('abc');
   group.begin('a');
   const room = { type: 'room', isShort: true, flushBytesMax: 500 } as const;
@@ -234,7 +237,7 @@ test('background work slows down while the next flush is as large as it may be, 
   const { machine, timeMs } = group.replica('a').learner;
   const wake = t.mock.method(machine, 'wake');
   t.mock.method(machine, 'wakeAtMs', () => (wake.mock.callCount() === 0 ? timeMs : Number.POSITIVE_INFINITY));
-  group.give('a', room); // makes the leader look for work
+  group.give('a', room); // triggers the leader's next proposal
   group.settle('abc');
   assert.equal(wake.mock.callCount(), 0);
   for (const done of group.writeFlush('a')) group.give('a', done);

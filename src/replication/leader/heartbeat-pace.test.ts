@@ -17,7 +17,7 @@ test('a single stall skips no heartbeat', () => {
   assert.equal(extraMsAfter([1, 1, 5_000]), 0);
 });
 
-test('late timers skip three of four heartbeats, until they are on time again', () => {
+test('a leader with late timers skips three of four heartbeats until its timers are punctual again', () => {
   const late = Array(20).fill(500);
   assert.equal(extraMsAfter(late), 3 * DEFAULT_TIMING.heartbeatMs);
   assert.equal(extraMsAfter([...late, ...Array(20).fill(1)]), 0);

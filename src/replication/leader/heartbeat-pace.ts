@@ -3,9 +3,9 @@ import { untilBeatMs } from '../quiescence/node-heartbeat.ts';
 
 /** Weight of a new sample in the average lateness. It is too small for a single stall to skip a heartbeat. */
 const GAIN = 1 / 8;
-/** One heartbeat is skipped for each such part of the interval by which the timer is late on average. */
+/** Average timer lateness that causes one heartbeat to be skipped, as a fraction of the heartbeat interval. */
 const LATENESS_PER_SKIP = 1 / 6;
-/** The longest gap leaves this many intervals of the election timeout. */
+/** Safety margin between the longest heartbeat gap and the election timeout, in heartbeat intervals. */
 const SPARE_BEATS = 1;
 
 /**
@@ -22,7 +22,7 @@ export class HeartbeatPace {
   onTimer(nowMs: number, { heartbeatMs, electionMs }: Timing): void {
     const { dueAtMs } = this;
     this.dueAtMs = null;
-    // A read may ask for an early heartbeat, which says nothing about lateness.
+    // A read can trigger an early heartbeat, which is not a valid sample of timer lateness.
     if (dueAtMs === null || nowMs < dueAtMs - 1) return;
     this.latenessMs += GAIN * (Math.min(nowMs - dueAtMs, heartbeatMs) - this.latenessMs);
     const skipsMax = electionMs / heartbeatMs - 1 - SPARE_BEATS;

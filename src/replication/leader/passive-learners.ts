@@ -49,7 +49,7 @@ export class PassiveLearners extends Role {
   }
 
   isPassiveChange({ type, node }: MembershipChange, membership: Membership): boolean {
-    // Only a whole membership can drop old entries from the list of removed members.
+    // A delta cannot drop old entries from the list of removed members. That takes a value with the full membership.
     if (type === 'remove' && membership.removed.length >= REMOVED_MAX) return false;
     return (type === 'addLearner' || type === 'move' || type === 'remove') && this.isPassive(node, membership);
   }

@@ -10,19 +10,19 @@ import type { Replica } from '../replica.ts';
 import type { Term } from './leader.ts';
 
 const WINDOW = { queueingMs: 100, doublingMsMax: 250, rebaseMs: 2_000 };
-/** Smaller proposals are not counted. */
+/** Minimum size of a proposal that counts against the window. */
 const COUNTED_BYTES_MIN = 4 << 10;
-/** One proposal is transmitted while the vote for another returns. */
+/** Number of proposals always allowed in flight, so that one is transmitted while the vote for another returns. */
 const PROPOSALS_MIN = 2;
 const BATCH_BYTES_MIN = 32 << 10;
-/** Heartbeats are slow if no quorum has acknowledged any of this many. */
+/** Heartbeats count as slow if no quorum has acknowledged any of the last `SLOW_BEATS` heartbeats. */
 const SLOW_BEATS = 2;
 
 export function createProposalWindow(): SendWindow {
   return new SendWindow(WINDOW);
 }
 
-/** Returns the number of its flight, or null if the window does not count the proposal. */
+/** Adds a proposal to the window and returns its sequence number there, or null if the window does not count it. */
 export function enterWindow({ window }: Term, bytes: number, nowMs: number): number | null {
   return window === null || bytes < COUNTED_BYTES_MIN ? null : window.enter(bytes, nowMs);
 }

@@ -5,7 +5,7 @@ import { type Slot, sizeOf } from '../log.ts';
 import type { Value } from '../messages.ts';
 import type { Term } from './leader.ts';
 
-/** A member that has missed all heartbeats for this long was cut off. */
+/** A member that has missed all heartbeats for this long is considered to have been partitioned. */
 const OUTAGE_MS_MIN = 1_000;
 
 /** A value that is proposed but not yet chosen. */
@@ -16,9 +16,11 @@ export interface Proposal extends Transmission {
   waitingSinceMs: number;
   /** Number of times that the proposal was sent. */
   copies: number;
-  /** The members that have lost the heartbeats around the latest copy. */
+  /**
+   * Members that missed the heartbeats sent around this proposal's latest transmission, and so probably missed it too.
+   */
   lostBy: NodeId[];
-  /** Its number in the window of `proposal-window.ts`, or null if it is not counted there. */
+  /** The proposal's sequence number in the window of `proposal-window.ts`, or null if it is not counted there. */
   flight: number | null;
 }
 
@@ -72,9 +74,12 @@ export function takeResends(term: Term, voters: readonly NodeId[], nowMs: number
   return resends;
 }
 
-/** Handles a member's loss of the heartbeats that were sent between two times. Proposals were lost with them. */
+/**
+ * Records that a member missed the heartbeats sent between two times. Proposals sent in that period are presumed lost
+ * too.
+ */
 export function noteLostHeartbeats(member: NodeId, fromMs: number, toMs: number, { proposals, timeout }: Term): void {
-  // The backoff would stall the log for as long again.
+  // After an outage, reset the backoff. It would otherwise stall the log for about as long as the outage lasted.
   if (toMs - fromMs > OUTAGE_MS_MIN) timeout.resetBackoff(proposals.values());
   for (const proposal of proposals.values())
     if (fromMs < proposal.sentAtMs && proposal.sentAtMs < toMs) proposal.lostBy.push(member);

@@ -28,7 +28,9 @@ const SILENT_TIMEOUTS_CHOSEN = 2;
 const LEASE_WIDENING = 1.25;
 /** The lease shrinks by this factor with each heartbeat at which it holds. */
 const LEASE_NARROWING = 0.99;
-/** Bounds by how much commands can delay the failover from a leader that has really stopped, or is cut off. */
+/**
+ * Maximum time by which long-running commands can delay the failover from a leader that has stopped or is partitioned.
+ */
 const BUSY_MS_MAX = 4_000;
 
 /** Returns the silence after which a leader with a lease of `leaseMs` considers a member down. */
@@ -41,13 +43,16 @@ export function silenceLimitMs(leaseMs: number, { detector, timing }: Replica): 
 export class QuorumContact {
   /** Arrival time of each member's latest acknowledgement or large message. */
   readonly heardAtMs: Map<NodeId, number> = new Map();
-  /** The heartbeats at which the lease had lapsed, and that have not lengthened it yet. Null if there are none. */
+  /**
+   * Start time and number of the heartbeats at which the lease had lapsed, and for which it has not been lengthened
+   * yet. Null if there are none.
+   */
   lapse: { readonly sinceMs: number; beats: number } | null = null;
-  /** Whether the leader has taken step 1. */
+  /** Whether the leader has stopped proposing because no quorum responds (step 1 above). */
   isCutOff = false;
-  /** Time until which the execution of a command explains any member's silence. */
+  /** Time until which members may be silent because they are executing a long command. */
   busyUntilMs: number = Number.NEGATIVE_INFINITY;
-  /** No response was expected before this time: that of the election, of a wake-up from quiescence, or of `onStall`. */
+  /** Time since which responses are expected: the election, the last wake-up from quiescence, or the last `onStall`. */
   activeSinceMs: number;
 
   constructor(nowMs: number) {
@@ -64,8 +69,9 @@ export class QuorumContact {
   }
 
   /**
-   * Records that the leader was blocked. If a quorum responded just before, the leader has probably executed a command,
-   * and that time was no silence. The stalls of a leader that hears nobody do not count, or they would renew its excuse.
+   * Records that the leader's event loop was blocked. If a quorum responded just before, the leader was probably
+   * executing a command, so that time does not count as silence. Stalls of a leader without a quorum are ignored, or
+   * they would keep extending its grace period.
    */
   onStall(lastBeatAtMs: number, nowMs: number, replica: Replica): void {
     if (this.hasHeardQuorumSince(lastBeatAtMs, replica)) this.activeSinceMs = nowMs;
@@ -88,7 +94,10 @@ export class QuorumContact {
     return isAcceptQuorum(learner.membership, { has });
   }
 
-  /** Returns the length of lease to request next. A lapse counts only once a quorum has turned out to be merely late. */
+  /**
+   * Returns the lease length to request next. A lapsed lease is lengthened only after a quorum responds, which shows
+   * that it was slow and not unreachable.
+   */
   nextLeaseMs({ leaseMs, pace }: Term, hasLapsed: boolean, nowMs: number, replica: Replica): number {
     let factor = hasLapsed ? 1 : LEASE_NARROWING;
     if (this.lapse !== null && this.hasHeardQuorumSince(this.lapse.sinceMs, replica)) {

@@ -31,7 +31,7 @@ test('a large proposal is resent with backoff, because the link or the disk may 
   assert.equal(countCopies('x'.repeat(100_000)), 5);
 });
 
-test('a late copy of an executed command is answered, and is not logged again', () => {
+test('a late duplicate of an executed command is answered, and is not logged again', () => {
   const group = new HandGroup('abc');
   group.begin('a');
   group.give('a', run(1, 'once'));
@@ -43,7 +43,7 @@ test('a late copy of an executed command is answered, and is not logged again', 
   assert.equal(group.replica('a').acceptor.log.last, last);
 });
 
-test('a new leader does not log the copy of a large command that it has recovered', () => {
+test('a new leader does not log a retry of a large command that it has recovered', () => {
   const group = new HandGroup('abc');
   const command = run(1, 'x'.repeat(100_000));
   const isVote = ({ message }) => message.type === 'accepted';
@@ -61,7 +61,7 @@ test('a new leader does not log the copy of a large command that it has recovere
   assert.equal(group.replica('c').leader.term.queueBytes, 0);
 });
 
-test('a candidate asks for a large page again only when the answer to a probe has overtaken it', () => {
+test("a candidate requests a large page of votes again only when a probe's reply has overtaken it", () => {
   const group = new HandGroup('abc');
   const isPage = ({ message }) => message.type === 'promised' && message.votes.length > 0;
   const isPromise = ({ message }) => message.type === 'promised';

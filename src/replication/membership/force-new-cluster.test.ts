@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { address } from '../../exports/kernel.ts';
 import { HandGroup, run } from '../verification/by-hand.fixture.ts';
 
-test('a member that begins a new cluster has all that it voted for, and is alone in it after a crash, too', () => {
+test('force-new-cluster keeps every value that the member voted for, and survives a crash', () => {
   const group = new HandGroup('abc');
   group.begin('a');
   const tellNobody = ({ message }: { message: { type: string } }): boolean => message.type === 'accepted';
   group.give('a', run(1, 'first'));
-  group.settle('ac', tellNobody); // c does not know that it is chosen
+  group.settle('ac', tellNobody); // c does not learn that the value is chosen
   group.give('a', run(2, 'missed'));
   group.settle('a', tellNobody);
   group.give('a', run(3, 'last'));

@@ -31,7 +31,10 @@ export interface Membership {
    * defines the numbers. It never decreases. Default: 0.
    */
   readonly format?: number;
-  /** The format that the cluster had in its first slot, if the application recorded it there. It never changes. @internal */
+  /**
+   * The data format version at the cluster's creation, if the application recorded it in the first slot. It never
+   * changes. @internal
+   */
   readonly foundingFormat?: number;
   /**
    * Sequence number of the latest replica placement plan that this group has applied. It never decreases. Only the
@@ -230,7 +233,10 @@ function afterAddition(membership: Membership, change: Addition): Membership | s
   return { ...added, joining: new Map([...membership.joining, [node, replaces]]) };
 }
 
-/** A successor can take over in place of another one, which may have died, unless that one already votes. */
+/**
+ * Returns the membership in which the successor `node` is taking over, or the reason why it cannot. It may displace
+ * another successor, which may have died, unless that successor already votes.
+ */
 function afterHandOver(membership: Membership, node: NodeId): Membership | string {
   const succession = membership.successors?.get(node);
   if (succession === undefined) return `${node} is not a successor`;
@@ -245,7 +251,10 @@ function afterHandOver(membership: Membership, node: NodeId): Membership | strin
   return withPairs(membership, pairs);
 }
 
-/** A successor that is promoted takes over, because a pair must not keep two votes. */
+/**
+ * Returns the membership after promoting a learner, or the reason why that is invalid. A promoted successor also takes
+ * over from its predecessor, because the pair must not keep two votes.
+ */
 function afterPromotion(membership: Membership, node: NodeId): Membership | string {
   const { voters, learners, joining } = membership;
   if (isVoter(membership, node)) return `${node} is already a voter`;

@@ -14,7 +14,10 @@ const [A, B] = ['a', 'b'];
 /** A replica accepts a leadership transfer from a leader of this ballot, regardless of its promise. */
 const HIGH = { round: 9, node: A };
 
-/** Two voters depose each other, and each that leads removes the other: the smallest run that distinguishes memberships. */
+/**
+ * Two voters depose each other, and each removes the other while it leads. This is the smallest scenario with
+ * conflicting memberships.
+ */
 const INPUTS: readonly Input[] = [
   to(A, { type: 'takeOver', released: NO_BALLOT }),
   to(A, { type: 'changeMembership', client: address('client'), id: 1, change: { type: 'remove', node: B } }),
@@ -38,8 +41,8 @@ function check(replica: typeof Replica): Result<unknown, unknown> {
   return explore(model, { limits: { states: 2_000_000 } });
 }
 
-describe('every run of two members that remove each other', () => {
-  test('chooses one value a slot: 75,079 states', () => {
+describe('model check of two members that remove each other', () => {
+  test('at most one value is chosen per slot in all 75,079 states', () => {
     const result = check(Synod);
     assert.equal(result.verdict, 'holds', print(result.violations[0]));
     assert.equal(result.states, 75_079);

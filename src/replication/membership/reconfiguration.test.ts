@@ -46,7 +46,8 @@ test('a membership lists only the most recently removed members', () => {
   const group = new Group('abc');
   const leader = group.lead();
   group.execute(leader, 'first');
-  const earlier = Array.from({ length: REMOVED_MAX + 10 }, (_, at) => `old${at}`); // as an older version left them
+  // an older version left the list unbounded
+  const earlier = Array.from({ length: REMOVED_MAX + 10 }, (_, at) => `old${at}`);
   for (const node of 'abc') {
     const { learner } = group.replica(node);
     learner.membership = { ...learner.membership, removed: earlier };
@@ -96,7 +97,7 @@ test('a member that restarts remembers the last change of an address', () => {
 });
 
 for (const state of ['proposed', 'recovered']) {
-  test(`a move back does not count as done while the move away is only ${state}`, () => {
+  test(`reverting an address change is not reported as done while that change is only ${state}`, () => {
     const group = groupAfterMoves(1);
     askToMove(group, 2);
     group.settle('a');

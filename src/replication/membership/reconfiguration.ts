@@ -59,7 +59,7 @@ export class Reconfiguration extends Role {
     if (this.checkLiveness(message.change, () => false, replica) === null) return this.begin(message, replica);
     const waiting = this.deferred?.message;
     if (waiting?.client === message.client && waiting.id === message.id) return;
-    // An automatic change gives way, and is started again later.
+    // A deferred automatic change yields to the new request, and is restarted later.
     if (waiting !== undefined && waiting.client !== this.self) return this.answer(message, IN_PROGRESS);
     this.deferred = { message, beat: term.beat + 1, untilMs: this.now() + RESPONSE_TIMEOUT_MS };
     replica.leader.sendHeartbeat(new Set([...replica.learner.membership.voters, message.change.node]), replica);

@@ -40,7 +40,7 @@ function assertValidPairs(membership: Membership): void {
   }
 }
 
-test('the pairs stay valid through any changes', async () => {
+test('predecessor-successor pairs stay valid through any sequence of membership changes', async () => {
   const property = fc.property(fc.array(anyChange, { maxLength: 80, size: 'max' }), (changes) => {
     let membership = membershipOf(['a', 'b']);
     for (const change of changes) {
@@ -67,7 +67,7 @@ function assertStoredAs(membership: Membership, hex: string): void {
   assert.deepEqual(membershipV4.load(stored), membership);
 }
 
-test('a membership without pairs and instances has the bytes that 0.5 stores', () => {
+test('a membership without successors or instances encodes to the same bytes as in 0.5', () => {
   assertStoredAs(
     UNPAIRED,
     'b707636c75737465728006766f74657273a18161086c6561726e657273a181620771756f72756d73c109616464726573736573cb' +
@@ -75,7 +75,7 @@ test('a membership without pairs and instances has the bytes that 0.5 stores', (
   );
 });
 
-test('pairs and instances have the bytes of format 10', () => {
+test('successors and instances encode to the golden bytes of format 10', () => {
   assertStoredAs(
     PAIRED,
     'b807636c75737465728006766f74657273a18161086c6561726e657273a181620771756f72756d73c109616464726573736573cb' +
@@ -84,7 +84,7 @@ test('pairs and instances have the bytes of format 10', () => {
   );
 });
 
-test('peers may send the changes of format 10', () => {
+test('the peer message schema accepts the membership changes of format 10', () => {
   const isAccepted = (change: object) =>
     isPeerMessage({ type: 'changeMembership', client: 'a/replica', id: 1, change });
   assert.ok(isAccepted({ type: 'addSuccessor', node: 'b', to: { ...to, instance: 'a' }, predecessor: 'a' }));

@@ -14,12 +14,12 @@
 import type { NodeId } from '../../kernel/address.ts';
 
 export interface Succession {
-  /** Invariant: a member that is not itself a successor. */
+  /** The member whose vote the successor shares. Invariant: it is not itself a successor. */
   readonly predecessor: NodeId;
   readonly isTakingOver: boolean;
 }
 
-/** The pairs by successor, oldest first. */
+/** Predecessor-successor pairs, keyed by successor, oldest first. */
 export type Successors = ReadonlyMap<NodeId, Succession>;
 
 export interface Pair extends Succession {
@@ -48,7 +48,10 @@ export function leavingPredecessors(membership: HasSuccessors): NodeId[] {
   return pairsIn(membership).flatMap(({ predecessor, isTakingOver }) => (isTakingOver ? [predecessor] : []));
 }
 
-/** Replaces the pairs. Without any, the field is absent, as it must be in formats before 10. */
+/**
+ * Returns the membership with these predecessor-successor pairs. If there are none, `successors` is omitted, as formats
+ * before 10 require.
+ */
 export function withPairs<Members extends HasSuccessors>(
   { successors: _replaced, ...others }: Members,
   pairs: readonly Pair[],
@@ -57,7 +60,7 @@ export function withPairs<Members extends HasSuccessors>(
   return { ...others, successors: new Map(pairs.map(({ successor, ...succession }) => [successor, succession])) };
 }
 
-/** Returns the pairs after `gone` is removed and `replacement` has taken its place. */
+/** Returns the predecessor-successor pairs after the member `gone` is removed and `replacement` has taken its place. */
 export function pairsAfterRemoval(membership: HasSuccessors, gone: NodeId, replacement: NodeId | null): Pair[] {
   return pairsIn(membership)
     .filter(({ successor }) => successor !== gone && successor !== replacement)

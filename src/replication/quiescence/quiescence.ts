@@ -88,7 +88,7 @@ export class Quiescence extends Role {
     const { detector, election, leader } = replica;
     detector.heardAtMs = this.now(); // quiescence must not count as a gap between heartbeats
     if (leader.term !== null) {
-      leader.term.leaseMs = 0; // restart at the minimum lease length; it lapsed only from idleness
+      leader.term.leaseMs = 0; // restart at the minimum lease length: the lease lapsed only because the group was idle
       leader.term.awakeSinceMs = this.now();
       leader.term.contact.activeSinceMs = this.now();
       this.subscribe({});

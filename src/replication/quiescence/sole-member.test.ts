@@ -64,7 +64,7 @@ test('an idle sole member resumes its heartbeats when the group grows', () => {
   assert.deepEqual(group.journal('b'), ['first']);
 });
 
-test('a member restarts without a wait until it has had a peer, and never shares the lease with one that leaves', () => {
+test('a member skips the lease wait at restart only if it never had a peer, so leases never overlap', () => {
   for (let delayMs = 0; delayMs < 12; delayMs += 0.5) {
     const group = idleGroup();
     const restart = (): void => {

@@ -15,7 +15,7 @@ import type { PaxosMessage, ReplicaTimer } from '../messages.ts';
 import type { Replica } from '../replica.ts';
 import { Role } from '../role.ts';
 
-/** Messages that bring no work if they come from this node. */
+/** Message types that do not count as activity when they come from this node. */
 const HOUSEKEEPING: ReadonlySet<PaxosMessage['type']> = new Set([
   'heartbeat',
   'heartbeatAck',
@@ -72,7 +72,7 @@ export class SoleMember extends Role {
     if (this.isFlushTimerOff) this.setTimer('flush', limits.flushMs);
     this.isFlushTimerOff = false;
     if (term === null) return;
-    term.leaseMs = 0; // restart at the minimum lease length; it lapsed only from idleness
+    term.leaseMs = 0; // restart at the minimum lease length: the lease lapsed only because the member was idle
     term.awakeSinceMs = this.now();
     this.setTimer('heartbeat', 0);
   }

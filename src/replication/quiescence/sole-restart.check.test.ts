@@ -10,10 +10,13 @@ import { Reconfiguration } from '../membership/reconfiguration.ts';
 import { Replica } from '../replica.ts';
 import { journalNode, Synod, TimelessLeader, to } from '../verification/synod.fixture.ts';
 
-// The exception to failover rule 4, with real replicas whose clocks stand still: no lease ends, and no wait for one.
-// `a` may crash twice, because only its second start finds a promise of its own after `b` has led.
+// Checks the exception to failover rule 4 with real replicas whose clocks are frozen, so no lease expires and no wait
+// for a lease ends. `a` may crash twice, because only its second start finds a promise of its own after `b` has led.
 
-/** Sends one heartbeat when it is elected, and one after each membership change. It never hands over. */
+/**
+ * A leader that sends one heartbeat when it is elected, and one after each membership change. It never transfers
+ * leadership.
+ */
 class LeasingLeader extends TimelessLeader {
   override onHeartbeatTimer(replica: Replica): void {
     this.term.leaseMs = 1;
@@ -62,7 +65,7 @@ function check({ voters, inputs, goals }, acceptor: typeof Acceptor = Acceptor) 
 }
 
 for (const [name, scenario] of Object.entries({ 'shrinks to': SHRINKING, 'grows from': GROWING })) {
-  test(`a group that ${name} one member has one leaseholder, whenever that member restarts`, (t) => {
+  test(`a group that ${name} one member never has two leaseholders, whenever that member restarts`, (t) => {
     const { verdict, states, violations } = check(scenario);
     t.diagnostic(`${states} states`);
     assert.equal(verdict, 'holds', print(violations[0]));

@@ -23,18 +23,18 @@ import { Reader } from './reader.ts';
 // a learner that still follows `a`.
 
 const CLIENT = address('client');
-/** The other replicas to which leaders and candidates send. */
+/** The directed links on which leaders and candidates may send, as sender and receiver. */
 const LINKS = ['ab', 'cb', 'ce'];
 const FIRST: Ballot = { round: 1, node: 'a' };
 
-/** Its grants are over at once, so no candidate waits. */
+/** An acceptor whose granted leases expire at once, so that no candidate waits. */
 class HastyAcceptor extends Acceptor {
   override leaseLeftMs(): number {
     return 0;
   }
 }
 
-/** Asks for a lease, which lasts forever because the model's clocks stand still. */
+/** A leader whose lease lasts forever, because the model's clocks are frozen. */
 class FrozenLeader extends TimelessLeader {
   override onHeartbeatTimer({ timing }: Replica): void {
     if (this.term !== null) this.term.leaseMs = timing.leaseMs;
@@ -51,7 +51,10 @@ class ModelElection extends TimelessElection {
   }
 }
 
-/** Lease reads start their heartbeats like quorum reads, because the model has no regular ones. */
+/**
+ * A reader that starts heartbeats for lease reads as it does for quorum reads, because the model has no periodic
+ * heartbeats.
+ */
 class ModelReader extends Reader {
   protected override setTimer(_timer: ReplicaTimer): void {
     super.setTimer('askIndex', 0);
@@ -82,7 +85,7 @@ const TAKE_OVER = to('c', { type: 'takeOver', released: FIRST });
 interface History {
   /** Whether a client has seen the write, in its reply or in a read. */
   readonly isRevealed: boolean;
-  /** The reads that arrived after that. */
+  /** The reads that arrived after a client had seen the write. */
   readonly lateReads: readonly number[];
   readonly isStale: boolean;
   readonly isAnswered: boolean;
@@ -132,7 +135,8 @@ const SCENARIOS = {
     inputs: [read('b', 1), TAKE_OVER, write('c'), read('a', 2)],
     quorum: 'abcd',
   },
-  // With majorities of three, `b` votes for the write, and so stops following `a`. Here only its promise tells.
+  // With majorities of three, `b` votes for the write, and so stops following `a`. In this case, only its promise
+  // reveals the new leader.
   'a voter that has promised a new leader, and still follows the old one': {
     inputs: [TAKE_OVER, write('c'), read('b', 1)],
     quorum: 'abce',

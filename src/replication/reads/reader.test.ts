@@ -51,7 +51,7 @@ test('a follower requests the index of a read before it forwards a later write',
   assert(requests < 10, `reads between writes must still be batched, but sent ${requests} requests`);
 });
 
-test('a follower answers no read from a snapshot that it has received in part', () => {
+test('a follower serves no reads from a partly received snapshot', () => {
   const group = new HandGroup('abc', { retainedBytes: 0, pageBytesMax: 1 });
   group.begin('a');
   read(group, 'c', 1);
@@ -74,7 +74,7 @@ test('a follower answers no read from a snapshot that it has received in part', 
   assert.deepEqual(readResults(group), ['refused']);
 });
 
-test('quorum reads share rounds, and a read that arrives during a round waits only for the next one', () => {
+test('quorum reads share heartbeat rounds, and a read that arrives mid-round waits only for the next round', () => {
   const network = { latency: { minMs: 5, meanMs: 5, maxMs: 5 } };
   const timing = { heartbeatMs: 400, electionMs: 2_000 };
   const group = new Group('abc', { reads: 'quorum', timing, simulation: { network } });

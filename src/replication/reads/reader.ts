@@ -73,19 +73,25 @@ export class Reader extends Role {
   unconfirmed: { readonly index: Slot; readonly beat: number; readonly reading: PendingRead }[] = [];
   /** At a follower: reads for which no read index has been requested yet. @internal */
   batched: PendingRead[] = [];
-  /** At a follower: read index requests that writes have caused since the last `askIndex` timer. @internal */
+  /**
+   * At a follower: number of read index requests sent early, ahead of a forwarded write, since the last `askIndex`
+   * timer. @internal
+   */
   batchSplits = 0;
   /** At a follower: reads that wait for their read index, by request id. @internal */
   requested: Map<number, PendingRead[]> = new Map();
   /** At a follower: reads that wait for `chosen >= index`. @internal */
   awaiting: { readonly index: Slot; readonly readings: readonly PendingRead[] }[] = [];
-  /** Pinned reads that wait only for a step of their own, oldest first. @internal */
+  /** Reads that are pinned to a state and wait only for a time slice in which to run, oldest first. @internal */
   ready: ClientRead[] = [];
   /** Ids are unique across restarts, so that a late reply from before a crash cannot match a new request. @internal */
   nextReadIndexId: number;
   /** @internal */
   readonly mode: ReadMode;
-  /** At the leader: whether a member has asked for quorum reads in this term. All reads are then confirmed so. @internal */
+  /**
+   * At the leader: whether a member has requested quorum reads in this term. If so, all reads are confirmed by a
+   * quorum. @internal
+   */
   isQuorumRequested = false;
   /** At the leader: number of the heartbeat that began the last round of confirmation in this term, or 0. @internal */
   roundBeat = 0;
@@ -115,7 +121,7 @@ export class Reader extends Role {
     else this.send(this.peer(leader), { ...consult, promised, ...readModeFields(this.mode) }, EARLY);
   }
 
-  /** Must be called before a request from another member is confirmed. */
+  /** Records whether a member's request asks for quorum reads. Must be called before that request is confirmed. */
   noteReadMode({ needsQuorum }: Consult | ReadIndex, { isLeader }: Replica): void {
     if (needsQuorum === true && isLeader) this.isQuorumRequested = true;
   }
@@ -126,7 +132,10 @@ export class Reader extends Role {
     return replica.waivesLease ? replica.leader.hasRecentQuorum(this.now(), replica) : replica.holdsLease(this.now());
   }
 
-  /** A sole voter is a quorum by itself, so it can rely on its own acknowledgement with any clock, and without a grant. */
+  /**
+   * Returns whether reads may rely on the leader lease. A sole voter is a quorum by itself, so it can rely on its own
+   * acknowledgement with any clock, and without a grant.
+   */
   protected trustsLease({ learner: { membership }, node, waivesLease }: Replica): boolean {
     if (this.mode === 'lease' && !waivesLease && !this.isQuorumRequested) return true;
     return membership.voters.length === 1 && membership.voters[0] === node;
@@ -159,7 +168,9 @@ export class Reader extends Role {
     return term.beat + 1;
   }
 
-  /** Returns whether reads need heartbeats of their own, because the regular ones do not keep up a usable lease. */
+  /**
+   * Returns whether reads need extra heartbeat rounds, because the regular heartbeats do not maintain a usable lease.
+   */
   private needsRounds(replica: Replica): boolean {
     return !this.trustsLease(replica) || leaseGapMs(replica.timing) > 0;
   }
@@ -230,7 +241,7 @@ export class Reader extends Role {
     this.roundBeat = 0;
   }
 
-  /** Answers a read of a batch, or leaves it to a later step if this one has waited for the disk. */
+  /** Answers one read of a batch, or defers it to a later step if the current step has already waited for the disk. */
   private answerInBatch(reading: PendingRead, index: Slot, replica: Replica): void {
     const mayWait = reading.type === 'query' && replica.learner.machine.pinRead !== undefined;
     if (!mayWait || (this.ready.length === 0 && !hasWaitedForDisk())) return this.answer(reading, index, replica);
@@ -247,7 +258,7 @@ export class Reader extends Role {
         if (hasWaitedForDisk()) break;
       }
     } finally {
-      // A damaged index abandons the step.
+      // Remove the answered reads only now, because a damaged index row throws and aborts the step.
       this.ready.splice(0, count);
       if (this.ready.length > 0) this.setTimer('answer', 0);
     }
@@ -268,7 +279,7 @@ export class Reader extends Role {
       return this.send(reading.follower, { type: 'readIndexReply', id, ballot: acceptor.promised, index }, EARLY);
     }
     const isQuery = reading.type === 'query';
-    // If a row is damaged, the client's retry gets the reply.
+    // If the read hits a damaged row, no reply is sent. The client's retry is answered after the repair.
     replica.repair.tryRead(() => {
       const reply = isQuery ? machine.read(reading.query) : machine.consult(reading.question, this.now());
       this.send(reading.client, { type: 'readReply', id, reply }, EARLY);
@@ -296,7 +307,10 @@ export class Reader extends Role {
     if (this.isRoundDue(replica)) this.startRound(term, replica);
   }
 
-  /** Requests the index of the batched reads ahead of a later write, which they could otherwise see. @internal */
+  /**
+   * Requests the read index of the batched reads before a later write is forwarded, so that they do not see that write.
+   * @internal
+   */
   beforeForwardingWrite(replica: Replica): void {
     if (this.batched.length === 0 || this.batchSplits >= BATCH_SPLITS_MAX) return;
     this.batchSplits += 1;

@@ -12,7 +12,7 @@ import type { CallOutcome, SessionClientMessage } from './session-messages.ts';
 
 const [A, B] = [address('a', 'replica'), address('b', 'replica')];
 
-/** It has no timeouts: refusals and a new leader are what makes it send again. */
+/** A session client without timeouts, which resends only after a refusal or a leader change. */
 class Client extends SessionClient {
   outcome: CallOutcome | null = null;
   protected override setTimer(): void {}
@@ -29,7 +29,7 @@ function isAnswered(world: World): boolean {
   return world.all(Client).some(([, { outcome }]) => outcome?.type === 'answered');
 }
 
-/** One command is sent while the leadership goes from a to b. */
+/** Model-checks one command that is sent while leadership moves from `a` to `b`. */
 function check(Kind: typeof Client): Result<unknown, unknown> {
   const replica = journalNode(Synod, membershipOf(['a', 'b']));
   const client: NodeDefinition = ({ node }) => new Kind({ node, life: 1, replica: [A, B], retryMs: 1, secret: 's' });
@@ -53,13 +53,13 @@ function check(Kind: typeof Client): Result<unknown, unknown> {
   return explore(model, { limits: { states: 200_000 } });
 }
 
-test('in every run of a failover, a command of a native client is executed once', () => {
+test("a native client's command is executed exactly once in every interleaving of a failover", () => {
   const result = check(Client);
   assert.deepEqual([result.verdict, result.states], ['holds', 57_911]);
   for (const [goal, witness] of Object.entries(result.goals)) assert.ok(witness !== null, `never: ${goal}`);
 });
 
-test('the checker finds what is wrong with a client that begins a new session with each leader', () => {
+test('the checker catches a client that opens a new session with each leader', () => {
   class Forgetful extends Client {
     override onMessage(from: typeof A, message: SessionClientMessage): void {
       if (message.type === 'leaderFound') this.session = { type: 'none' };

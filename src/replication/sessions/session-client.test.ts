@@ -7,11 +7,11 @@ import type { SessionClientMessage } from './session-messages.ts';
 
 const REPLICA = address('a', 'replica');
 
-test('after long idleness a client opens another session before it sends: none of a burst is lost to an expired one', () => {
+test('a long-idle client opens a new session first, so a burst loses no call to session expiry', () => {
   const client = new SessionClient({ node: 'a', life: 1, replica: REPLICA, retryMs: 100 });
   const self = address('a', 'client');
   let nowMs = 0;
-  /** Returns what it sends for a message. */
+  /** Delivers a message to the client, and returns the messages that it sends. */
   const give = (message: SessionClientMessage): unknown[] => {
     const effects = step(client, { type: 'message', from: REPLICA, message }, { self, now: nowMs, choose: () => 0 });
     return effects.flatMap((effect) =>
@@ -32,7 +32,7 @@ test('after long idleness a client opens another session before it sends: none o
   assert.deepEqual(sessionsOf(give({ type: 'opened', nonce: '1-2', session: 8 })), [8, 8]);
 });
 
-test('a native client turns to the next replica when one refuses, is silent or is gone, and to the leader when it hears of one', () => {
+test('a native client tries the next replica after a refusal, timeout or disconnect, and prefers a reported leader', () => {
   const [a, b, c] = [address('a'), address('b'), address('c')];
   const client = new SessionClient({ node: 'client', life: 1, replica: [a, b, c], retryMs: 100 });
   const asked = (event: Parameters<typeof step>[1], now: number): string[] =>
@@ -51,7 +51,7 @@ test('a native client turns to the next replica when one refuses, is silent or i
   assert.deepEqual(give(b, { type: 'leaderFound', leader: a, round: 3 }, 100), [b], 'who knows the leader forwards');
 });
 
-test('while nobody answers a client sends a few of many calls again, and the rest when one of those is answered', () => {
+test('during an outage a client retries only a few calls, and the rest after the first reply', () => {
   const client = new SessionClient({ node: 'a', life: 1, replica: REPLICA, retryMs: 100 });
   const sent = (event: Parameters<typeof step>[1], now: number): number =>
     step(client, event, { self: address('a'), now, choose: () => 0 }).filter(({ type }) => type === 'send').length;
@@ -108,7 +108,7 @@ function startReader() {
   };
 }
 
-test('a read that a full member refuses is retried while it has most of its time', () => {
+test('a read refused as overloaded is retried while most of its timeout is left', () => {
   const { give, read, retry } = startReader();
   const refusal = { type: 'refused', of: 1, session: 0, reason: 'overloaded', definite: true } as const;
   read(1, 0);
@@ -125,7 +125,7 @@ test('the wait for an election does not delay later retries', () => {
   assert.deepEqual(retry(1_700), ['send']);
 });
 
-test('restarted timeouts run again in full, but only those of exempt calls are restarted', () => {
+test('restartTimeouts resets the full timeout, but only for calls exempt from flow control', () => {
   const client = new SessionClient({ node: 'a', life: 1, replica: REPLICA, retryMs: 100 });
   const failedIds = (event: Parameters<typeof step>[1], now: number): unknown[] =>
     step(client, event, { self: address('a'), now, choose: () => 0 }).flatMap((effect) =>

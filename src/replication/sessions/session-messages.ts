@@ -27,22 +27,22 @@ export type Question = {
   readonly question: Uint8Array;
   readonly timeoutMs: number;
 };
-/** A request of the store's own, which also tells the send queue who has made it. */
+/** A request from the store itself, with the caller's flow-control attributes for the send queue. */
 export type StoreCall = (Call | Query | Question) & FlowControl;
 /** Stops retrying a request, and outputs nothing for it. A command may still be executed. */
 export type Cancel = { readonly type: 'cancel'; readonly id: number };
 /** Fails the requests in flight now, as if they had timed out. */
 type GiveUp = {
   readonly type: 'giveUp';
-  /** Spares the requests that have more time left than this. Default: none is spared. @internal */
+  /** Only requests whose deadline is within this time fail. Default: all requests fail. @internal */
   readonly dueWithinMs?: number;
 };
 /** Restarts the timeouts of the requests in flight that are exempt from flow control. */
 type RestartTimeouts = { readonly type: 'restartTimeouts' };
 
 /**
- * A refusal by a replica that works, but needs something for this one request that does not, such as a shard. If it is
- * not definite, a reply may still follow.
+ * A refusal by a healthy replica, because something that this request needs, such as a shard, is unavailable. If the
+ * refusal is not definite, a reply may still follow.
  */
 export type Blocked = Omit<Refused, 'type' | 'reason'> & { readonly type: 'blocked' };
 

@@ -9,7 +9,7 @@ const at = (session: number, sequence: number, acknowledged = 0) => ({ session, 
 const never = (): never => assert.fail('it is executed again');
 
 describe('sessions', () => {
-  test('give the outcome again until the client acknowledges it', () => {
+  test('a retried command gets its stored result until the client acknowledges it', () => {
     const sessions = sessionsWith({});
     const id = sessions.open(0);
     const executed = { type: 'executed', outcome: [7] };
@@ -23,7 +23,7 @@ describe('sessions', () => {
     assert.deepEqual(sessions.execute(at(id, 1), 0, never), { type: 'refused', reason: 'acknowledged' });
   });
 
-  test('that are too many push out the one that was silent longest', () => {
+  test('the longest idle session is evicted when there are too many sessions', () => {
     const sessions = sessionsWith({ sessionsMax: 3 });
     const [first, second] = [sessions.open(0), sessions.open(1), sessions.open(2)];
     sessions.execute(at(first, 1), 3, () => [1]);
@@ -33,7 +33,7 @@ describe('sessions', () => {
     assert.equal(sessions.execute(at(first, 1), 5, never).type, 'executed');
   });
 
-  test('that hold too much push out the one that was silent longest, and count the same after a restart', () => {
+  test('the longest idle session is evicted when stored results exceed their limit, also after a restart', () => {
     const sessions = sessionsWith({ outcomeBytesMax: 10 * 72 });
     const [silent, busy] = [sessions.open(0), sessions.open(0)];
     for (let sequence = 1; sequence <= 5; sequence += 1) sessions.execute(at(silent, sequence), 1, () => [sequence]);

@@ -120,8 +120,9 @@ export class Sessions {
   }
 
   /**
-   * Returns what executing a copy of an executed or acknowledged command would return, and null for any other command.
-   * Also returns null if the session has been idle, because its client takes a reply as a renewal. @internal
+   * Looks up the result for a duplicate of an executed or acknowledged command, without executing it. Returns null for
+   * any other command. Also returns null if the session has been idle, because the client would treat the reply as a
+   * renewal of the session. @internal
    */
   recall({ session: id, sequence }: Numbering, timeMs: number): FinishedExecution | null {
     const session = this.sessions.get(id);

@@ -31,7 +31,10 @@ export class TargetProbe extends Part<Read> {
     this.pending = null;
   }
 
-  /** The target is probed again too, which reveals a connection that an outage has broken. */
+  /**
+   * Probes all replicas if the pending probe is overdue. That includes the target, which reveals a connection that an
+   * outage has broken.
+   */
   onRetryTimer(target: Address | null, replicas: readonly Address[], timeout: RetryTimeout): void {
     const { pending } = this;
     if (pending === null || pending.to !== target || !timeout.isOverdue(pending, this.now())) return;

@@ -47,8 +47,8 @@ const HEARTBEAT_MS = 100;
 const ROUNDS_MAX = 10_000;
 
 /**
- * A group whose every message, timer, flush and crash happens when the test says so: for runs too rare for random
- * faults. Records are durable at once; what is sent stays on the network until it is delivered or taken off.
+ * A replica group in which the test triggers every message, timer, flush and crash, for schedules that random faults
+ * rarely reach. Records are durable at once. A sent message stays on the network until it is delivered or removed.
  */
 export class HandGroup {
   nowMs = 0;
@@ -59,7 +59,7 @@ export class HandGroup {
   readonly #nodes = new Map<string, HandNode>();
   readonly #replica: typeof Replica;
   readonly #machine: typeof Journal;
-  /** The wait of each new leader ends then. */
+  /** For each new leader, the time at which its wait for earlier leases ends. */
   readonly #waits = new Map<string, number>();
   #due: Due[] = [];
 
@@ -153,7 +153,7 @@ export class HandGroup {
     };
   }
 
-  /** Messages on the network stay there. */
+  /** Crashes a node. Its messages to and from other nodes stay on the network. */
   crash(name: string): void {
     const { node, storage } = this.#node(name);
     node.crash();
@@ -179,7 +179,10 @@ export class HandGroup {
     if (this.#nodes.has(nodeOf(to))) this.give(nodeOf(to), message, processOf(to), from);
   }
 
-  /** Delivers all that travels among these nodes until nothing more does; what `keeps` stays, and the rest is lost. */
+  /**
+   * Delivers messages among these nodes until none is left. Messages that match `keeps` stay on the network, and all
+   * others are dropped.
+   */
   settle(among: string, keeps: (sent: SentMessage) => boolean = () => false): void {
     const kept: SentMessage[] = [];
     for (let round = 0; ; round += 1) {
@@ -198,20 +201,20 @@ export class HandGroup {
     this.network.unshift(...kept);
   }
 
-  /** Takes messages off the network. */
+  /** Removes the matching messages from the network, and returns them. */
   take(which: (sent: SentMessage) => boolean): SentMessage[] {
     const taken = this.network.filter(which);
     this.network = this.network.filter((sent) => !which(sent));
     return taken;
   }
 
-  /** Lets time pass. No timer fires by that but the one that ends a new leader's wait. */
+  /** Advances the clock. The only timer that this fires is the one that ends a new leader's wait for earlier leases. */
   pass(ms: number): void {
     this.nowMs += ms;
     for (const [name, untilMs] of this.#waits) if (untilMs <= this.nowMs) this.fire(name, 'wait');
   }
 
-  /** Has a replica give up on its leader, and ask for pre-votes. */
+  /** Fires a replica's election timeout, so that it starts a pre-vote. */
   suspect(name: string): void {
     this.fire(name, 'election');
     if (this.replica(name).election.isTimeoutExtended) this.fire(name, 'election');
@@ -224,7 +227,7 @@ export class HandGroup {
     if (!this.replica(name).isLeader) throw new Error(`${name} does not lead`);
   }
 
-  /** Elects a leader that has opened a session, number 1, which all know of. */
+  /** Elects a leader, opens session 1, and lets all replicas learn of it. */
   begin(leader: string): void {
     const all = this.#names.join('');
     this.elect(leader, all);
@@ -250,7 +253,7 @@ export class HandGroup {
     this.settle(name);
   }
 
-  /** The storage is written, and the replica has yet to hear of it. */
+  /** Completes a node's pending flushes. Returns the `flushed` messages without delivering them to the replica. */
   writeFlush(name: string): Message[] {
     const node = this.#node(name);
     return node.flushes.splice(0).map((done) => {
@@ -270,7 +273,7 @@ export function request(command: Command): PaxosMessage {
   return { type: 'request', command };
 }
 
-/** Makes a command of the session that `begin` opened. */
+/** Builds a request for a command in the session that `begin` opened. */
 export function run(sequence: number, body: string): PaxosMessage {
   const at = { client: OUTSIDE, session: 1, sequence, acknowledged: 0 };
   return request({ type: 'execute', ...at, principal: '', body: encode(body) });

@@ -8,34 +8,36 @@ const is =
   (sent: SentMessage): boolean =>
     sent.message.type === type && (to === undefined || nodeOf(sent.to) === to);
 
-/** Each of these runs once ended in what its name rules out. A review of the code found them, no seed ever did. */
-describe('a schedule that random simulation would not find', () => {
-  // A snapshot carried no ballot, so c knew what ballot 2 had chosen, and reported it as if ballot 1 had.
-  test('makes no vote of an earlier ballot chosen by what a snapshot of a later one says', () => {
+/** Regression tests for bugs that code review found, and that no simulation seed did. */
+describe('scripted schedules that random simulation would not find', () => {
+  // Regression: a snapshot carried no ballot, so c reported a value chosen at ballot 2 as if it had been chosen at
+  // ballot 1.
+  test("a snapshot from a later ballot does not make an earlier ballot's vote count as chosen", () => {
     const group = new HandGroup('abcde', { retainedBytes: 0 });
     group.begin('a');
     group.give('a', run(1, 'lost'));
-    group.settle('a'); // proposed for slot 2, and nobody else hears of it
+    group.settle('a'); // proposed for slot 2, but no other member receives it
     group.elect('b', 'bde');
     group.give('b', run(2, 'kept'));
     group.settle('bde');
     group.heartbeat('b', 'bde');
     assert.deepEqual(group.journal('d'), ['kept']);
-    group.flush('d'); // and d drops its log
+    group.flush('d'); // d also truncates its log
     group.suspect('c');
-    group.settle('cd'); // c, which has missed all that, gets d's snapshot
+    group.settle('cd'); // c, which has missed these slots, gets d's snapshot
     group.finishFlush('c');
     assert.deepEqual(group.journal('c'), ['kept']);
     group.crash('a');
     group.boot('a');
     group.nowMs += 5_000;
     group.suspect('a');
-    group.settle('ac'); // c tells a what is chosen
+    group.settle('ac'); // c announces the chosen slots to a
     assert.notDeepEqual(group.journal('a'), ['lost']);
   });
 
-  // A leader learned what a later ballot had chosen, stayed leader, and said so in a heartbeat of its own ballot.
-  test('lets no leader announce under its own ballot what a later ballot chose', () => {
+  // Regression: a leader learned a value chosen at a later ballot, kept leading, and announced it in a heartbeat of its
+  // own ballot.
+  test('a leader does not announce, under its own ballot, a value chosen at a later ballot', () => {
     const group = new HandGroup('abcde');
     group.nowMs += 5_000;
     group.suspect('a');
@@ -44,12 +46,12 @@ describe('a schedule that random simulation would not find', () => {
     assert.ok(slow !== undefined);
     group.begin('a');
     group.give('a', run(1, 'lost'));
-    group.settle('ae'); // reaches e alone
+    group.settle('ae'); // only e receives the proposal
     group.elect('b', 'bcd');
     group.give('b', run(2, 'kept'));
     group.settle('bcd');
     group.heartbeat('b', 'bcd');
-    group.deliver(slow); // d refuses it, which is lost, and tells what is chosen
+    group.deliver(slow); // d rejects it and announces the chosen slots, but the rejection is lost
     group.take(is('rejected'));
     group.settle('ad');
     assert.deepEqual(group.journal('a'), ['kept']);
@@ -57,8 +59,8 @@ describe('a schedule that random simulation would not find', () => {
     assert.notDeepEqual(group.journal('e'), ['lost']);
   });
 
-  // The pinned state was labelled with the last flush that was noted, and held one that was written since.
-  test('passes no snapshot off as an older one', () => {
+  // Regression: the pinned state was labelled with the slot of the last reported flush, but contained a later flush.
+  test('a snapshot is never labelled with an older slot than its contents', () => {
     const group = new HandGroup('abc', { retainedBytes: 0, batchBytesMax: 1 });
     group.begin('a');
     for (let n = 1; n <= 5; n += 1) group.give('a', run(n, `lost ${n}`));
@@ -73,20 +75,20 @@ describe('a schedule that random simulation would not find', () => {
     group.fire('b', 'flush');
     group.settle('b');
     const flushed = group.writeFlush('b');
-    group.heartbeat('b', 'ab'); // a asks for what it misses before b hears that its flush is written
+    group.heartbeat('b', 'ab'); // a fetches its missing slots before b learns that its flush has finished
     for (const done of flushed) group.give('b', done, 'replica', address('b', 'replica'));
     group.finishFlush('a');
     const kept = group.journal('b');
     assert.deepEqual(group.journal('a'), kept);
     group.crash('b');
     assert.ok(group.replica('c').learner.chosen < group.replica('a').learner.chosen);
-    group.elect('a', 'ac'); // and what a hands on is what was chosen
+    group.elect('a', 'ac'); // a must now pass on the chosen values
     group.heartbeat('a', 'ac');
     assert.deepEqual(group.journal('c'), kept);
   });
 
   // Request ids restarted at 1 in each incarnation, so a late reply to the previous one matched a new request.
-  test('answers no read with a read index that was requested before a restart', () => {
+  test('a read index requested before a restart is not used for a new read', () => {
     const group = new HandGroup('abc');
     group.begin('a');
     group.give('b', { type: 'read', id: 1, query: null, consistency: 'linearizable' });
@@ -105,19 +107,19 @@ describe('a schedule that random simulation would not find', () => {
     assert.deepEqual(group.take(is('readReply')), []);
   });
 
-  // After a crash the lease was thought to be that of the highest ballot promised, which may be a candidate's.
-  test('keeps the lease that a crashed acceptor had granted, whatever it had learned from a candidate', () => {
+  // Regression: after a crash, the lease was attributed to the highest promised ballot, which may be a candidate's.
+  test('a restarted acceptor honours the lease that it granted, even after learning values from a candidate', () => {
     const group = new HandGroup('abc');
     group.begin('a');
     group.give('a', run(1, 'first'));
-    group.settle('ac'); // chosen, and b misses it
+    group.settle('ac'); // the value is chosen, but b misses it
     group.heartbeat('a', 'ac');
     group.nowMs += 1_500; // longer than the lease
     group.suspect('c');
-    group.settle('bc', is('prepare', 'b')); // b would promise, but does not hear the question
+    group.settle('bc', is('prepare', 'b')); // b would promise, but the prepare is lost
     group.take(is('prepare'));
     group.suspect('b');
-    group.settle('bc', is('learn')); // b asks as well; that c tells it what is chosen is slow
+    group.settle('bc', is('learn')); // b also fetches, and c's reply is delayed
     const [slow] = group.take(is('learn'));
     assert.ok(slow !== undefined);
     group.nowMs += 100;
@@ -140,8 +142,9 @@ describe('a schedule that random simulation would not find', () => {
     assert.deepEqual(group.journal('c'), ['first']);
   });
 
-  // The network made two copies of a request; that one was refused was taken to mean that it was not executed.
-  test('calls nothing unexecuted because one of two copies was refused', () => {
+  // Regression: the network duplicated a request, and the refusal of one copy was taken as proof that it was not
+  // executed.
+  test('a command is not reported as unexecuted because one of two duplicates was refused', () => {
     const group = new HandGroup('abc');
     group.elect('a', 'abc');
     group.heartbeat('a', 'abc');
@@ -164,7 +167,7 @@ describe('a schedule that random simulation would not find', () => {
     assert.deepEqual(group.outcomes.at(-1), { type: 'unknownOutcome', id: 2 });
   });
 
-  test('does not set the replicated clock back to that of a slower leader', () => {
+  test('a leader with a slower clock does not set the replicated clock back', () => {
     const group = new HandGroup('abc');
     group.begin('a');
     const moments: number[] = [];
@@ -180,7 +183,7 @@ describe('a schedule that random simulation would not find', () => {
     group.crash('a');
     group.network = [];
     group.nowMs += 5_000;
-    group.suspect('b'); // b finds it, and proposes behind it before it is chosen
+    group.suspect('b'); // b recovers the value, and proposes the next slot before it is chosen
     group.settle('bc', is('accepted'));
     group.give('b', run(2, 'y'));
     group.settle('bc', is('accepted'));
@@ -194,11 +197,11 @@ describe('a schedule that random simulation would not find', () => {
   });
 
   // A change that was found in phase 1 was applied, and its reply went to a caller that had requested a different change.
-  test('reports no membership change as made that was not', () => {
+  test('a membership change is not reported as done because a different, recovered change was applied', () => {
     const group = new HandGroup('abc', { pipelineSlotsMax: 1 });
     group.begin('a');
     group.give('a', run(1, 'x'));
-    group.settle('ab'); // chosen by a and b; of this and the change c knows nothing
+    group.settle('ab'); // chosen by a and b; c knows neither this value nor the change
     const change = { type: 'addLearner', node: 'x' };
     group.give('a', { type: 'changeMembership', client: address('outside', 'one'), id: 1, change });
     group.settle('ab', is('accepted'));
@@ -223,7 +226,7 @@ describe('a schedule that random simulation would not find', () => {
   });
 });
 
-test('a proposal is sent again when votes have stopped, not while members vote for those before it', () => {
+test('a proposal is resent when votes have stopped, but not while earlier slots are getting votes', () => {
   const group = new HandGroup('abc');
   group.begin('a');
   const isProposal = ({ to, message }: SentMessage): boolean => message.type === 'accept' && nodeOf(to) !== 'a';
@@ -245,7 +248,7 @@ test('a proposal is sent again when votes have stopped, not while members vote f
   assert.equal(sentAgainAfter(200), 2);
 });
 
-test("a deposed leader's change of members does not undo its successor's", () => {
+test("a deposed leader's membership change does not undo its successor's", () => {
   const group = new HandGroup('abc');
   const add = (node: string) => ({
     type: 'changeMembership',
@@ -270,7 +273,7 @@ test("a deposed leader's change of members does not undo its successor's", () =>
   assert.deepEqual(group.replica('c').learner.membership.learners, ['y']);
 });
 
-test('a page of the log that arrives twice asks for the next one once', () => {
+test('a duplicated log page triggers only one request for the next page', () => {
   const group = new HandGroup('abc', { pageBytesMax: 1 });
   group.begin('a');
   for (const sequence of [1, 2, 3]) {
@@ -301,7 +304,7 @@ for (const [leaves, stays] of [
   ['a', 'b'],
   ['b', 'a'],
 ] as const) {
-  test(`when ${leaves} is removed, ${stays} does without it, also after a crash`, () => {
+  test(`after ${leaves} is removed from a pair, ${stays} can lead alone, even after a crash`, () => {
     const group = new HandGroup('ab');
     group.begin('a');
     assert.ok(removing(group, leaves, 'ab')());
@@ -311,7 +314,7 @@ for (const [leaves, stays] of [
   });
 }
 
-test('a removal is not done while those who stay have their state in memory alone', () => {
+test('a removal is not reported as done until the remaining members have persisted it', () => {
   const group = new HandGroup('abc', { retainedBytes: 0 });
   group.begin('a');
   group.give('a', run(1, 'x'));
@@ -329,7 +332,7 @@ test('a removal is not done while those who stay have their state in memory alon
   assert.deepEqual([group.journal('c'), group.replica('c').learner.membership.voters], [['x'], ['a', 'c']]);
 });
 
-test('an earlier write that ends late does not count for the record of a removal', () => {
+test("late completion of an earlier disk write does not mark a removal's record as durable", () => {
   const group = new HandGroup('abcd');
   group.begin('a');
   const notes = ['d', 'c'].map((node) => {
@@ -344,7 +347,7 @@ test('an earlier write that ends late does not count for the record of a removal
   assert.deepEqual(roundsKept, [0, 1]);
 });
 
-test("a new leader says nothing of its predecessor's removal before a quorum has it", () => {
+test('a new leader does not report a removal made by its predecessor until a quorum has acknowledged it', () => {
   const group = new HandGroup('abc');
   group.begin('a');
   removing(group, 'c', 'abc');

@@ -32,7 +32,7 @@ function to(node: string, message: PaxosMessage): Input {
   return { to: address(node, 'replica'), message };
 }
 
-/** Two nodes stand for the leadership, and each is asked to have a value chosen. */
+/** Two nodes campaign for leadership, and each receives a command to propose. */
 const DUEL: readonly Input[] = ['a', 'c'].flatMap((node) => [
   to(node, { type: 'takeOver', released: NO_BALLOT }),
   to(node, { type: 'request', command: { type: 'open', client: address('client'), nonce: node } }),
@@ -51,8 +51,8 @@ function check(replica: typeof Replica, crashes: number): Result<unknown, unknow
   return explore(model, { limits: { states: 3_000_000 } });
 }
 
-describe('every run of two proposers and three acceptors', () => {
-  test('chooses one value a slot: 86,947 states', () => {
+describe('model check of two proposers and three acceptors', () => {
+  test('at most one value is chosen per slot in all 86,947 states', () => {
     const result = check(Synod, 0);
     assert.equal(result.verdict, 'holds');
     assert.equal(result.states, 86_947);
@@ -60,7 +60,7 @@ describe('every run of two proposers and three acceptors', () => {
   });
 });
 
-describe('the checker finds what is wrong with', () => {
+describe('the model checker catches these mutants:', () => {
   const mutants: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
     'an acceptor that forgets its promise in a crash': {
       acceptor: class extends TimelessAcceptor {
@@ -69,7 +69,7 @@ describe('the checker finds what is wrong with', () => {
         }
       },
     },
-    'a candidate that one promise elects': {
+    'a candidate that is elected with a single promise': {
       election: class extends TimelessElection {
         protected override isElected({ promises }: Candidate): boolean {
           return promises.size > 0;
@@ -83,7 +83,7 @@ describe('the checker finds what is wrong with', () => {
         }
       },
     },
-    'a leader that one vote satisfies': {
+    'a leader that chooses a value with a single vote': {
       leader: class extends TimelessLeader {
         protected override isChosen({ votes }: Proposal): boolean {
           return votes.size > 0;

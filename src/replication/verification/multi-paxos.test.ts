@@ -8,7 +8,7 @@ import { slotAfter } from '../log.ts';
 import { membershipOf } from '../membership/membership.ts';
 import type { Consequences, Executed, Moment } from '../state-machine.ts';
 
-/** They are so small that logs are cut and snapshots travel after a few commands. */
+/** Limits so small that logs are truncated and snapshots are sent after a few commands. */
 const SMALL = { flushBytes: 2_000, flushMs: 300, retainedBytes: 1_000, pageBytesMax: 400, batchBytesMax: 300 };
 
 function write(group: Group, node: string, count: number): void {
@@ -16,7 +16,7 @@ function write(group: Group, node: string, count: number): void {
 }
 
 describe('a Multi-Paxos group', () => {
-  test('executes the commands of all clients in one order', () => {
+  test('all replicas execute the commands of all clients in the same order', () => {
     const group = new Group('abc');
     const calls = ['a', 'b', 'c', 'a', 'b', 'c'].map((node, index) => group.command(node, index));
     for (const call of calls) assert.equal(group.outcome(call).type, 'answered');
@@ -27,7 +27,7 @@ describe('a Multi-Paxos group', () => {
   });
 
   // Regression: a watch at a follower saw a single write only at the next heartbeat.
-  test('has followers execute a command promptly, even if no other write follows', () => {
+  test('followers execute a command promptly, even if no other write follows', () => {
     const group = new Group('abc', { timing: { heartbeatMs: 400, electionMs: 1_000 } });
     const leader = group.lead();
     for (let count = 1; count <= 5; count += 1) {
@@ -37,13 +37,13 @@ describe('a Multi-Paxos group', () => {
     }
   });
 
-  test('of one node needs nobody else', () => {
+  test('a single-node group works without peers', () => {
     const group = new Group('a');
     assert.equal(group.execute('a', 'alone'), 1);
     assert.ok(group.sim.nowMs < 300, `it waited for ${group.sim.nowMs} ms`);
   });
 
-  test('without a quorum says that a command was not executed, if it certainly was not', () => {
+  test('without a quorum, a command that certainly was not executed is reported as not executed', () => {
     const group = new Group('abc');
     group.run(1);
     group.sim.crash('b');
@@ -51,7 +51,7 @@ describe('a Multi-Paxos group', () => {
     assert.deepEqual(group.outcome(group.command('a', 1, 2_000)), { type: 'unavailable', id: 1, reason: 'noLeader' });
   });
 
-  test('says that the outcome is unknown when a command was proposed and its leader cut off', () => {
+  test("a command's outcome is unknown if its leader is partitioned after proposing it", () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.execute(leader, 'before');
@@ -61,12 +61,12 @@ describe('a Multi-Paxos group', () => {
     assert.equal(group.outcome(call).type, 'unknownOutcome');
   });
 
-  test('gives a retried command its first reply, after the leader that executed it is gone', () => {
+  test('a retried command gets its original reply after the leader that executed it has failed', () => {
     const group = new Group('abc');
     const leader = group.lead();
     const [client = ''] = group.others(leader);
     group.execute(client, 'first');
-    // The answers are lost, and the leader with them; the client asks the next leader again.
+    // The replies are lost and the leader fails, so the client retries at the next leader.
     const cut = group.sim.partition([[leader, client]]);
     const call = group.command(client, 'second', 20_000);
     group.run(500);
@@ -79,8 +79,9 @@ describe('a Multi-Paxos group', () => {
 });
 
 describe('the replicated clock', () => {
-  // It was the leader's own: a session expired as soon as one led whose clock was a minute ahead.
-  test('lets sessions live, however far apart the clocks of the leaders are', () => {
+  // Regression: expiry used the leader's own clock, so sessions expired under a new leader whose clock was a minute
+  // ahead.
+  test('clock skew between leaders does not expire sessions', () => {
     for (let seed = 1; seed <= 6; seed += 1) {
       const group = new Group('abc', { simulation: { seed, clocks: { skewMs: 600_000, driftPpm: 200 } } });
       const calls: number[] = [];
@@ -99,7 +100,9 @@ describe('the replicated clock', () => {
 });
 
 describe('a state machine', () => {
-  /** Notes at which times it was woken: the first at 500, and each 100 later, five times. */
+  /**
+   * A state machine that records its wake-up times. It asks for five: the first at 500 ms, and then one every 100 ms.
+   */
   class Sleeper extends Journal {
     override wakeAtMs(): number {
       const wakes = this.read().length;
@@ -112,7 +115,7 @@ describe('a state machine', () => {
     }
   }
 
-  test('is woken when it wants to be though nobody writes, and then nothing more is written', () => {
+  test('a state machine is woken at its requested times without client writes, and the log then stays idle', () => {
     const group = new Group('abc', { machine: Sleeper });
     group.run(20_000, () => group.journal(group.lead()).length === 5);
     const leader = group.lead();
@@ -127,7 +130,7 @@ describe('a state machine', () => {
     assert.equal(group.replica(leader).learner.chosen, chosen);
   });
 
-  test('receives the principal of each command', () => {
+  test('a state machine receives the principal of each command', () => {
     const asked: string[] = [];
     class Doorman extends Journal {
       override apply(command: Uint8Array, at: Moment): Executed | null {
@@ -144,7 +147,7 @@ describe('a state machine', () => {
 });
 
 describe('a leader', () => {
-  test('reads without a message while it holds the lease, and not after', () => {
+  test('a leader serves reads without messages only while it holds the lease', () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.execute(leader, 'before');
@@ -157,7 +160,7 @@ describe('a leader', () => {
     assert.equal(group.outcome(group.query(leader, 'linearizable', 1_000)).type, 'unavailable');
   });
 
-  test('without leases reads after a quorum acknowledged a heartbeat', () => {
+  test('without leases, a leader serves a read after a quorum acknowledges a heartbeat', () => {
     const group = new Group('abc', { timing: { leaseMs: 0 } });
     const leader = group.lead();
     group.execute(leader, 'before');
@@ -166,7 +169,7 @@ describe('a leader', () => {
     assert.equal(group.outcome(group.query(leader, 'linearizable', 1_000)).type, 'unavailable');
   });
 
-  test('that goes hands over at once', () => {
+  test('a stopping leader transfers leadership at once', () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.run(500);
@@ -177,8 +180,9 @@ describe('a leader', () => {
     assert.ok(group.replica(transferee).holdsLease(group.sim.clockMs(transferee)));
   });
 
-  // Acknowledgements of its heartbeats waited behind the votes, so under load a slow disk cost it its place.
-  test('keeps its place while every disk takes long to write a vote', () => {
+  // Regression: heartbeat acknowledgements queued behind votes, so under load a slow disk cost the leader its
+  // leadership.
+  test('a leader keeps leading while every disk is slow to persist votes', () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.execute(leader, 'first');
@@ -194,7 +198,7 @@ describe('a leader', () => {
     assert.deepEqual(group.replica(leader).acceptor.promised, promised);
   });
 
-  test('goes on proposing after it learned from another that its proposals are chosen', () => {
+  test('a leader keeps proposing after learning from a peer that its proposals are chosen', () => {
     const group = new Group('abc', { limits: { pipelineSlotsMax: 1 } });
     const leader = group.lead();
     const [other = ''] = group.others(leader);
@@ -213,7 +217,7 @@ describe('a leader', () => {
     assert.equal(group.replica(leader).acceptor.promised.round, ballot.round);
   });
 
-  test('steps down when it can send but not receive, so that another is elected', () => {
+  test('a leader that can send but not receive steps down, so that another is elected', () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.execute(leader, 'before');
@@ -224,7 +228,7 @@ describe('a leader', () => {
     assert.equal(group.execute(next, 'after'), 2);
   });
 
-  test('refuses commands beyond its queue, and they are not executed', () => {
+  test("commands beyond the leader's queue limit are refused and not executed", () => {
     const group = new Group('abc', { limits: { queueBytesMax: 1_000, pipelineSlotsMax: 1 } });
     const leader = group.lead();
     group.execute(leader, 'open the session');
@@ -241,7 +245,7 @@ describe('a leader', () => {
 });
 
 describe('a follower', () => {
-  test('answers a linearizable read by itself once it has executed what the leader had', () => {
+  test('a follower answers a linearizable read locally once it has executed the read index', () => {
     const group = new Group('abc');
     const leader = group.lead();
     const [follower = ''] = group.others(leader);
@@ -249,7 +253,7 @@ describe('a follower', () => {
     assert.deepEqual(group.outcome(group.query(follower)), { type: 'answered', id: 2, reply: ['first'] });
   });
 
-  test('answers a stale read without anybody', () => {
+  test('a follower answers a stale read without contacting any peer', () => {
     const group = new Group('abc');
     const leader = group.lead();
     const [follower = '', other = ''] = group.others(leader);
@@ -260,7 +264,7 @@ describe('a follower', () => {
     assert.deepEqual(group.outcome(group.query(follower, 'stale')), { type: 'answered', id: 2, reply: ['first'] });
   });
 
-  test('stops when another value is proposed for what it has executed: somebody lost acknowledged data', () => {
+  test('a follower stops if a different value is proposed for an executed slot', () => {
     const group = new Group('abc');
     const leader = group.lead();
     const [follower = ''] = group.others(leader);
@@ -275,11 +279,11 @@ describe('a follower', () => {
       group.sim.deliver(follower, 'replica', accept, address(leader, 'replica'));
       group.run(10);
     };
-    propose(value, 98); // as the next leader would, who does not know that it is chosen
+    propose(value, 98); // as a new leader would, which does not know that the slot is chosen
     assert.throws(() => propose({ type: 'noop' }, 99), /a member has lost acknowledged data/);
   });
 
-  test('that comes back from a partition disturbs nobody (pre-vote)', () => {
+  test('a follower that returns from a partition does not depose the leader (pre-vote)', () => {
     const group = new Group('abc');
     const leader = group.lead();
     const [follower = ''] = group.others(leader);
@@ -292,7 +296,7 @@ describe('a follower', () => {
     assert.deepEqual(group.replica(follower).acceptor.promised, promised);
   });
 
-  test('that lags a little catches up from the log', () => {
+  test('a slightly lagging follower catches up from the log', () => {
     const group = new Group('abc');
     const leader = group.lead();
     const [follower = ''] = group.others(leader);
@@ -304,7 +308,7 @@ describe('a follower', () => {
     assert.equal(group.replica(leader).catchUp.offer, null);
   });
 
-  test('that lags behind the log receives a snapshot in chunks, also when most of them are lost', () => {
+  test('a follower behind the truncated log receives a snapshot in chunks, even if most are lost', () => {
     const group = new Group('abc', { limits: SMALL });
     const leader = group.lead();
     const [follower = ''] = group.others(leader);
@@ -322,7 +326,7 @@ describe('a follower', () => {
     assert.ok(isOffered);
   });
 
-  test('keeps an adopted snapshot through a crash at any time', () => {
+  test('a received snapshot survives a crash at any time', () => {
     for (let afterMs = 0; afterMs < 60; afterMs += 4) {
       const group = new Group('abc', { limits: SMALL });
       const leader = group.lead();
@@ -341,8 +345,8 @@ describe('a follower', () => {
   });
 });
 
-describe('a membership', () => {
-  test('grows by a learner that catches up first and votes then', () => {
+describe('membership changes', () => {
+  test('a new member catches up as a learner before it becomes a voter', () => {
     const group = new Group('abc', { limits: SMALL });
     const leader = group.lead();
     write(group, leader, 40);
@@ -354,7 +358,7 @@ describe('a membership', () => {
     assert.equal(group.change(leader, { type: 'promote', node: 'd' }), null);
     group.run(200);
     assert.deepEqual(group.replica('d').learner.membership.voters, ['a', 'b', 'c', 'd']);
-    // Four voters need three: with one down it goes on, with two it does not.
+    // A quorum of four voters is three, so the group tolerates one failure but not two.
     const [first = '', second = ''] = group.others(leader, 'd');
     group.sim.crash(first);
     assert.equal(group.execute(leader, 'with three'), 41);
@@ -362,7 +366,7 @@ describe('a membership', () => {
     assert.notEqual(group.outcome(group.command(leader, 'with two', 1_000)).type, 'answered');
   });
 
-  test('promotes a member that joins when it has caught up, and removes the one whose place it takes', () => {
+  test('a joining member is promoted once caught up, and the voter that it replaces is removed', () => {
     const group = new Group('abc', { limits: SMALL });
     const leader = group.lead();
     write(group, leader, 40);
@@ -382,7 +386,7 @@ describe('a membership', () => {
     assert.equal(group.replica(leader).learner.membership.joining.size, 0);
   });
 
-  test('keeps those without whom there is no quorum, and says who is missing', () => {
+  test('a removal that would leave no live quorum is refused, and the error names the unreachable member', () => {
     const group = new Group('abc');
     const leader = group.lead();
     const [dead = '', alive = ''] = group.others(leader);
@@ -395,7 +399,7 @@ describe('a membership', () => {
     assert.equal(group.change(leader, { type: 'remove', node: dead }), null);
   });
 
-  test('gives the cluster an id, the first value chosen, which all keep and later members learn', () => {
+  test('the first chosen value sets the cluster id, which all members keep and new members learn', () => {
     const group = new Group('abc', { limits: SMALL });
     const idOf = (node: string): string => group.replica(node).learner.membership.cluster;
     group.run(1);
@@ -414,7 +418,7 @@ describe('a membership', () => {
     assert.notEqual(other.replica(other.lead()).learner.membership.cluster, id);
   });
 
-  test('records the addresses of its nodes, and writes nothing if they are unchanged', () => {
+  test('node addresses are recorded, and unchanged addresses cause no write', () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.run(200);
@@ -428,7 +432,7 @@ describe('a membership', () => {
     assert.match(String(group.change('a', { type: 'move', node: 'x', to })), /x is not a member/);
   });
 
-  test('changes one at a time', () => {
+  test('only one membership change runs at a time', () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.execute(leader, 'first');
@@ -446,7 +450,7 @@ describe('a membership', () => {
     );
   });
 
-  test('without its leader elects another at once', () => {
+  test('removing the leader elects another at once', () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.execute(leader, 'first');
@@ -462,7 +466,7 @@ describe('a membership', () => {
     assert.ok(!group.replica(other).learner.membership.voters.includes(leader));
   });
 
-  test('goes on without a member that is switched off as soon as its removal is answered', () => {
+  test('the group keeps working if a member is shut down as soon as its removal is acknowledged', () => {
     const group = new Group('ab');
     const leader = group.lead();
     const [other = ''] = group.others(leader);
@@ -472,11 +476,11 @@ describe('a membership', () => {
     assert.equal(group.execute(other, 'alone'), 1);
   });
 
-  test('lets a voter that missed its removal of all others learn of it from them', () => {
+  test('a voter that missed the removal of its only peer learns of it from that peer', () => {
     const group = new Group('ab', { limits: SMALL });
     const leader = group.lead();
     const [other = ''] = group.others(leader);
-    // The leader's word that the change is chosen is lost; the leader forgets its leadership in a crash.
+    // The announcement that the change is chosen is lost, and the leader then loses its leadership in a crash.
     group.toReplica(leader, {
       type: 'changeMembership',
       client: address(leader, 'nobody'),
@@ -489,7 +493,7 @@ describe('a membership', () => {
     assert.equal(group.execute(other, 'alone'), 1);
   });
 
-  test('refuses what makes no sense, and says why', () => {
+  test('an invalid membership change is refused with the reason', () => {
     const group = new Group('a');
     const leader = group.lead();
     assert.match(String(group.change(leader, { type: 'remove', node: 'a' })), /last voter/);
@@ -497,7 +501,7 @@ describe('a membership', () => {
     assert.match(String(group.change(leader, { type: 'addLearner', node: 'a' })), /already a member/);
   });
 
-  test('survives a restart of every node, and the flushes between', () => {
+  test('the membership survives flushes and a restart of every node', () => {
     const group = new Group('abc', { limits: SMALL });
     const leader = group.lead();
     const [first = '', second = ''] = group.others(leader);
@@ -513,7 +517,7 @@ describe('a membership', () => {
     );
   });
 
-  test('with flexible quorums writes with a small quorum, and elects with a large one', () => {
+  test('flexible quorums write with a small quorum, and elect with a large one', () => {
     const group = new Group('abcde', { initial: membershipOf([...'abcde'], { prepare: 4, accept: 2 }) });
     const leader = group.lead();
     group.execute(leader, 'first');
@@ -531,7 +535,7 @@ describe('a membership', () => {
     assert.equal(group.journal(first).length, 2);
   });
 
-  test('whose quorums need not intersect is refused', () => {
+  test('quorum sizes that need not intersect are refused', () => {
     assert.throws(() => {
       const group = new Group('abcde', { initial: membershipOf([...'abcde'], { prepare: 3, accept: 2 }) });
       group.run(1);
@@ -539,8 +543,8 @@ describe('a membership', () => {
   });
 });
 
-describe('a follower that is cut off from its leader alone', () => {
-  test('gets no pre-vote from a third node that hears the leader', () => {
+describe('a follower that is partitioned only from its leader', () => {
+  test('a follower cut off from the leader gets no pre-vote from a node that still reaches it', () => {
     const group = new Group('abc');
     const leader = group.lead();
     group.execute(leader, 'first');

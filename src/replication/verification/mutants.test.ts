@@ -17,8 +17,8 @@ import { Reader } from '../reads/reader.ts';
 import type { Moment } from '../state-machine.ts';
 
 /**
- * Each of these breaks one rule that the protocol's safety rests on. Two more are too rarely fatal for a few seeds, and
- * are caught elsewhere: promises forgotten in a crash by the model check, leases not honoured by a test of their own.
+ * Mutants that each break one safety rule of the protocol. Two more fail too rarely for a few seeds, and are covered
+ * elsewhere: promises lost in a crash by the model check, and ignored leases by a dedicated test.
  */
 const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
   'an acceptor that does not log its vote': {
@@ -38,7 +38,7 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
     },
   },
 
-  'a candidate that one promise too few elects': {
+  'a candidate that is elected with one promise too few': {
     election: class extends Election {
       protected override isElected({ promises }: Candidate, { voters }: Membership): boolean {
         return promises.size >= Math.floor(voters.length / 2);
@@ -54,7 +54,7 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
     },
   },
 
-  'a leader that one vote too few satisfies': {
+  'a leader that chooses a value with one vote too few': {
     leader: class extends Leader {
       protected override isChosen({ votes }: Proposal, { voters }: Membership): boolean {
         return votes.size >= Math.max(1, Math.floor(voters.length / 2));
@@ -62,7 +62,7 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
     },
   },
 
-  'a leader that takes its leadership for a lease': {
+  'a leader that assumes a lease for as long as it leads': {
     leader: class extends Leader {
       override holdsLease(): boolean {
         return this.term !== null;
@@ -70,7 +70,7 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
     },
   },
 
-  'a follower that reads without asking the leader': {
+  'a follower that reads without a read index': {
     reader: class extends Reader {
       override onRead(client: Address, read: Read, replica: Replica): void {
         super.onRead(client, { ...read, consistency: 'stale' }, replica);
@@ -86,11 +86,11 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
     },
   },
 
-  'two changes of the members at once': {
+  'two concurrent membership changes': {
     leader: class extends Leader {
       override propose(replica: Replica): void {
         super.propose(replica);
-        replica.reconfiguration.finish(null); // it takes what it has proposed for chosen
+        replica.reconfiguration.finish(null); // bug: treats the proposed change as chosen
       }
 
       protected override mayChangeMembers(): boolean {
@@ -99,7 +99,7 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
     },
   },
 
-  'a learner that executes a command as often as the log holds it': {
+  'a learner that executes duplicate commands': {
     learner: class extends Learner {
       protected override executeCommands(at: Moment, commands: readonly Command[], isLeader: boolean): number | null {
         const fresh = (command: Execute): Execute => ({ ...command, sequence: at.slot * 1_000 + command.sequence });
@@ -110,7 +110,10 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
   },
 };
 
-/** Leaders come and go while messages are lost, so the next candidate lacks votes that the others have cast. */
+/**
+ * A scenario with frequent leader changes and message loss, so that each candidate lacks votes that other members have
+ * cast.
+ */
 const ELECTIONS = JSON.stringify({
   system: 'store',
   nodes: 3,
@@ -121,7 +124,7 @@ const ELECTIONS = JSON.stringify({
   healsWithinMs: 10_000,
 });
 
-/** Members are asked for one change after the other, and answers take long. */
+/** A scenario with back-to-back membership changes and slow replies. */
 const CHANGES = JSON.stringify({
   system: 'store',
   nodes: 3,
@@ -131,27 +134,27 @@ const CHANGES = JSON.stringify({
   healsWithinMs: 10_000,
 });
 
-/** These show a mistake soonest, where that is not every fault at once. */
+/** The scenario that exposes each mutant soonest, for mutants where that is not the scenario with all faults. */
 const SCENARIOS: Readonly<Record<string, ReturnType<typeof scenarioOf>>> = {
-  'a candidate that one promise too few elects': storeScenario(ELECTIONS, 'elections'),
-  'a leader that takes its leadership for a lease': scenarioOf('clock-drift'),
-  'two changes of the members at once': storeScenario(CHANGES, 'changes'),
+  'a candidate that is elected with one promise too few': storeScenario(ELECTIONS, 'elections'),
+  'a leader that assumes a lease for as long as it leads': scenarioOf('clock-drift'),
+  'two concurrent membership changes': storeScenario(CHANGES, 'changes'),
 };
 
-/** These seeds caught a mutant when last looked at, so its search begins there. */
+/** The seed that last caught each mutant. The search for that mutant starts there. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'an acceptor that does not log its vote': 6,
   'an acceptor that answers before its log is durable': 12,
   'a candidate that ignores the votes reported to it': 4,
-  'a leader that one vote too few satisfies': 13,
-  'a candidate that one promise too few elects': 3,
+  'a leader that chooses a value with one vote too few': 13,
+  'a candidate that is elected with one promise too few': 3,
   'a leader that gives out a read index before it has finished the slot': 13,
-  'two changes of the members at once': 3,
+  'two concurrent membership changes': 3,
 };
 
 const SEEDS_MAX = 60;
 
-test('elections among members that are behind harm nobody', () => {
+test('elections among lagging members are safe', () => {
   const trial = storeTrial(storeScenario(ELECTIONS, 'elections'));
   for (let seed = 1; seed <= seedCount(6, 12); seed += 1)
     assert.equal(trial.run(trial.plan(seed)).failure, null, `seed ${seed}`);

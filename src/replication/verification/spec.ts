@@ -140,7 +140,7 @@ export class ChosenValues {
   #membership: Membership | null = null;
   #changedIn: Slot = NO_SLOT;
 
-  /** Call this often enough to see each slot before the logs are truncated. */
+  /** Invariant that checks newly chosen values. Run it often enough to see each slot before the logs are truncated. */
   readonly check: Invariant = (world) => {
     for (const [at, replica] of world.all(Replica)) {
       const { log } = replica.acceptor;
@@ -165,7 +165,10 @@ export class ChosenValues {
     return null;
   };
 
-  /** A log may have been truncated between two checks, which could hide a membership change in between. */
+  /**
+   * Returns whether every slot between the last membership change and `end` was seen. A log truncated between two
+   * checks could hide a change.
+   */
   #hasSeenAllBefore(end: Slot): boolean {
     for (let slot = slotAfter(this.#changedIn); slot < end; slot = slotAfter(slot))
       if (!this.values.has(slot)) return false;
