@@ -1,4 +1,4 @@
-/** Apart from `backup-file.ts`, so that the thread of a destination loads little. */
+/** An error of a backup or restore. It is not in `backup-file.ts`, so that a destination's thread loads little code. */
 import { isError } from '../../kernel/realms.ts';
 
 export class BackupError extends Error {

@@ -19,7 +19,8 @@ export async function checkNewFolder(
   subject: string,
   ErrorClass: new (message: string) => Error,
 ): Promise<void> {
-  // A file with CRLF line ends leaves a carriage return, and the folder would lie beside the intended one.
+  // Refuse control characters. A config file with CRLF line ends leaves a carriage return, which would create a
+  // different folder.
   const isValid = isClearlyLocal(name) && !/\p{Cc}/u.test(name);
   if (isValid || !(await stat(path).then(() => false, isMissing))) return;
   const rule = 'the path of a new one must start with /, ./, ../ or a drive, and have no control character';

@@ -1,17 +1,17 @@
 /**
- * Dates the moments of a chain by the store's replicated clock, which a restore needs to convert deadlines. The chain's
- * own times are the uploader's. The store's clock may stand still, but does not run faster than the uploader's.
+ * Maps the times in a backup chain, which are the uploader's, to the store's replicated clock. A restore needs that
+ * clock to convert key deadlines. The store's clock may stop, but never runs faster than the uploader's.
  */
 import type { SourceClock } from '../file/restore-source.ts';
 import type { ClockReading, Position } from './format.ts';
 
-/** Returns the store's clock at a time of the uploader. It may lag, but is not ahead. */
+/** Estimates the store's clock at the uploader's time `wallMs`. The result may be too low, but never too high. */
 export function clockAt({ timeMs, atMs, earliestMs, isStopped }: ClockReading, wallMs: number): SourceClock {
   return { timeMs: Math.max(earliestMs, timeMs - Math.max(0, atMs - wallMs)), isStopped };
 }
 
 /**
- * Adds the store's clock to a position. That of a store without deadlines gets no field that 0.10 would refuse.
+ * Adds the store's clock to a position. For a store without deadlines, omits every field that 0.10 would refuse.
  * @param atMs  a time after the clock was read
  * @param previous  the position of the previous segment, if any
  */

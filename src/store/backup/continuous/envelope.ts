@@ -12,7 +12,10 @@ import { errorMessage } from '../../../kernel/realms.ts';
 import { BackupError } from '../error.ts';
 
 const MAGIC = Buffer.from('coterie chain\n');
-/** Version 2 marks an object with a store's clock. Release 0.10 refuses it, because it would take deadlines for leases. */
+/**
+ * Envelope format version. Version 2 marks an object that has the store's clock. Release 0.10 refuses it, because it
+ * would mistake key deadlines for leases.
+ */
 export type Version = 1 | 2;
 const VERSION_MAX = 2;
 const CHECKSUM_BYTES = 32;
@@ -45,7 +48,10 @@ export function unseal(object: Uint8Array, what: string, decode: (body: Uint8Arr
   }
 }
 
-/** A gzip stream ends with the size of its body. The default chunk is too large for a segment, and too small for a part. */
+/**
+ * Decompresses a stream, with a chunk size taken from the gzip trailer. The default chunk is too large for a segment,
+ * and too small for a part.
+ */
 function gunzip(stream: Uint8Array): Uint8Array {
   const bodyBytes = Buffer.from(stream.subarray(-4)).readUInt32LE();
   return gunzipSync(stream, { chunkSize: Math.min(bodyBytes + constants.Z_MIN_CHUNK, CHUNK_BYTES_MAX) });

@@ -4,7 +4,7 @@ import { encodeStored } from '../../../kernel/data/stored.ts';
 import { withClock } from './clock.ts';
 import { refusalV1, retentionRecordV1, segmentV1, usersRecordV1, versionOf } from './format.ts';
 
-test('a record of the users keeps its stored bytes', () => {
+test('a users record encodes to its golden bytes', () => {
   const record = {
     chainId: 'c1',
     name: '0000000007-5f3a9c01',
@@ -19,12 +19,12 @@ test('a record of the users keeps its stored bytes', () => {
   );
 });
 
-test('a refusal keeps its stored bytes', () => {
+test('a refusal record encodes to its golden bytes', () => {
   const stored = encodeStored(refusalV1, { chainId: 'c1', segment: 7 });
   assert.equal(Buffer.from(stored).toString('base64'), 'sgdjaGFpbklkgmMxB3NlZ21lbnQH');
 });
 
-test('a record of the retention setting keeps its stored bytes', () => {
+test('a retention record encodes to its golden bytes', () => {
   const stored = encodeStored(retentionRecordV1, { chainId: 'c1', backup: '0000000007-5f3a9c01', policy: 'all' });
   assert.equal(
     Buffer.from(stored).toString('base64'),
@@ -32,7 +32,7 @@ test('a record of the retention setting keeps its stored bytes', () => {
   );
 });
 
-test('a segment with a clock keeps its stored bytes, and has a version that 0.10 refuses', () => {
+test('a segment with a clock encodes to its golden bytes, with a version that 0.10 refuses', () => {
   const fingerprints = [{ revision: 3, digest: 'd1', digestWithoutLeases: 'd2' }];
   const reached = { revision: 3, completeAtMs: 5, fingerprints };
   const encode = (clock) => {

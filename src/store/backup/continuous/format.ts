@@ -33,7 +33,10 @@ export { damagedObject };
 
 /** The first object of a chain. A chain holds an unbroken sequence of one store's changes. */
 export interface ChainStart {
-  /** Random. Every object of the chain repeats it, so that no object of another chain can be taken for one of these. */
+  /**
+   * Random id of the chain. Every object of the chain repeats it, so that objects of different chains cannot be
+   * confused.
+   */
   readonly chainId: string;
   /** The store's cluster id, in hexadecimal. */
   readonly storeId: string;
@@ -70,7 +73,10 @@ export interface Fingerprint {
   readonly revision: number;
   /** XOR of the start of each change's SHA-256, so that their order does not matter. There may be no change. */
   readonly digest: string;
-  /** The same without lease ids, which `shards grow` changes in the history. Only if it differs, and only with a `clock`. */
+  /**
+   * The digest computed without lease ids, which `shards grow` rewrites in the history. Present only if it differs from
+   * `digest`, and the position has a `clock`.
+   */
   readonly digestWithoutLeases?: string;
 }
 
@@ -79,44 +85,47 @@ export type LeaseTtl = readonly [id: bigint, ttlSeconds: number];
 /** The replicated clock of a store in which a key has had a deadline. */
 export interface StoreClock {
   readonly timeMs: number;
-  /** Whether `shards grow` has turned the deadlines into leases. `timeMs` is then the time as of which it did. */
+  /** Whether `shards grow` has converted the deadlines to leases. If so, `timeMs` is the time of that conversion. */
   readonly isStopped: boolean;
 }
 
 export interface ClockReading extends StoreClock {
   /** A time after the clock was read, and after the segment's changes were seen. */
   readonly atMs: number;
-  /** A value that the clock had reached at the previous segment's `completeAtMs`, or 0. */
+  /** Lower bound of the store's clock at the previous segment's `completeAtMs`, or 0. */
   readonly earliestMs: number;
 }
 
-/** How far a chain has come. */
+/** The point up to which a chain is complete. */
 export interface Position {
   /** The chain has every change up to this revision. Shards skip revisions, so this one may have no changes. */
   readonly revision: number;
   /** The chain has every change that was committed before this time. */
   readonly completeAtMs: number;
   /**
-   * Of the last few revisions with changes, in order. In a young chain the first may be of a revision without changes,
-   * and there is none if the revision at which the chain starts was compacted.
+   * Fingerprints of the last few revisions with changes, in order. In a new chain, the first may be for a revision
+   * without changes. The list is empty if the chain's starting revision was compacted.
    */
   readonly fingerprints: readonly Fingerprint[];
-  /** Absent as long as no key has had a deadline. */
+  /** The store's clock. Absent as long as no key has had a deadline. */
   readonly clock?: ClockReading;
 }
 
 export interface Segment {
   readonly chainId: string;
-  /** From 1, without gaps. */
+  /** Sequence number in the chain, from 1 and without gaps. */
   readonly number: number;
   readonly writtenAtMs: number;
-  /** The revision of the previous segment's position. In the first segment, that at which the chain starts. */
+  /** Revision of the previous segment's position. In the first segment, the chain's starting revision. */
   readonly previousRevision: number;
-  /** Includes this segment. */
+  /** The chain's position after this segment. */
   readonly position: Position;
-  /** In revision order. Empty in a segment that only records the position. */
+  /** The commits, in revision order. Empty in a segment that only records the position. */
   readonly commits: readonly Commit[];
-  /** The leases that changes name for the first time, unless they had ended before the uploader could ask. */
+  /**
+   * TTLs of the leases that changes refer to for the first time, except those that ended before the uploader could look
+   * them up.
+   */
   readonly leases: readonly LeaseTtl[];
 }
 
@@ -125,12 +134,12 @@ export interface Part {
   readonly chainId: string;
   /** The name of the full backup. */
   readonly backup: string;
-  /** From 1. */
+  /** Sequence number in the full backup, from 1. */
   readonly number: number;
   /** The latest version of each key, in no order, as an encoded `KeyValue`. */
   readonly keys: readonly Uint8Array[];
   readonly leases: readonly LeaseTtl[];
-  /** In at most one part. */
+  /** The users and roles. At most one part of a full backup has them, and the others have null. */
   readonly users: Users | null;
 }
 
@@ -148,7 +157,9 @@ export interface RetentionRecord {
 export interface Manifest {
   readonly chainId: string;
   readonly backup: string;
-  /** No earlier segment has a change after `revision`. This segment exists. */
+  /**
+   * The segment from which a restore replays changes. It exists, and no earlier segment has a change after `revision`.
+   */
   readonly firstSegment: number;
   readonly revision: number;
   /** A time at which `revision` had been committed. */
@@ -157,26 +168,32 @@ export interface Manifest {
   readonly keys: number;
   /** Total size of the parts, as stored. */
   readonly bytes: number;
-  /** Changes when the users or roles do. It is read before the snapshot, so the parts may have later users. */
+  /**
+   * Version of the users and roles, which changes whenever they do. It is read before the snapshot, so the parts may
+   * have newer users.
+   */
   readonly authVersion: string;
   /** The clock at `revision`. Absent if no key had had a deadline. */
   readonly clock?: StoreClock;
 }
 
 /**
- * Records which users and roles the store has, because only a full backup holds them. One is written before the next
- * segment when they change. Each full backup has one too, under its own name, which keeps its version if the manifest is
- * damaged or was never written. Releases before 0.11 ignore these objects, and write none.
+ * Records the version of the store's users and roles, because segments do not contain them. A record is written before
+ * the next segment when they change. Each full backup also has a record under its own name, which preserves its version
+ * if the manifest is damaged or was never written. Releases before 0.11 ignore these objects, and write none.
  */
 export interface UsersRecord {
   readonly chainId: string;
-  /** Begins with the number of the next segment. */
+  /** The record's name, which begins with the number of the next segment. */
   readonly name: string;
-  /** Null if the store did not respond, so that the next segment may follow a change that nobody has seen. */
+  /**
+   * Version of the users and roles. Null if the store did not respond, in which case the next segment may follow an
+   * undetected change.
+   */
   readonly authVersion: string | null;
   /** The version in the chain's earlier records, or null if those were unreadable or disagreed. */
   readonly previousVersion: string | null;
-  /** Up to this revision and time, the store had no later version than `previousVersion`. */
+  /** Up to this revision and `untilMs`, the store's users had no later version than `previousVersion`. */
   readonly untilRevision: number;
   readonly untilMs: number;
 }
@@ -187,16 +204,19 @@ export interface UsersRecord {
  */
 export interface Refusal {
   readonly chainId: string;
-  /** The chain's last segment at that time. */
+  /** The chain's last segment at the time of the refusal. */
   readonly segment: number;
 }
 
-/** Whether a record shows other users than those of a full backup. A restore refuses that one, so the uploader takes another. */
+/**
+ * Returns whether a record shows that the users differ from those in a full backup. A restore would refuse that backup,
+ * so the uploader takes a new one.
+ */
 export function showsOtherUsers({ authVersion }: UsersRecord, backup: Manifest): boolean {
   return authVersion !== null && authVersion !== backup.authVersion;
 }
 
-/** Bounds the number of segments that a restore reads. */
+/** Interval between full backups, which bounds the number of segments that a restore reads. */
 export const FULL_BACKUP_INTERVAL_MS: number = DAY_MS;
 
 const CHAIN_ID = { chainId: ['chainId', text] } as const;
@@ -287,17 +307,17 @@ export const usersRecordV1: Schema<UsersRecord> = record<UsersRecord>({
 
 export const refusalV1: Schema<Refusal> = record<Refusal>({ ...CHAIN_ID, segment: ['segment', count] });
 
-/** Returns the version of a manifest, or of the segment with this position. */
+/** Returns the envelope version for a manifest, or for the segment with this position. */
 export function versionOf({ clock }: Manifest | Position): Version {
   return clock === undefined ? 1 : 2;
 }
 
-/** Compresses in the caller's thread, so it is for small objects. */
+/** Encodes a small object. It is compressed in the caller's thread. */
 export async function encodeObject<T>(schema: Schema<T>, value: T, version: Version = 1): Promise<Uint8Array> {
   return seal(encodeStored(schema, value), version);
 }
 
-/** Compresses in the destination's thread, if it has one. */
+/** Encodes a large object. It is compressed in the destination's thread, if there is one. */
 export async function encodeLargeObject<T>(
   schema: Schema<T>,
   value: T,

@@ -45,7 +45,7 @@ const NUMBER_NAME = /^\d{6,}$/;
 
 const pad = (number: number, digits: number): string => String(number).padStart(digits, '0');
 
-/** The destination has answered that an object does not exist. */
+/** Thrown when the destination reports that an object does not exist. */
 export class MissingError extends BackupError {}
 
 /** Returns the folders of a destination's chains, the oldest first. A folder may be empty, after a crash. */
@@ -63,7 +63,7 @@ export function firstSegmentOf(backup: string): number {
   return Number.parseInt(backup, 10);
 }
 
-/** The paths in the folder of a chain. Nothing here needs the chain's start, which may be missing. */
+/** The folder of one chain, and the paths in it. No method needs the chain's start object, which may be missing. */
 export class ChainFolder {
   readonly destination: Destination;
   readonly number: number;
@@ -105,7 +105,7 @@ export class ChainFolder {
     return `${this.#path}/refusals/${name}`;
   }
 
-  /** Returns null if the chain has neither a start nor any data, so that its number is still free. */
+  /** Opens the chain. Returns null if it has neither a start object nor any data, so that its number is still free. */
   async open(): Promise<Chain | null> {
     const object = await this.destination.read(this.startPath, this.signal);
     if (object !== null)
@@ -114,7 +114,7 @@ export class ChainFolder {
     throw this.missing(this.startPath);
   }
 
-  /** Starts a chain here. Returns null if another uploader was first. */
+  /** Starts a chain in this folder. Returns null if another uploader has already done so. */
   async create(start: Omit<ChainStart, 'chainId'>): Promise<Chain | null> {
     const whole = { ...start, chainId: randomBytes(16).toString('hex') };
     const isCreated = await this.destination.create(
@@ -163,7 +163,7 @@ export class ChainFolder {
     return this.#list('parts', BACKUP_NAME);
   }
 
-  /** The oldest first. */
+  /** Returns the names of the users records, oldest first. */
   listUsersRecords(): Promise<string[]> {
     return this.#list('users', BACKUP_NAME);
   }
@@ -180,35 +180,38 @@ export class ChainFolder {
     return this.#numbersIn(`parts/${backup}`);
   }
 
-  /** Unlike `Chain`, it does not check that the segment is of this chain. */
+  /** Reads a segment. Unlike `Chain`, does not check its chain id. */
   readSegment(number: number, options?: ReadOptions): Promise<Segment> {
     return this.#read(segmentV1, this.segmentPath(number), (segment) => segment.number === number, options);
   }
 
-  /** Unlike `Chain`, it does not check that the manifest is of this chain. */
+  /** Reads a manifest. Unlike `Chain`, does not check its chain id. */
   readManifest(backup: string, options?: ReadOptions): Promise<Manifest> {
     return this.#read(manifestV1, this.manifestPath(backup), (manifest) => manifest.backup === backup, options);
   }
 
-  /** Unlike `Chain`, it does not check that the part is of this chain. */
+  /** Reads a part of a full backup. Unlike `Chain`, does not check its chain id. */
   readPart(backup: string, number: number): Promise<Part> {
     const isExpected = (part: Part): boolean => part.backup === backup && part.number === number;
     return this.#read(partV1, this.partPath(backup, number), isExpected);
   }
 
-  /** Unlike `Chain`, it does not check that the record is of this chain. */
+  /** Reads a users record. Unlike `Chain`, does not check its chain id. */
   readUsersRecord(name: string): Promise<UsersRecord> {
     return this.#read(usersRecordV1, this.usersRecordPath(name), (record) => record.name === name);
   }
 
-  /** Returns null if the full backup has none. Unlike `Chain`, it does not check that the record is of this chain. */
+  /**
+   * Reads a full backup's retention record, or returns null if it has none. Unlike `Chain`, does not check its chain
+   * id.
+   */
   readRetentionRecord(backup: string): Promise<RetentionRecord | null> {
     return this.#read(retentionRecordV1, this.retentionPath(backup), (record) => record.backup === backup).catch(
       (error) => (error instanceof MissingError ? null : Promise.reject(error)),
     );
   }
 
-  /** How messages refer to an object. */
+  /** Returns the description of an object for error messages. */
   describe(path: string): string {
     return `${path} in ${this.destination.name}`;
   }
@@ -244,7 +247,7 @@ export class ChainFolder {
   }
 }
 
-/** A chain whose start has been read. */
+/** A backup chain whose start object has been read. */
 export class Chain {
   readonly folder: ChainFolder;
   readonly start: ChainStart;
@@ -282,13 +285,16 @@ export class Chain {
     return number === null ? null : await this.readSegment(number);
   }
 
-  /** Whether a store was refused while this segment was the last. */
+  /**
+   * Returns whether a refusal is recorded for this segment: a stale copy of the store was refused while it was the last
+   * segment.
+   */
   async hasRefusal(segment: number): Promise<boolean> {
     const { destination, signal } = this.folder;
     return (await destination.read(this.#refusalPath(segment), signal)) !== null;
   }
 
-  /** Writes nothing if the segment has a refusal already. */
+  /** Records that a stale copy of the store was refused at this segment. Does nothing if that is already recorded. */
   async recordRefusal(segment: number): Promise<void> {
     if (await this.hasRefusal(segment)) return;
     const { destination, signal } = this.folder;
@@ -296,7 +302,10 @@ export class Chain {
     await destination.create(this.#refusalPath(segment), object, signal);
   }
 
-  /** The id keeps a refusal that outlives its chain from counting for another chain in this folder. */
+  /**
+   * Returns the path of a refusal record. It includes the chain id, so that a record left from a deleted chain does not
+   * apply to a new chain in this folder.
+   */
   #refusalPath(segment: number): string {
     return this.folder.refusalPath(`${pad(segment, 10)}-${this.start.chainId.slice(0, 8)}`);
   }

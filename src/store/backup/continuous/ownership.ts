@@ -1,9 +1,9 @@
-/** Which store a destination belongs to: that of its newest chain. */
+/** Ownership of a backup destination. The owner is the store that wrote the newest chain. */
 import type { Destination } from '../destinations/destination.ts';
 import { encodeObject, isDamage, orDamage, type Position, segmentV1, versionOf } from './format.ts';
 import { type Chain, ChainFolder, listChains } from './layout.ts';
 
-/** Returns the id under which chains know the store with this cluster id. */
+/** Returns the store id that chains record for this cluster id. */
 export function storeIdOf(clusterId: bigint): string {
   return clusterId.toString(16);
 }
@@ -38,13 +38,16 @@ export async function takeOver(
   }
 }
 
-/** When an uploader last wrote to the chain. */
+/** Returns the time at which an uploader last wrote to the chain. */
 export async function lastActiveAtMs(chain: Chain): Promise<number> {
   const last = await orDamage(chain.readLastSegment());
   return last === null || isDamage(last) ? chain.start.startedAtMs : last.writtenAtMs;
 }
 
-/** Takes the next segment number of each chain that may still have an uploader, which then looks for the owner again. */
+/**
+ * Appends an empty segment to each chain that may still have an uploader. That uploader's next write then conflicts,
+ * and it rechecks the owner.
+ */
 async function interruptUploaders(folders: readonly ChainFolder[]): Promise<void> {
   for (const folder of folders.toReversed()) {
     try {
@@ -60,12 +63,12 @@ async function interruptUploaders(folders: readonly ChainFolder[]): Promise<void
 
 async function appendEmptySegment(chain: Chain): Promise<void> {
   for (let last = await chain.readLastSegment(); last !== null; last = await chain.readLastSegment()) {
-    // The times stay, because they say when the chain's own uploader was last active.
+    // Keep the previous times, because they record when the chain's own uploader was last active.
     if (await createEmptySegment(chain, last.number + 1, last.writtenAtMs, last.position)) return;
   }
 }
 
-/** Returns false if the number is taken. */
+/** Creates a segment without changes. Returns false if a segment with this number already exists. */
 async function createEmptySegment(
   { folder, start: { chainId } }: Chain,
   number: number,

@@ -1,7 +1,10 @@
 /** Parses how long a continuous backup is kept. Here `6m` means minutes, but in restic it means months. */
 import { ANY_DURATION, readDuration } from '../../../kernel/duration.ts';
 
-/** Nobody keeps a backup for so few minutes, and few count more months. */
+/**
+ * Largest number for which the unit `m` is refused as ambiguous. So few minutes are an implausible retention, and so
+ * are more months.
+ */
 const MONTHS_MAX = 36;
 const DAYS_PER_MONTH = 30;
 

@@ -22,7 +22,7 @@ export interface CopyResult {
   readonly leases: number;
   /** Source revision at which the keys were read. */
   readonly revision: number;
-  /** Revision to which the destination has jumped. Absent if it continues from its own. */
+  /** Revision to which the destination was raised before the copy. Absent if it continues from its own revision. */
   readonly startRevision?: number;
 }
 
@@ -35,7 +35,7 @@ interface CopiedLease {
   readonly needsId: boolean;
 }
 
-/** Part of a store. A lease comes no later than the first of its keys. */
+/** A batch of a store's data. Each lease comes in the same batch as its first key, or in an earlier one. */
 interface Batch {
   readonly leases: readonly CopiedLease[];
   readonly kvs: readonly KeyValue[];
@@ -135,18 +135,24 @@ export async function currentRevision(store: Backend): Promise<number> {
   return (await send(store, RangeRequest.of({ key: EVERYTHING.key }))).revision;
 }
 
-/** Returns null for a store without deadlines. */
+/** Reads a store's replicated clock. Returns null for a store without deadlines. */
 async function readClock(store: Backend): Promise<SourceClock | null> {
   const { clock } = await send(store, LeaseTimeToLiveRequest.of({ id: CLOCK_ID }));
   return clock && { timeMs: clock.timeMs };
 }
 
-/** The clients of etcd may have chosen any lease id. In Coterie, a reserved one comes from the `copy` of 0.10. */
+/**
+ * Returns whether the store is etcd, whose clients may have chosen any lease id. In Coterie, a lease with a reserved id
+ * comes from the `copy` of 0.10.
+ */
 async function isEtcd(store: Backend): Promise<boolean> {
   return (await store.status(undefined)).version === undefined;
 }
 
-/** Leases have no history. So a key is left out if its lease has ended since `revision`, which has deleted the key. */
+/**
+ * Yields a store's keys at `revision`, with their leases. Leases have no history, so a key is omitted if its lease has
+ * ended since then, which has also deleted the key.
+ */
 async function* readStore(
   store: Backend,
   revision: number,
@@ -231,7 +237,7 @@ class HeldLeases implements AsyncDisposable {
     return this.#chosenIds.get(id) ?? id;
   }
 
-  /** Returns false if the lease exists. */
+  /** Grants a lease. Returns false if it already exists. */
   async #create(id: bigint, ttlSeconds: number): Promise<boolean> {
     try {
       await send(this.#store, { type: 'leaseGrant', id, ttlSeconds });
@@ -285,7 +291,10 @@ async function send<Request extends EtcdRequest>(store: Backend, request: Reques
   return response;
 }
 
-/** Returns whether a server has users, or false if it does not say. etcd 3.4 has no call for the state of authentication. */
+/**
+ * Returns whether a server has users, or false if that cannot be determined. It lists the users, because etcd 3.4 has
+ * no AuthStatus call.
+ */
 export async function hasUsers(endpoints: readonly string[], options: ConnectOptions): Promise<boolean> {
   const backend = connectBackend(endpoints, options);
   const letProcessEnd = backend.clock.keepProcess();
@@ -303,7 +312,8 @@ export async function hasUsers(endpoints: readonly string[], options: ConnectOpt
 }
 
 /**
- * Compares member addresses too, because two etcd clusters bootstrapped with the same names have the same cluster ID.
+ * Returns whether two statuses are of the same store. Compares member addresses too, because two etcd clusters
+ * bootstrapped with the same names have the same cluster ID.
  */
 export function isSameStore(one: StoreStatus, other: StoreStatus): boolean {
   const addresses = ({ members }: StoreStatus): string => members.map(({ clientAddress }) => clientAddress).join();

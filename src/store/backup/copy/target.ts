@@ -1,4 +1,6 @@
-/** Keeps fencing tokens from falling in a copy into an existing store, where the keys get that store's revisions. */
+/**
+ * Prevents fencing tokens from decreasing in a copy into an existing store, where the keys get that store's revisions.
+ */
 import { AdminError } from '../../admin/errors.ts';
 import { unseenRevision } from '../../admin/start-revision.ts';
 import { retryStep, STEP_TIMEOUT_MS, sendStep } from '../../admin/steps.ts';
@@ -14,21 +16,22 @@ import { currentRevision } from './copy.ts';
 export interface CopyTarget {
   readonly store: Backend;
   readonly status: StoreStatus;
-  /** Moves the store to `revision`, and returns true, unless it was ever written. */
+  /** Raises the store's revision to `revision`. Returns false, and does nothing, if the store was ever written. */
   raise(revision: number): Promise<boolean>;
 }
 
 const WAS_WRITTEN = 'Only a store that was never written can be raised. Copy into a new cluster or a new directory';
 const IS_ETCD = "etcd cannot be raised. Restore a snapshot there with etcdutl's --bump-revision";
 
-/** Why a store that may never have been written cannot be raised, and the remedy, by the code of its refusal. */
+/** By error code: why the revision of a possibly unwritten store cannot be raised, and the remedy. */
 const OBSTACLES: Readonly<Partial<Record<RefusedError['code'], string>>> = {
   malformedRequest: 'A member before Coterie 0.11 cannot raise it. Upgrade the destination',
   permissionDenied: 'Only a user with the role root can raise it. Log in as one',
 };
 
 /**
- * Raises a target that was never written, and returns its new revision. Returns null for any other, and leaves it as it is.
+ * Raises the revision of a target that was never written, and returns the new revision. Any other target is left
+ * unchanged, and null is returned.
  * @throws AdminError  if the target stays below the source's revision, unless `acceptsLowerTokens` is set
  */
 export async function prepareTarget(
@@ -47,7 +50,10 @@ export async function prepareTarget(
   );
 }
 
-/** A member's status may lag, so it serves only a user who may not read the whole store. */
+/**
+ * Returns the target's current revision. Falls back to the member's status, which may lag, only if the user may not
+ * read the whole store.
+ */
 function revisionOf({ store, status }: CopyTarget): Promise<number> {
   return currentRevision(store).catch((error: unknown) => {
     if (error instanceof RefusedError && error.code === 'permissionDenied') return status.revision;

@@ -95,7 +95,7 @@ export class BackgroundDestination implements Destination {
     const thread = startThread('destination', { name: 'backup destination', data, transferList, onMessage });
     thread.worker.unref();
     void thread.ended.then(({ message }) => {
-      if (this.#thread !== thread) return; // it was closed, and its callers have aborted their requests
+      if (this.#thread !== thread) return; // the thread was closed, and its callers have aborted their requests
       this.#thread = null;
       const error = new BackupError('backupUnusable', `cannot use ${this.name}: ${message}`);
       for (const { reject } of this.#pending.values()) reject(error);

@@ -1,8 +1,9 @@
 /**
- * Sends a bucket's requests, and has their only retry loop. Every request may be repeated, because a PUT is conditional.
+ * Sends a bucket's requests, and contains their only retry loop. Every request is safe to retry, because a PUT is
+ * conditional.
  *
- * A timeout, a broken connection and a response that asks for a retry are each retried a few times. A refusal of renewable
- * credentials is retried once, with new ones.
+ * Timeouts, broken connections and retryable responses are each retried a few times. A request whose renewable
+ * credentials are refused is retried once, with new credentials.
  */
 import { setTimeout } from 'node:timers/promises';
 import { isError } from '../../../runtimes/host/disk.ts';
@@ -15,19 +16,28 @@ import { signRequest } from './dialects.ts';
 import { exchange, type HttpRequest, type HttpResponse, transferMs } from './http.ts';
 import type { BucketSettings } from './settings.ts';
 
-/** Together over a second, because R2 and Google allow one write a second to a key, and the probe makes two. */
+/**
+ * Delays between retries. They total over a second, because R2 and Google allow one write per second to a key, and the
+ * conditional-write probe makes two.
+ */
 const RETRY_DELAYS_MS = [20, 100, 400, 1_000];
 
 export interface Timeouts {
-  /** The waits for a response to begin. After as many timeouts, one last attempt has only the limit on silence. */
+  /**
+   * Timeouts for the start of the response, one for each attempt. When they are used up, one last attempt has only the
+   * idle timeout `silenceMs`.
+   */
   readonly responseMs: readonly number[];
   readonly silenceMs: number;
 }
 
-/** The first is short, because later changes wait behind an upload that is never answered. */
+/** Default timeouts. The first is short, because later changes queue behind an unanswered upload. */
 const TIMEOUTS: Timeouts = { responseMs: [2_000, 4_000], silenceMs: 15_000 };
 
-/** A failure completes "cannot … DESTINATION: ", and holds no secret. */
+/**
+ * A response or a failure. The failure text follows "cannot … DESTINATION: " in an error message, and contains no
+ * secret.
+ */
 type Outcome = HttpResponse | { readonly failure: string };
 
 export class BucketClient {
@@ -35,7 +45,10 @@ export class BucketClient {
   readonly #credentials: Credentials | CredentialsCache;
   readonly #timeouts: Timeouts;
   readonly #contact: BucketContact | null;
-  /** How long the last response took, beyond the time for its bytes. A server that is always slow gets more time. */
+  /**
+   * Latency of the last response, excluding its transfer time. It extends the timeouts for a server that is
+   * consistently slow.
+   */
   #latencyMs = 0;
 
   constructor(settings: BucketSettings, timeouts: Timeouts = TIMEOUTS) {
@@ -46,7 +59,7 @@ export class BucketClient {
     this.#contact = contact === undefined ? null : new BucketContact(contact);
   }
 
-  /** Returns the outcome of the last attempt. Rejects only with the reason of an abort. */
+  /** Sends a request with retries, and returns the outcome of the last attempt. Rejects only if `signal` aborts. */
   async send(request: HttpRequest, signal: AbortSignal): Promise<Outcome> {
     const source = this.#credentials;
     const isRenewable = source instanceof CredentialsCache;

@@ -6,7 +6,7 @@ import { BucketGateway } from '../../../../test/support/servers/bucket-gateway.t
 import { BucketClient } from './bucket-client.ts';
 import { BucketContact, contactMemoryFor } from './bucket-contact.ts';
 
-test("a bucket is silent three seconds after the first request, until it answers any of the process's stores", async (t) => {
+test('a bucket counts as unresponsive three seconds after the first request, until any store in the process gets a response', async (t) => {
   const waitAsync = t.mock.method(Atomics, 'waitAsync', () => ({ value: Promise.resolve('timed-out') }));
   const openStore = (url = 'http://bucket') => new BucketContact(contactMemoryFor(url));
   const isSilentAfterRequests = async (contact) => {
@@ -30,7 +30,7 @@ test("a bucket is silent three seconds after the first request, until it answers
   assert.equal(await isSilentAfterRequests(openStore('http://other')), true);
 });
 
-test('the three seconds start when the name lookup has ended, or at once for an address', async (t) => {
+test('the three-second response timeout starts after the DNS lookup, or at once for an IP address', async (t) => {
   await using gateway = await BucketGateway.start(() => new Promise(() => {}));
   const waitAsync = t.mock.method(Atomics, 'waitAsync', () => ({ value: new Promise(() => {}) }));
   const lookup = t.mock.method(dns, 'lookup', () => {});

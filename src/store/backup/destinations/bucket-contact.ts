@@ -1,4 +1,7 @@
-/** Records for all threads whether a bucket has ever answered, so that an exit need not wait for one that never will. */
+/**
+ * Records, across threads, whether a bucket has ever responded, so that process exit need not wait for an unreachable
+ * bucket.
+ */
 import { unfakedSleep } from '../../../runtimes/host/time.ts';
 
 const FIRST_ANSWER_MS_MAX = 3_000;
@@ -7,10 +10,13 @@ const [STATE, FAILURE_BYTES, WORDS] = [0, 1, 2];
 const FAILURE_AT = WORDS * Int32Array.BYTES_PER_ELEMENT;
 const MEMORY_BYTES = 256;
 
-/** By the bucket's URL. */
+/** The latest shared contact state, by bucket URL. */
 const latestMemories = new Map<string, SharedArrayBuffer>();
 
-/** For a store that opens. An answer to an earlier store counts, but its silence does not, because that may be over. */
+/**
+ * Returns the shared contact state for a store that is opening. A response to an earlier store carries over, but a
+ * timeout does not, because that outage may be over.
+ */
 export function contactMemoryFor(url: string): SharedArrayBuffer {
   const earlier = latestMemories.get(url);
   if (earlier !== undefined && new BucketContact(earlier).hasAnswered) return earlier;
@@ -32,12 +38,17 @@ export class BucketContact {
     return Atomics.load(this.#words, STATE) === ANSWERED;
   }
 
-  /** Whether no request has been answered, three seconds after the first one had looked up the bucket's name. */
+  /**
+   * Whether the bucket is unresponsive: no response has arrived within three seconds of the first request's DNS lookup.
+   */
   get isSilent(): boolean {
     return Atomics.load(this.#words, STATE) === SILENT;
   }
 
-  /** Why the first connection failed, or null. An exit may come before the uploader has warned of that. */
+  /**
+   * Why the first connection failed, or null. It is kept because the process may exit before the uploader has warned of
+   * it.
+   */
   get failure(): string | null {
     return this.#failureText.toString('utf8', 0, Atomics.load(this.#words, FAILURE_BYTES)) || null;
   }
@@ -51,7 +62,7 @@ export class BucketContact {
     if (this.failure === null) Atomics.store(this.#words, FAILURE_BYTES, this.#failureText.write(why));
   }
 
-  /** Any status counts, as soon as the response begins. */
+  /** Records that a response has begun, whatever its status. */
   onResponse(): void {
     Atomics.store(this.#words, STATE, ANSWERED);
   }

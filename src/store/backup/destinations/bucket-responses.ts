@@ -7,7 +7,9 @@ const CHECK_REGION = 'Check the region';
 const CHECK_KEYS = 'Check the access key, its secret and the session token';
 const RENEW =
   'The temporary credentials have expired. Only those from the option backup.credentials or from --aws-credentials are renewed';
-/** R2's bucket lock refuses to overwrite or delete an object, before it looks at a condition. */
+/**
+ * Error code of R2's bucket lock, which refuses to overwrite or delete an object before it evaluates any precondition.
+ */
 const LOCKED = 'ObjectLockedByBucketPolicy';
 const ADVICE: ReadonlyMap<string, string> = new Map([
   ['NoSuchBucket', 'Create the bucket, or check its name and the endpoint'],
@@ -28,13 +30,16 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
 export interface ListingPage {
-  /** Of the objects and folders, without the prefix. */
+  /** Names of the objects and folders, without the prefix. */
   readonly names: readonly string[];
-  /** Null on the last page. */
+  /** Continuation token for the next page, or null on the last page. */
   readonly nextToken: string | null;
 }
 
-/** Returns null for anything but a whole page, so that no other web server's response is taken for an empty bucket. */
+/**
+ * Parses one page of a listing. Returns null unless it is complete and valid, so that another web server's response is
+ * not mistaken for an empty bucket.
+ */
 export function parseListing({ status, body }: HttpResponse, prefix: string): ListingPage | null {
   const xml = body.toString();
   if (status !== 200 || !xml.includes('</ListBucketResult>')) return null;
@@ -54,7 +59,10 @@ export function errorCodeOf({ status, body }: HttpResponse): string | null {
   return /^[A-Za-z][A-Za-z\d.]{2,60}$/.test(code) ? code : null;
 }
 
-/** S3 responds with 409 while another request changes the same key, and with 400 if a body has arrived too slowly. */
+/**
+ * Returns whether a response is retryable. S3 responds with 409 while another request changes the same key, and with
+ * 400 if a body has arrived too slowly.
+ */
 export function isTransient(response: HttpResponse): boolean {
   const { status } = response;
   if (status >= 500) return !isNotImplemented(response);
@@ -70,7 +78,10 @@ export function isNotImplemented(response: HttpResponse): boolean {
   return response.status === 501 || errorCodeOf(response) === 'NotImplemented';
 }
 
-/** Servers differ in how they refuse expired credentials, and some only deny access. */
+/**
+ * Returns whether a response may mean expired credentials. Servers report that in different ways, and some only deny
+ * access.
+ */
 export function mayRefuseCredentials(response: HttpResponse): boolean {
   return response.status === 401 || response.status === 403 || /Token/.test(errorCodeOf(response) ?? '');
 }
@@ -86,7 +97,7 @@ export function describeRefusal(response: HttpResponse): string {
   return `${responded}. ${advice}${isRegionKnown ? `: the bucket is in ${region}` : ''}`;
 }
 
-/** Explains a request that has got no response. */
+/** Returns an explanation for a request that got no response. */
 export function describeFailure(error: unknown): string {
   const code = isError(error) && 'code' in error ? String(error.code) : 'unknown error';
   if (code === 'ETIMEDOUT') return `the server does not respond. ${CHECK_ENDPOINT}`;
@@ -96,7 +107,10 @@ export function describeFailure(error: unknown): string {
   return `the connection failed (${code}). ${CHECK_ENDPOINT}`;
 }
 
-/** The elements that are read here have no attributes, and none contains another of its name. */
+/**
+ * Returns the contents of all XML elements with this name. A regular expression suffices, because these elements have
+ * no attributes and are never nested.
+ */
 function contentsOf(xml: string, element: string): string[] {
   return Array.from(xml.matchAll(new RegExp(`<${element}>(.*?)</${element}>`, 'gs')), ([, content = '']) => content);
 }

@@ -5,7 +5,10 @@ import { type BucketSettings, resolveDestination } from './settings.ts';
 /** Timeouts that outlast a test, so that a busy machine causes no retry. */
 export const PATIENT = { responseMs: [600_000, 600_000], silenceMs: 600_000 };
 
-/** Ignores this machine's variables, and requires an endpoint, so that no test reaches a real bucket. */
+/**
+ * Returns bucket settings for a test. Ignores the environment and requires a loopback endpoint, so that no test reaches
+ * a real bucket.
+ */
 export function bucketSettings(options: DestinationOptions & { readonly endpoint: string }): BucketSettings {
   assert.match(options.endpoint, /^https?:\/\/127\.0\.0\.1:/);
   const source = {

@@ -23,7 +23,7 @@ describe('a bucket of SeaweedFS', { skip: skipWithoutS3() }, () => {
     return () => new BucketDestination(settings);
   });
 
-  describe('in a thread', () => {
+  describe('a bucket accessed from a worker thread', () => {
     const opened: BackgroundDestination[] = [];
     after(() => {
       for (const bucket of opened) bucket.close();
@@ -43,7 +43,7 @@ describe('a bucket of SeaweedFS', { skip: skipWithoutS3() }, () => {
     assert.deepEqual(await bucket.read('one/two', signal), Buffer.of(7));
   });
 
-  test('a listing has all objects of a folder with more than a page', async () => {
+  test('a listing returns all objects of a folder that spans several pages', async () => {
     const bucket = new BucketDestination(newSettings());
     const names = Array.from({ length: 1_010 }, (_, index) => String(index).padStart(4, '0'));
     const pending = names.values();
@@ -69,7 +69,7 @@ describe('a bucket of SeaweedFS', { skip: skipWithoutS3() }, () => {
     }
   });
 
-  test('objects survive a kill of the server, which is reported meanwhile', async () => {
+  test('requests fail while the server is killed, and objects survive its restart', async () => {
     const bucket = new BucketDestination(newSettings());
     await bucket.create('a', Buffer.of(1), signal);
     await server.kill();

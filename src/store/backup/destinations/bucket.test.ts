@@ -1,4 +1,4 @@
-/** Servers that misbehave. bucket.long.test.ts has a real one. */
+/** Tests against misbehaving mock servers. bucket.long.test.ts uses a real server. */
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
@@ -28,7 +28,7 @@ async function bucketOf(t: TestContext, respond: RequestListener, timeouts = PAT
   );
 }
 
-test('a server that ignores or rejects If-None-Match gets no object of a backup', async (t) => {
+test('no backup object is written to a server that ignores or rejects If-None-Match', async (t) => {
   for (const status of [200, 501]) {
     const paths = new Set();
     const bucket = await bucketOf(t, (request, response) => {
@@ -40,7 +40,7 @@ test('a server that ignores or rejects If-None-Match gets no object of a backup'
   }
 });
 
-test('conditional writes are checked once, and a conflict is retried until it is decided', async (t) => {
+test('support for conditional writes is probed once, and a write conflict is retried until it resolves', async (t) => {
   const statuses = [200, 412, 409, 200, 409, 412, 200];
   const bucket = await bucketOf(t, (_, response) => response.writeHead(statuses.shift() ?? 500).end());
   assert.equal(await bucket.create('one', BODY, signal), true);
@@ -48,7 +48,7 @@ test('conditional writes are checked once, and a conflict is retried until it is
   assert.deepEqual(statuses, []);
 });
 
-test('a bucket lock that refuses a second write counts as a refused condition, and is not retried', async (t) => {
+test('a bucket lock that refuses an overwrite counts as a failed precondition, and is not retried', async (t) => {
   const objects = new Map();
   const requests: string[] = [];
   const bucket = await bucketOf(t, async (request, response) => {
@@ -89,7 +89,7 @@ test('a PUT whose response was lost succeeds, although its retry is refused', as
   assert.equal(await bucket.create('one', Buffer.of(2), signal), false);
 });
 
-test('each kind of request is retried after a response that asks for it', async (t) => {
+test('each kind of request is retried after a retryable error response', async (t) => {
   for (const status of [408, 409, 429, 500, 503]) {
     const statuses = [412, 200, 200, 204, 200].flatMap((final) => [status, final]);
     const bucket = await bucketOf(t, (_, response) => {
@@ -102,7 +102,7 @@ test('each kind of request is retried after a response that asks for it', async 
   }
 });
 
-test('an outage is reported after a few attempts, and a refusal at once', async (t) => {
+test('an outage is reported after a few attempts, and a rejected request at once', async (t) => {
   for (const [status, attempts] of [
     [503, 5],
     [403, 1],
@@ -115,7 +115,7 @@ test('an outage is reported after a few attempts, and a refusal at once', async 
   }
 });
 
-test('a PUT that is never answered is sent again, without waiting for the limit on silence', async (t) => {
+test('an unanswered PUT is retried without waiting for the idle timeout', async (t) => {
   let puts = 0;
   const respond = ({ url = '' }, response) => {
     if (!url.endsWith('/one')) response.writeHead(412).end();
@@ -125,7 +125,7 @@ test('a PUT that is never answered is sent again, without waiting for the limit 
   assert.equal(await bucket.create('one', BODY, signal), true);
 });
 
-test('the first timeout allows for the size of an upload, and does not cut a slow download', async (t) => {
+test("the first attempt's timeout scales with the upload size, and does not abort a slow download", async (t) => {
   const requests: string[] = [];
   const respond = async (request, response) => {
     if (request.url.endsWith('check')) return void response.writeHead(412).end();
@@ -144,7 +144,7 @@ test('the first timeout allows for the size of an upload, and does not cut a slo
   assert.deepEqual(requests.sort(), ['GET', 'PUT']);
 });
 
-test('a server that is always slow gets more time', async (t) => {
+test('the timeout grows for a server that is consistently slow', async (t) => {
   const paths: unknown[] = [];
   // The first read appears to take ten minutes, so that no stall exceeds the timeout of the second.
   let skippedSeconds = 0;
@@ -161,7 +161,7 @@ test('a server that is always slow gets more time', async (t) => {
   assert.equal(paths.filter((path) => path === '/shop/a/two').length, 1);
 });
 
-test('Google gets its own signature and condition, and no header of Amazon', async (t) => {
+test('requests to Google use its signature and precondition header, and no Amazon headers', async (t) => {
   const seen: IncomingHttpHeaders[] = [];
   const objects = new Set();
   const respond = ({ method, url, headers }, response) => {
@@ -215,7 +215,7 @@ test('a request is sent again if the server has closed its idle connection', asy
   for (let round = 0; round < 3; round++) assert.equal(String(await bucket.read('one', signal)), 'x');
 });
 
-test('another web server is not taken for an empty bucket', async (t) => {
+test('a web server that is not an object store is not mistaken for an empty bucket', async (t) => {
   const welcoming = await bucketOf(t, (_, response) => response.end('<html>Welcome</html>'));
   await assert.rejects(welcoming.list('', signal), /responded with 200, but not as S3 does/);
   const empty = await bucketOf(t, (_, response) => response.writeHead(404).end('Not found'));
@@ -241,7 +241,7 @@ test('a listing that is truncated and cannot be continued is an error', async (t
   }
 });
 
-test('the session token is sent, and an error that quotes the request is not passed on', async (t) => {
+test('the session token is sent, and is not leaked by an error response that quotes the request', async (t) => {
   let token: unknown;
   const bucket = await bucketOf(t, ({ headers }, response) => {
     token = headers['x-amz-security-token'];

@@ -17,7 +17,7 @@ import type { HttpResponse } from './http.ts';
 import type { BucketSettings } from './settings.ts';
 import { uriEncode } from './signature.ts';
 
-/** An object that stays in the destination, so that a second attempt to create it shows whether the server refuses. */
+/** Name of a permanent object that is created twice, to check that the server supports conditional writes. */
 const PROBE = '.conditional-write-check';
 const NO_CONDITIONAL_WRITES =
   'its server does not support conditional writes, so one backup could overwrite another. ' +
@@ -26,9 +26,9 @@ const NO_CONDITIONAL_WRITES =
 
 interface BucketRequest {
   readonly method: 'GET' | 'PUT' | 'DELETE';
-  /** What follows the bucket's URL and a slash. */
+  /** The part of the request URL after the bucket's URL and a slash. */
   readonly resource: string;
-  /** Completes "cannot … DESTINATION". */
+  /** The verb phrase for the error message "cannot … DESTINATION". */
   readonly action: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
@@ -40,7 +40,7 @@ export class BucketDestination implements Destination {
   readonly #client: BucketClient;
   #hasConditionalWrites = false;
 
-  /** @param timeouts  a test passes short ones */
+  /** @param timeouts  overrides the default timeouts, for tests */
   constructor(settings: BucketSettings, timeouts?: Timeouts) {
     this.name = settings.name;
     this.#settings = settings;
@@ -90,7 +90,7 @@ export class BucketDestination implements Destination {
     if (!isGone) throw this.#refusal(action, response);
   }
 
-  /** Returns false if the server refuses because the object exists. */
+  /** Sends a conditional PUT. Returns false if the server refuses it because the object exists. */
   async #put(path: string, body: Uint8Array, action: string, signal: AbortSignal): Promise<boolean> {
     const headers = {
       'content-type': 'application/octet-stream',
@@ -121,7 +121,7 @@ export class BucketDestination implements Destination {
     return this.#error(action, describeRefusal(response));
   }
 
-  /** It has no `cause`, which could hold the request's headers. */
+  /** Builds an error without a `cause`, because a cause could contain the request's headers. */
   #error(action: string, why: string): BackupError {
     return new BackupError('backupUnusable', `cannot ${action} ${this.name}: ${why}`);
   }

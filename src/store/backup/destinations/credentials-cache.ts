@@ -6,9 +6,15 @@ import { keepProcess, realWallNow } from '../../../runtimes/host/time.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { type Credentials, type CredentialsResult, type CredentialsSource, fetchCredentials } from './credentials.ts';
 
-/** AWS's providers return their cached credentials until this long before the expiry. */
+/**
+ * Maximum time before the expiry at which a renewal starts. Any earlier, AWS's providers would return their cached
+ * credentials.
+ */
 const RENEWAL_LEAD_MS_MAX = 300_000;
-/** Credentials that arrive expired are used this long. The server decides, because this machine's clock may be ahead. */
+/**
+ * How long credentials that arrive already expired are used. This machine's clock may be ahead, so the server decides
+ * whether they are valid.
+ */
 const EXPIRED_USE_MS = 1_000;
 
 export class CredentialsCache {
@@ -22,7 +28,11 @@ export class CredentialsCache {
     this.#source = source;
   }
 
-  /** @param refused  an earlier result that the server has refused. Other requests still get it until it is replaced */
+  /**
+   * Returns the current credentials, renewing them if needed.
+   * @param refused  earlier credentials that the server has refused. Other requests still get them until they are
+   * replaced
+   */
   async get(refused: Credentials | null, signal: AbortSignal): Promise<CredentialsResult> {
     const nowMs = realWallNow();
     const current = this.#current;
@@ -31,7 +41,7 @@ export class CredentialsCache {
     return current;
   }
 
-  /** Keeps the process alive, as the rest of a request does. */
+  /** Waits for a renewal, and keeps the process alive meanwhile, as the rest of a request does. */
   async #await(signal: AbortSignal): Promise<CredentialsResult> {
     signal.throwIfAborted();
     const releaseProcess = keepProcess();

@@ -18,7 +18,9 @@ const keys = (id: string, lifetimeMs?: number) => ({
   expiration: lifetimeMs === undefined ? undefined : new Date(Date.now() + lifetimeMs),
 });
 
-/** Each object holds the access key with which it was read. The server refuses the keys that start with `old`. */
+/**
+ * Starts a mock bucket that answers each read with the access key used. It refuses access keys that start with `old`.
+ */
 async function bucketOf(t: TestContext, provide: (call: number) => unknown, Destination = BucketDestination) {
   const server = createServer(({ headers }, response) => {
     const [, id = ''] = /Credential=([^/]*)/.exec(headers.authorization ?? '') ?? [];
@@ -38,7 +40,7 @@ async function bucketOf(t: TestContext, provide: (call: number) => unknown, Dest
 }
 
 for (const Destination of [BucketDestination, BackgroundDestination]) {
-  test(`concurrent and later requests share one call (${Destination.name})`, async (t) => {
+  test(`concurrent and later requests share one call of the credentials provider (${Destination.name})`, async (t) => {
     for (const lifetimeMs of [undefined, HOUR_MS, 120_000]) {
       const bucket = await bucketOf(t, () => setTimeout(20, keys('one', lifetimeMs)), Destination);
       await Promise.all(Array.from({ length: 8 }, bucket.read));
@@ -52,7 +54,7 @@ for (const Destination of [BucketDestination, BackgroundDestination]) {
     assert.equal(bucket.calls(), 2);
   });
 
-  test(`a failure or a bad result fails the request, and shows no secret (${Destination.name})`, async (t) => {
+  test(`a provider failure or invalid result fails the request without leaking secrets (${Destination.name})`, async (t) => {
     const thrown = Object.assign(new TypeError('hunter2'), { code: 'hunter2' });
     const results = [
       [() => Promise.reject(thrown), /credentials failed \(TypeError\)/],
@@ -75,7 +77,7 @@ for (const Destination of [BucketDestination, BackgroundDestination]) {
   });
 }
 
-test('credentials that are refused again are reported', async (t) => {
+test('a request fails if its refreshed credentials are refused too', async (t) => {
   const bucket = await bucketOf(t, () => keys('old', HOUR_MS));
   await assert.rejects(bucket.read(), /400 ExpiredToken/);
   assert.equal(bucket.calls(), 2);
@@ -88,7 +90,7 @@ test('expired credentials are not used again', async (t) => {
   assert.equal(await bucket.read(), 'key2');
 });
 
-test('credentials are renewed before they expire, and outlast a renewal that fails or hangs', async (t) => {
+test('credentials are renewed before they expire, and stay in use if the renewal fails or hangs', async (t) => {
   const renewals = [() => Promise.reject(new Error('down')), () => new Promise(() => {})];
   const outlast = async (renew) => {
     const bucket = await bucketOf(t, (call) => (call === 1 ? keys('one', 20_000) : renew()));
@@ -101,7 +103,7 @@ test('credentials are renewed before they expire, and outlast a renewal that fai
   await Promise.all(renewals.map(outlast));
 });
 
-test('a call that never ends is abandoned, and the next request makes another, which may take longer', async (t) => {
+test('a hung provider call times out, and the next request retries it with a longer timeout', async (t) => {
   const bucket = await bucketOf(t, (call) => (call === 1 ? new Promise(() => {}) : setTimeout(10_500, keys('slow'))));
   await assert.rejects(bucket.read(), /gave no credentials within 10 s/);
   assert.equal(await bucket.read(), 'slow');

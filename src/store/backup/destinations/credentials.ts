@@ -1,4 +1,4 @@
-/** Calls the application's function for credentials, and lets other threads reach it. */
+/** Calls the application's credentials provider, and makes it available to other threads. */
 import { once } from 'node:events';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { realNow, unfakedSleep } from '../../../runtimes/host/time.ts';
@@ -7,24 +7,27 @@ export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken: string | undefined;
-  /** By the wall clock. Undefined if they have no known end. */
+  /** Expiry time by the wall clock, or undefined if it is unknown. */
   readonly expiresAtMs?: number | undefined;
 }
 
-/** A failure holds no secret. */
+/** Credentials, or a failure message that contains no secret. */
 export type CredentialsResult = Credentials | { readonly failure: string };
 
-/** Never rejects. In another thread than the application's it is a port, from `serveCredentials`. */
+/**
+ * A credentials provider that never rejects. Outside the application's thread, it is a port from `serveCredentials`.
+ */
 export type CredentialsSource = (() => Promise<CredentialsResult>) | MessagePort;
 
-/** A credential with any other character cannot be sent in a header. */
+/** Matches printable ASCII. A credential with any other character cannot be sent in a header. */
 export const PRINTABLE_LINE: RegExp = /^[ -~]+$/;
 const TIMEOUT_MS_MIN = 10_000;
 const TIMEOUT_MS_MAX = 320_000;
 
 /**
- * Makes one call at a time, and abandons a call after a timeout. It keeps no process alive. The timeout then doubles, or a
- * slow function would never succeed, and its overlapping calls would keep the process alive.
+ * Wraps a credentials provider so that only one call runs at a time, with a timeout that keeps no process alive. The
+ * timeout doubles after it expires. Otherwise a slow provider would never succeed, and its overlapping calls would keep
+ * the process alive.
  * @param name  the option or flag, for messages
  */
 export function toCredentialsSource(provide: () => unknown, name: string): CredentialsSource {
@@ -91,7 +94,7 @@ function isLine(value: unknown): value is string {
   return typeof value === 'string' && PRINTABLE_LINE.test(value);
 }
 
-/** Names an error's class and system code, if they look like such. */
+/** Returns an error's class name and system code for a message. Values that do not look like either are omitted. */
 function describeKind(error: unknown): string {
   const { name, code }: Readonly<Record<string, unknown>> = Object(error);
   const words = [name, code].filter(

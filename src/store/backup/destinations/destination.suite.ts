@@ -5,7 +5,10 @@ import type { Destination } from './destination.ts';
 
 const { signal } = new AbortController();
 
-/** What every destination does. `openNew` returns a function that opens one new, empty destination again and again. */
+/**
+ * Shared tests for every `Destination`. Each call of `openNew` creates an empty destination, and returns a function
+ * that opens it any number of times.
+ */
 export function destinationSuite(openNew: () => () => Destination): void {
   test('an object is created once, and keeps its first contents', async () => {
     const open = openNew();
@@ -15,7 +18,7 @@ export function destinationSuite(openNew: () => () => Destination): void {
     assert(body.equals(await open().read('a/b/c', signal)));
   });
 
-  test('a repeated creation with the same bytes succeeds, because the first may have lost its response', async () => {
+  test('creating an object again with the same bytes succeeds, so that retries are idempotent', async () => {
     const open = openNew();
     assert.equal(await open().create('a', Buffer.of(1), signal), true);
     assert.equal(await open().create('a', Buffer.of(1), signal), true);

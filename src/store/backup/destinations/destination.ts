@@ -8,14 +8,14 @@ import type { Version } from '../continuous/envelope.ts';
  * has retried it a few times by then.
  */
 export interface Destination {
-  /** For messages. It holds no credentials. */
+  /** The destination's name for messages. It contains no credentials. */
   readonly name: string;
   /**
    * Creates an object durably and atomically, unless it exists. Of concurrent calls, only one body is stored.
-   * @returns whether the object has these bytes. So a call can be repeated after its response was lost
+   * @returns whether the stored object has these bytes, so that a retry after a lost response also returns true
    */
   create(path: string, body: Uint8Array, signal: AbortSignal): Promise<boolean>;
-  /** Returns null if the object does not exist. */
+  /** Reads an object. Returns null if it does not exist. */
   read(path: string, signal: AbortSignal, options?: ReadOptions): Promise<Uint8Array | null>;
   /** Returns the names of the objects and folders directly in a folder, in any order. The root folder is `''`. */
   list(folder: string, signal: AbortSignal): Promise<string[]>;
@@ -25,7 +25,7 @@ export interface Destination {
   seal?(body: Uint8Array, version: Version, signal: AbortSignal): Promise<Uint8Array>;
 }
 
-/** For a destination that keeps retrying, as that of a restore does. Others ignore them. */
+/** Read options for a destination that keeps retrying, as in a restore. Other destinations ignore them. */
 export interface ReadOptions {
   /** Whether the caller's result no longer depends on the object, so that it is not worth a long wait. */
   isOptional(): boolean;

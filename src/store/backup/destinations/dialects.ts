@@ -11,7 +11,7 @@ const DIALECTS = {
   google: { scheme: 'GOOG4', service: 'storage', prefix: 'x-goog', ifAbsent: { 'x-goog-if-generation-match': '0' } },
 } as const;
 
-/** Returns the request as it is sent. Every PUT gets the condition that its object does not exist. */
+/** Returns the signed request, ready to send. Every PUT gets the precondition that its object does not exist. */
 export function signRequest(
   request: HttpRequest,
   { dialect, region }: BucketSettings,

@@ -30,7 +30,7 @@ for (const [name, files] of [
       return () => new DirectoryDestination(path, files);
     });
 
-    test('only the owner can read it, and nothing is left of removed objects', {
+    test('only the owner can read the backup directory, and removed objects leave no files', {
       skip: skipWithoutPosix(),
     }, async () => {
       const root = newPath();
@@ -44,7 +44,7 @@ for (const [name, files] of [
   });
 }
 
-test('the files of killed writers are deleted once they are old', async () => {
+test('temporary files of killed writers are deleted once they are old', async () => {
   const root = newPath();
   mkdirSync(join(root, '.incomplete'), { recursive: true });
   for (const name of ['old', 'recent']) writeFileSync(join(root, '.incomplete', name), 'half');
@@ -53,7 +53,7 @@ test('the files of killed writers are deleted once they are old', async () => {
   assert.deepEqual(readdirSync(join(root, '.incomplete')), ['recent']);
 });
 
-test('without hard links, the next writer completes the object of one that was killed', async () => {
+test('without hard links, the next writer completes an object that a killed writer began', async () => {
   const root = newPath();
   const claim = join(root, '.incomplete', `${hash('sha256', 'a').slice(0, 32)}.claim`);
   mkdirSync(claim, { recursive: true });
@@ -63,7 +63,7 @@ test('without hard links, the next writer completes the object of one that was k
   assert.equal(String(await destination.read('a', signal)), 'first');
 });
 
-test('a link that NFS has made, and then refused when it was repeated, counts as created', async () => {
+test('a hard link counts as created if NFS made it but failed the retransmitted request', async () => {
   const repeated = (from, to) => link(from, to).then(() => failWith('EEXIST'));
   assert.equal(
     await new DirectoryDestination(givenPath(newPath()), { ...POOLED_FILES, link: repeated }).create(

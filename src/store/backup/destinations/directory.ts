@@ -12,11 +12,11 @@ import type { Destination } from './destination.ts';
 import { type Files, POOLED_FILES } from './files.ts';
 import { renameUnlessExists } from './rename-unless-exists.ts';
 
-/** Holds the temporary files, so that those of a killed process can be found. */
+/** Folder for temporary files, so that those of a killed process can be found. */
 const INCOMPLETE = '.incomplete';
 /** Age at which a temporary file is deleted. If its writer is still running, that writer's request fails. */
 const ABANDONED_MS = 10 * 60_000;
-/** What `link` fails with on FAT, exFAT, and some network and FUSE file systems. */
+/** Error codes with which `link` fails on FAT, exFAT, and some network and FUSE file systems. */
 const NO_LINKS = ['EPERM', 'ENOTSUP', 'ENOSYS', 'EINVAL', 'EISDIR'];
 /** Bounds the attempts to create an object in a folder that `remove` keeps deleting. */
 const ATTEMPTS_MAX = 5;
@@ -46,10 +46,11 @@ export class DirectoryDestination implements Destination {
         copyOwner(dirname(temporary), temporary);
         await this.#sweep((await this.#files.lstat(temporary)).mtimeMs);
         const isCreated = await inFolder(this.#files, file, () => this.#publish(temporary, path, body));
-        await syncFolder(this.#files, dirname(file)); // also if the object exists, because its creator may have been killed
+        // sync even if the object exists, because its creator may have been killed before its own sync
+        await syncFolder(this.#files, dirname(file));
         return isCreated || ((await unlessMissing(this.#files.readFile(file), null))?.equals(body) ?? false);
       } finally {
-        await this.#files.unlink(temporary).catch(() => {}); // or else a later sweep does
+        await this.#files.unlink(temporary).catch(() => {}); // if this fails, a later sweep deletes the file
       }
     });
   }
@@ -83,7 +84,8 @@ export class DirectoryDestination implements Destination {
       await this.#files.link(temporary, file);
       return true;
     } catch (error) {
-      if (isError(error, 'EEXIST')) return false; // NFS reports this also when it has repeated a request that succeeded
+      // NFS also reports EEXIST when it has retransmitted a request that succeeded
+      if (isError(error, 'EEXIST')) return false;
       if (!NO_LINKS.some((code) => isError(error, code))) throw error;
       return await renameUnlessExists(this.#files, temporary, { file, id: path, body });
     }
@@ -100,12 +102,18 @@ export class DirectoryDestination implements Destination {
     }
   }
 
-  /** Avoids `join`, which would resolve a `link/..` in the root differently from the operating system. */
+  /**
+   * Returns an object's full path. Avoids `join`, which would resolve a `link/..` in the root differently from the
+   * operating system.
+   */
   #pathOf(path: string): string {
     return `${this.#root}/${path}`;
   }
 
-  /** A call to a file system cannot be cancelled, so after an abort it continues unobserved. */
+  /**
+   * Runs a file system operation, and explains its errors. It cannot be cancelled, so after an abort it continues in
+   * the background.
+   */
   async #request<T>(action: string, signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     signal.throwIfAborted();
     const explain = (error: unknown): unknown => explainFileError(error, `cannot ${action} "${this.name}"`, REMEDY);
@@ -114,7 +122,7 @@ export class DirectoryDestination implements Destination {
   }
 }
 
-/** Runs a step that creates `file`, and again after making its folder if that is missing. */
+/** Runs `create`, which creates `file`. If the file's folder is missing, creates that and retries. */
 async function inFolder<T>(files: Files, file: string, create: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -126,7 +134,10 @@ async function inFolder<T>(files: Files, file: string, create: () => Promise<T>)
   }
 }
 
-/** What root creates belongs to the owner of its parent, so that a service can follow after `sudo … --take-over`. */
+/**
+ * Creates a folder and its parents. Folders that root creates get their parent's owner, so that a service can write
+ * there after `sudo … --take-over`.
+ */
 async function makeFolder(files: Files, folder: string): Promise<void> {
   const parent = dirname(folder);
   if (parent !== folder && (await unlessMissing(files.lstat(parent), null)) === null) await makeFolder(files, parent);
@@ -139,7 +150,9 @@ async function makeFolder(files: Files, folder: string): Promise<void> {
   await syncFolder(files, parent);
 }
 
-/** Network file systems that refuse this have made the change durable already. */
+/**
+ * Syncs a folder. Tolerates network file systems that refuse this, because they have already made the change durable.
+ */
 async function syncFolder(files: Files, folder: string): Promise<void> {
   try {
     await files.syncDirectory(folder);

@@ -1,4 +1,4 @@
-/** The calls to a file system that a directory as the destination makes, in two forms. */
+/** The file system calls that a directory destination makes, with a thread-pool and a blocking implementation. */
 import * as fs from 'node:fs';
 import { link, lstat, mkdir, readdir, readFile, rename, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { syncDirectory, syncDirectoryNow } from '../../../runtimes/host/disk.ts';
@@ -17,7 +17,7 @@ export interface Files {
   writeFile(path: string, body: Uint8Array, options: fs.WriteFileOptions): Promise<void>;
 }
 
-/** They run side by side in Node's thread pool, and leave the caller's thread free. */
+/** Asynchronous calls, which run concurrently in Node's thread pool and do not block the caller's thread. */
 export const POOLED_FILES: Files = {
   link,
   lstat,
@@ -32,7 +32,10 @@ export const POOLED_FILES: Files = {
   writeFile,
 };
 
-/** They never wait for the pool, which the application may keep busy. Only for a thread that does nothing else. */
+/**
+ * Synchronous calls, which never wait for a thread pool that the application may keep busy. Use them only in a
+ * dedicated thread.
+ */
 export const BLOCKING_FILES: Files = {
   link: async (from, to) => fs.linkSync(from, to),
   lstat: async (path) => fs.lstatSync(path),

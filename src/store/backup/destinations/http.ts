@@ -17,32 +17,44 @@ export interface HttpResponse {
   readonly body: Buffer;
 }
 
-/** A request that exceeds one fails with the code `ETIMEDOUT`. Both grow by the time for sending the request's body. */
+/**
+ * Timeouts of a request, which fails with the code `ETIMEDOUT` if it exceeds either. Both are extended by the time to
+ * send its body.
+ */
 interface Limits {
-  /** Until the response begins, or null for no limit. It does not limit a download, whose size is not known before. */
+  /**
+   * Timeout until the response begins, or null for none. It does not limit a download, whose size is not known in
+   * advance.
+   */
   readonly responseMs: number | null;
-  /** While no byte moves. */
+  /** Idle timeout: the longest time in which no byte is sent or received. */
   readonly silenceMs: number;
 }
 
-/** A request may take this many times its `silenceMs` in all, so that one that trickles ends too. */
+/** A request's total timeout as a multiple of its `silenceMs`, so that a trickling transfer also ends. */
 const TOTAL_TIMEOUT_FACTOR = 40;
-/** 2 Mbit/s. */
+/** Assumed speed of a slow link: 2 Mbit/s. */
 const SLOW_LINK_BYTES_PER_MS = 250;
 
-/** The time that a body takes on a slow link. An upload seems silent meanwhile, because buffers on its way hold it. */
+/**
+ * Returns the time to send a body over a slow link. An upload looks idle for that long, because network buffers absorb
+ * it.
+ */
 export function transferMs(body: Uint8Array | undefined): number {
   return Math.ceil((body?.length ?? 0) / SLOW_LINK_BYTES_PER_MS);
 }
 
 export interface ExchangeObserver {
-  /** The server is being asked: the name lookup has ended, or none was needed. */
+  /** Called when the request starts: after the DNS lookup, or at once if none is needed. */
   onRequest(): void;
-  /** The response has begun. */
+  /** Called when the response begins. */
   onResponse(): void;
 }
 
-/** The connection is kept for the next request, and then keeps no process alive. */
+/**
+ * Sends a request, and reads the whole response. The connection is kept for reuse, and keeps no process alive while it
+ * is idle.
+ */
 export function exchange(
   request: HttpRequest,
   limits: Limits,
@@ -77,7 +89,8 @@ export function exchange(
     clearTimeout(responseTimer);
     observer?.onResponse();
     const head = { status: incoming.statusCode ?? 0, headers: incoming.headers };
-    // `buffer` of node:stream/consumers goes through a Blob, which costs a restore's many small requests more.
+    // Collect the chunks by hand. `buffer` of node:stream/consumers goes through a Blob, which slows a restore's many
+    // small requests.
     const chunks: Buffer[] = [];
     incoming.on('data', (chunk: Buffer) => chunks.push(chunk));
     incoming.on('end', () => resolve({ ...head, body: Buffer.concat(chunks) }));

@@ -1,4 +1,4 @@
-/** Finds out whether a directory as the destination would be lost together with the store. */
+/** Checks whether a backup directory would be lost together with the store's data. */
 import { realpath, stat } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import { isMissing } from '../../../runtimes/host/disk.ts';
@@ -6,7 +6,7 @@ import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { unfakedSleep } from '../../../runtimes/host/time.ts';
 import type { DestinationSettings } from './settings.ts';
 
-/** A network file system may never respond, and a store with data must start all the same. */
+/** Timeout of the check. A network file system may never respond, and a store with data must start anyway. */
 const CHECK_MS_MAX = 2_000;
 
 /**
@@ -20,7 +20,7 @@ export async function checkPlacement(
 ): Promise<string | null> {
   if (destination.kind !== 'directory') return null;
   const locating = Promise.all([locate(resolve(destination.path)), locate(resolve(data.path))]);
-  // The uploader reports a destination that cannot be read.
+  // Ignore errors here, because the uploader reports an unreadable destination.
   const found = await Promise.race([locating.catch(() => undefined), unfakedSleep(CHECK_MS_MAX)]);
   if (found === undefined) return null;
   const [ofBackup, ofData] = found;
@@ -31,7 +31,9 @@ export async function checkPlacement(
   return `${subject} is on the same disk as the data directory "${data.name}", so a failure of that disk loses both: use another disk, or a bucket`;
 }
 
-/** Resolves the links of an absolute path whose end may not exist yet. */
+/**
+ * Resolves the symlinks of an absolute path whose last components may not exist yet, and returns it with its device.
+ */
 async function locate(path: string): Promise<{ readonly path: string; readonly device: number }> {
   for (let existing = path; ; existing = dirname(existing)) {
     try {

@@ -14,14 +14,14 @@ import { basename, dirname } from 'node:path';
 import { isMissing } from '../../../runtimes/host/disk.ts';
 import type { Files } from './files.ts';
 
-/** Bounds the attempts to rename a folder to the claim, which may fail for another reason than a rival. */
+/** Maximum attempts to rename a folder to the claim. The rename can fail for other reasons than a competing writer. */
 const ATTEMPTS_MAX = 10;
 
 interface Target {
   readonly file: string;
-  /** The same for all writers of the file, although machines may mount it at different paths. */
+  /** Identifies the target for all of its writers, although their machines may mount it at different paths. */
   readonly id: string;
-  /** The contents that it is to have. */
+  /** The contents that the target should have. */
   readonly body: Uint8Array;
 }
 
@@ -30,7 +30,8 @@ interface Target {
  * @returns false if the target exists
  */
 export async function renameUnlessExists(files: Files, temporary: string, target: Target): Promise<boolean> {
-  await files.lstat(dirname(target.file)); // fails while the caller can still make the folder and try again
+  // fail early if the folder is missing, while the caller can still create it and retry
+  await files.lstat(dirname(target.file));
   const name = basename(temporary);
   const claim = `${dirname(temporary)}/${hash('sha256', target.id).slice(0, 32)}.claim`;
   const own = `${temporary}.folder`;
@@ -40,15 +41,15 @@ export async function renameUnlessExists(files: Files, temporary: string, target
     if (!(await takeClaim(files, own, claim, target.file))) return false;
     await completeClaim(files, claim, target.file);
     if (await succeeds(files.unlink(`${claim}/${name}`))) return false;
-    // The file has left the claim: for the target, unless it was deleted as abandoned.
+    // The file is no longer in the claim folder. It was moved to the target, unless it was deleted as abandoned.
     return (await files.readFile(target.file)).equals(target.body);
   } finally {
     await files.rm(own, { recursive: true, force: true });
-    await files.rmdir(claim).catch(() => {}); // it is gone, or another writer's
+    await files.rmdir(claim).catch(() => {}); // fails if the claim folder is gone, or is another writer's
   }
 }
 
-/** Returns false if the target exists. */
+/** Renames this writer's folder to the claim (step 1). Returns false if the target already exists. */
 async function takeClaim(files: Files, own: string, claim: string, target: string): Promise<boolean> {
   for (let attempt = 1; !(await succeeds(files.lstat(target))); attempt += 1) {
     try {

@@ -13,7 +13,7 @@ const names = {
 const resolve = (options, env: object = KEYS) =>
   resolveDestination(options, { env, workingDirectory: process.cwd(), names, ErrorClass: TypeError });
 
-test('a bucket is at AWS, unless an option or a variable names a server', () => {
+test('the endpoint defaults to AWS, unless an option or an environment variable sets another', () => {
   const urlOf = (options, env = {}) => resolve({ to: 's3://shop', ...options }, { ...KEYS, ...env }).url;
   assert.equal(urlOf({}), 'https://shop.s3.us-east-1.amazonaws.com');
   assert.equal(urlOf({ to: 's3://a.b' }, { AWS_DEFAULT_REGION: 'eu-1' }), 'https://s3.eu-1.amazonaws.com/a.b');
@@ -29,7 +29,7 @@ test('a bucket is at AWS, unless an option or a variable names a server', () => 
   assert.equal(urlOf({ endpoint: 'http://option' }, both), 'http://option/shop');
 });
 
-test("only Google's endpoints get its dialect", () => {
+test("Google's request dialect is used only for Google's endpoints", () => {
   const dialectOf = (endpoint) => resolve({ to: 's3://shop', endpoint }).dialect;
   assert.equal(dialectOf('https://storage.googleapis.com'), 'google');
   assert.equal(dialectOf('https://storage.europe-west3.rep.googleapis.com/'), 'google');
@@ -57,7 +57,7 @@ test('credentials come from the options or from the environment, and are never m
   assert.throws(() => resolve({ to: 's3://shop' }, {}), /set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY/);
 });
 
-test('a wrong destination is refused without being quoted', () => {
+test('an invalid destination is refused without echoing it in the error', () => {
   for (const [options, expected] of [
     [{ to: 's3://key:hunter2@shop/a' }, /must not contain credentials/],
     [{ to: 's3://key:a/hunter2@shop/a' }, /must not contain credentials/],

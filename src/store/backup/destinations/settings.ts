@@ -4,7 +4,7 @@ import { withoutCredentials } from '../folder.ts';
 import { type DestinationOptions, describeUrl } from '../target.ts';
 import { type Credentials, type CredentialsSource, PRINTABLE_LINE, toCredentialsSource } from './credentials.ts';
 
-/** `transfer.ts` passes them to a thread. */
+/** Resolved settings of a backup destination. `transfer.ts` passes them to a thread. */
 export type DestinationSettings = DirectorySettings | BucketSettings;
 
 export interface DirectorySettings extends GivenPath {
@@ -17,16 +17,16 @@ export interface BucketSettings {
   readonly name: string;
   /** The URL of the bucket, without a final slash. */
   readonly url: string;
-  /** The start of every key. It is empty, or ends with a slash. */
+  /** Prefix of every key. It is empty, or ends with a slash. */
   readonly prefix: string;
   readonly dialect: 's3' | 'google';
   readonly region: string;
   readonly credentials: Credentials | CredentialsSource;
-  /** The memory of a `BucketContact`, if an exit may wait for this bucket. */
+  /** Shared memory of a `BucketContact`. Present if process exit may wait for this bucket. */
   readonly contact?: SharedArrayBuffer;
 }
 
-/** Who has given the options. */
+/** The context from which the options come: the environment, the working directory and the options' names. */
 export interface OptionSource {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The base of a relative path: a result of `workingDirectory`. */
@@ -38,7 +38,7 @@ export interface OptionSource {
 
 type BucketOption = Exclude<keyof DestinationOptions, 'to' | 'credentials'>;
 
-/** The first variable that is set applies. */
+/** Environment variables for each option. The first that is set applies. */
 const VARIABLES: Readonly<Record<BucketOption, readonly string[]>> = {
   endpoint: ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'],
   region: ['AWS_REGION', 'AWS_DEFAULT_REGION'],
@@ -50,7 +50,7 @@ const KEYS = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
 const BUCKET_OPTIONS = ['endpoint', 'region', 'credentials', ...KEYS] as const;
 const DEFAULT_REGION = 'us-east-1';
 const BUCKET_URL = /^s3:\/\/([a-z0-9][\w.-]{1,253}[a-z0-9])(?:\/(.*))?$/is;
-/** A bucket with any other name cannot be part of a host name that AWS's certificates cover. */
+/** Bucket names that can be part of a host name covered by AWS's certificates. */
 const HOST_LABEL = /^[a-z0-9-]{3,63}$/;
 /** The domains of AWS's other partitions, by the start of their regions' names. */
 const AWS_DOMAINS: Readonly<Record<string, string>> = {
@@ -62,7 +62,10 @@ const AWS_DOMAINS: Readonly<Record<string, string>> = {
   'us-isof-': 'csp.hci.ic.gov',
 };
 
-/** No error quotes a URL or a credential, because a mistaken one may hold a secret. */
+/**
+ * Validates the options, and returns the destination's settings. No error quotes a URL or a credential, because a
+ * mistyped value may contain a secret.
+ */
 export function resolveDestination(options: DestinationOptions, source: OptionSource): DestinationSettings {
   const { to } = options;
   const { names, ErrorClass } = source;
@@ -102,7 +105,7 @@ function resolveBucket(options: DestinationOptions, source: OptionSource): Bucke
 
 function parseBucketUrl(url: string, source: OptionSource): { bucket: string; folders: string[] } {
   const { names, ErrorClass } = source;
-  // A secret key may contain slashes, so it is not enough to look before the first one.
+  // A secret key may contain slashes, so also look for credentials beyond the first slash.
   if (/^s3:\/+([^/]*@|[^/]*:.*@)/is.test(url) || url.includes('?'))
     throw new ErrorClass(`${names.to} must not contain credentials or a query: ${howToGiveCredentials(source)}`);
   const [, bucket, prefix = ''] = BUCKET_URL.exec(url) ?? [];
@@ -116,7 +119,7 @@ function parseBucketUrl(url: string, source: OptionSource): { bucket: string; fo
   return { bucket, folders };
 }
 
-/** Whether the bucket is found without an endpoint. */
+/** Returns whether the bucket is at AWS, and so needs no endpoint setting. */
 export function isAtAws({ url, region }: BucketSettings): boolean {
   return url.includes(`.${awsDomainOf(region)}`);
 }
@@ -139,7 +142,10 @@ function parseEndpoint({ value, from }: Found, source: OptionSource): string {
   return url.origin + url.pathname.replace(/\/+$/, '');
 }
 
-/** Takes all credentials from one place, because a key of the options and a token of the environment never match. */
+/**
+ * Resolves the credentials, all from one source, because a key from the options never matches a token from the
+ * environment.
+ */
 function resolveCredentials(options: DestinationOptions, source: OptionSource): BucketSettings['credentials'] {
   const { names, ErrorClass } = source;
   const keyOption = KEYS.find((name) => options[name] !== undefined);
@@ -170,7 +176,10 @@ interface Found {
   readonly from: string;
 }
 
-/** An empty value counts as none. Values are trimmed, because files of secrets often end with a line break. */
+/**
+ * Looks up a setting in the options and then in the environment. Empty values are ignored. Values are trimmed, because
+ * secret files often end with a line break.
+ */
 function lookUp(option: BucketOption, options: DestinationOptions, { env, names }: OptionSource): Found | null {
   const candidates = [
     { value: options[option], from: names[option] ?? option },

@@ -12,11 +12,11 @@ export interface RequestToSign {
   readonly method: string;
   /** The path and the query, as they are sent. */
   readonly target: string;
-  /** With names in lower case. All are signed, and `host` must be among them. */
+  /** The headers, with names in lower case. All are signed, and `host` must be among them. */
   readonly headers: Readonly<Record<string, string>>;
   /** SHA-256 of the body, in hexadecimal. */
   readonly bodyHash: string;
-  /** Such as `20150830T123600Z`. */
+  /** Request time, such as `20150830T123600Z`. */
   readonly timestamp: string;
 }
 
@@ -31,7 +31,10 @@ interface SigningCredentials {
   readonly secretAccessKey: string;
 }
 
-/** The last key of each set of credentials, with all that it was derived from. Deriving one takes four HMACs. */
+/**
+ * Cache of the last signing key for each set of credentials, with the inputs from which it was derived. Deriving a key
+ * takes four HMACs.
+ */
 const signingKeys = new WeakMap<SigningCredentials, { readonly inputs: string; readonly key: KeyObject }>();
 
 /** Returns the value of the header `authorization`. */

@@ -13,7 +13,7 @@ export function forThread(destination: DestinationSettings): {
   return { destination: { ...destination, credentials }, transferList: [credentials] };
 }
 
-/** The same for the option `backup` of a member's thread. */
+/** Prepares the option `backup` for a member's thread, as `forThread` does for a destination. */
 export function backupForThread<Backup extends { readonly destination: DestinationSettings }>(
   backup: Backup | null | undefined,
 ): { readonly backup: Backup | null; readonly transferList: MessagePort[] } {

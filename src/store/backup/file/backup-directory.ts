@@ -10,7 +10,10 @@ import { type Backup, explainFileError } from './backup-file.ts';
 import { applyRetention, listBackups, pruneParts, type RetentionReport } from './backup-retention.ts';
 
 const RETRY_MS = 60_000;
-/** These links look like regular files while their stream is redirected to one. A backup would replace the link. */
+/**
+ * Matches symlinks to streams, such as /dev/stdout. They look like regular files while the stream is redirected to a
+ * file, but a backup would replace the link.
+ */
 const STREAM_LINK = /^\/(dev\/std(in|out|err)|(dev|proc\/\w+)\/fd\/\d+)$/;
 
 export interface BackupLocation extends GivenPath {
@@ -47,7 +50,7 @@ export async function saveBackupAt(
   const earlier = await listBackups(path).catch((error) => {
     throw explainFileError(error, `cannot list the backups in "${name}"`, 'Choose a directory that this user can read');
   });
-  // Partial files go first, because they may have filled the disk.
+  // Delete partial files first, because they may have filled the disk.
   const parts = keep === undefined ? [] : await pruneParts(path);
   const file = `coterie-${new Date().toISOString().replace(/[-:]/g, '')}.backup`;
   const saved = await save({ path: join(path, file), name: join(name, file) });

@@ -29,7 +29,10 @@ import { savedRetentionRow } from './saved-retention.ts';
 export { BackupError, explainFileError };
 
 interface Head {
-  /** 12 if any key has had a deadline. Release 0.10 would take those for ended leases, and so must refuse the file. */
+  /**
+   * Data format version: 12 if any key has had a deadline. Release 0.10 would mistake deadlines for expired leases, and
+   * so must refuse the file.
+   */
   readonly format: number;
   readonly revision: number;
   /** Value from which the replicated clock resumes after a restore. */

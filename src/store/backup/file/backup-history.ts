@@ -1,4 +1,6 @@
-/** Finds out how much history a backup file has. That of a sharded store has only the latest version of each key. */
+/**
+ * Determines how much history a backup file has. The backup of a sharded store has only the latest version of each key.
+ */
 import { compareBytes } from '../../api/byte-string.ts';
 import { CompactionProgress } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
@@ -12,8 +14,9 @@ import { explainMalformedRow } from './restore-source.ts';
 /**
  * Returns the oldest revision that a backup can be restored to, or null if it has no history.
  *
- * Releases up to 0.7 did not mark the backup of a sharded store. It records no compaction, even one from before the
- * store was sharded. Neither does a single group that has never compacted, but that has every row since its first.
+ * Releases up to 0.7 did not mark the backup of a sharded store as having no history. Such a backup records no
+ * compaction, even one from before the store was sharded. Neither does the backup of a single group that has never
+ * compacted, but that backup has every row since the first.
  */
 export async function findOldestRevision(backup: Backup): Promise<number | null> {
   try {
@@ -28,7 +31,10 @@ export async function findOldestRevision(backup: Backup): Promise<number | null>
   }
 }
 
-/** Whether the rows come first, skip no position, and include the version that the first overwrite replaced. */
+/**
+ * Returns whether a backup has the full history: its version rows come first, skip no position, and include the version
+ * that the first overwrite replaced.
+ */
 async function hasEveryRow(backup: Backup): Promise<boolean> {
   let last = rowKey(EMPTY_REVISION, 0);
   let isPastRows = false;

@@ -21,7 +21,7 @@ const MARKER_SUFFIX = '.protected';
 
 interface EarlierBackup {
   readonly file: string;
-  /** 0 if the file's head is damaged. */
+  /** The backup's revision, or 0 if the file's head is damaged. */
   readonly revision: number;
 }
 
@@ -37,7 +37,10 @@ export async function listBackups(directory: string): Promise<string[]> {
   return newestFirst.map((name) => join(directory, name));
 }
 
-/** Deletes the partial files of killed backups. One that was written within a day may belong to a running backup. */
+/**
+ * Deletes the partial files of killed backups. Keeps files modified within a day, because they may belong to a running
+ * backup.
+ */
 export async function pruneParts(directory: string): Promise<string[]> {
   const removed: string[] = [];
   for (const name of await readdir(directory)) {
@@ -89,7 +92,10 @@ export async function applyRetention(
   return { removed, warnings: [...warnings, ...problems] };
 }
 
-/** Leaves out a file that cannot be read, so that it is not pruned: it may be the only backup of lost data. */
+/**
+ * Reads the backups' revisions. An unreadable file is omitted, so that it is not pruned: it may be the only backup of
+ * lost data.
+ */
 async function readRevisions(files: readonly string[]): Promise<{ earlier: EarlierBackup[]; problems: string[] }> {
   const earlier: EarlierBackup[] = [];
   const problems: string[] = [];

@@ -5,7 +5,7 @@ import { decodeSavedRetention } from './saved-retention.ts';
 
 /** The data with which a new cluster starts. */
 export interface InitialState {
-  /** Identifies the contents, such as by their checksum. */
+  /** Identifier of the contents, such as their checksum. */
   readonly id: string;
   /** Value from which the replicated clock resumes. */
   readonly timeMs: number;

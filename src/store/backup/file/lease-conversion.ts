@@ -13,8 +13,9 @@ import type { RestoreRecord, RestoreSource, SourceClock } from './restore-source
 export const UNKNOWN_LEASE_TTL_SECONDS = 60;
 
 /**
- * Above the bits in which the replacement leases of TTLs differ, so that two of them never get the same alternative id.
- * The first seven alternatives are still in the range of `isReplacementId`, on which `kept-expiry.ts` relies.
+ * Step between alternative lease ids. It is above the bits in which replacement leases differ, so two of them never get
+ * the same alternative id. The first seven alternatives are still in the range of `isReplacementId`, on which
+ * `kept-expiry.ts` relies.
  */
 const ALTERNATIVE_ID_STEP = 1n << 37n;
 
@@ -24,7 +25,10 @@ export function alternativeId(id: bigint): bigint {
 }
 
 export class LeaseConversion {
-  /** The TTLs in seconds of the leases that have replaced deadlines so far, and that the source does not have. */
+  /**
+   * TTLs in seconds, by id, of the leases created so far to replace deadlines. Leases that the source already has are
+   * excluded.
+   */
   readonly added: Map<bigint, number> = new Map();
   readonly #granted: ReadonlyMap<bigint, number>;
   readonly #clock: SourceClock | null;
@@ -47,7 +51,8 @@ export class LeaseConversion {
     const lease = this.#clock && replacementOf(id, this.#clock);
     if (lease === null) return id;
     let { id: chosen, ttlSeconds } = lease;
-    // A restore gives each lease its full TTL, so one with the same TTL can be shared. `shards grow` shares any.
+    // A restore gives each lease its full TTL, so an existing lease with the same TTL can be shared. After `shards
+    // grow`, a lease is shared whatever its TTL.
     const isUsable = (): boolean => (this.#granted.get(chosen) ?? ttlSeconds) === ttlSeconds;
     while (!(this.#clock?.isStopped || isUsable())) chosen = alternativeId(chosen);
     if (!this.#granted.has(chosen)) this.added.set(chosen, ttlSeconds);

@@ -10,7 +10,7 @@ import { COMPACTION } from '../../machine/mvcc/compaction.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
 
-/** Far above the field numbers of `CompactionProgress`. */
+/** Protobuf field number of the marker, far above those of `CompactionProgress`. */
 const NO_HISTORY_FIELD = 100;
 
 const extension: Codec<{ readonly hasNoHistory: number }> = message(

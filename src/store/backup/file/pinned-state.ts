@@ -6,9 +6,12 @@ export interface PinnedState extends Disposable {
   readonly revision: number;
   /** The replicated time of the snapshot. */
   readonly timeMs: number;
-  /** Whether any key has had a deadline, so that reserved lease ids count by `timeMs`. Never in a sharded store. */
+  /**
+   * Whether any key has had a deadline, in which case reserved lease ids are deadlines relative to `timeMs`. Always
+   * false in a sharded store.
+   */
   readonly hasDeadlines: boolean;
-  /** The retention setting, which no page has. Null for a store without one. */
+  /** The retention setting, which is not included in `pages`. Null for a store without one. */
   readonly retention: RetentionPolicy | null;
   /** The contents of a backup. They can be read once. */
   readonly pages: AsyncIterable<Page>;

@@ -23,20 +23,26 @@ export type RestoreRecord =
   | { readonly type: 'users'; readonly users: Users }
   | { readonly type: 'retention'; readonly policy: RetentionPolicy };
 
-/** The replicated clock by which the deadlines of a source count. */
+/** The source's replicated clock, to which its key deadlines refer. */
 export interface SourceClock {
   readonly timeMs: number;
-  /** Whether `shards grow` has turned the deadlines into leases as of `timeMs`. Default: false. */
+  /** Whether `shards grow` has converted the deadlines to leases as of `timeMs`. Default: false. */
   readonly isStopped?: boolean;
-  /** Whether the time is that of a later revision, because a backup file does not date its history. Default: false. */
+  /**
+   * Whether `timeMs` belongs to a later revision than the restored one, because a backup file has no times for its
+   * history. Default: false.
+   */
   readonly isOfLaterRevision?: boolean;
 }
 
 /** The data to restore, in any file format. */
 export interface RestoreSource {
-  /** Identifies the contents, such as by their checksum. An interrupted restore continues only with the same id. */
+  /** Identifier of the contents, such as their checksum. An interrupted restore resumes only with the same id. */
   readonly id: string;
-  /** Absent or null for a source without deadlines. With a clock, only a plain restore may skip `convertRecords`. */
+  /**
+   * The source's clock, or absent or null for a source without deadlines. If it has a clock, only a plain restore may
+   * skip `convertRecords`.
+   */
   readonly clock?: SourceClock | null;
   /** Reads all records from the start. A restore calls it once for each pass or directory. */
   records(): AsyncIterable<RestoreRecord>;
@@ -44,7 +50,7 @@ export interface RestoreSource {
 
 /** The versions of the keys, back to a compaction. */
 export interface KeyHistory extends Pick<RestoreSource, 'records'> {
-  /** The state at this revision and at every later one is complete. */
+  /** Oldest revision whose state is complete. All later revisions are complete too. */
   readonly oldestRevision: number;
 }
 
@@ -105,7 +111,7 @@ export function encodeRecord(record: RestoreRecord): Page[number] {
     case 'key':
       return [rowKey(record.kv.modRevision, record.sub), KeyValue.encode(record.kv)];
     case 'lease':
-      // Not slot 0, which in a revocation stands for any grant of the id.
+      // Use slot 1, because in a revocation slot 0 matches any grant of the id.
       return leaseRow(record.id, { ttlSeconds: record.ttlSeconds, grantedAt: 1 });
     case 'users':
       return [USERS_ROW, encodeStored(usersRowV6, record.users)];

@@ -1,6 +1,7 @@
 /**
- * The retention setting in a backup file. Its key is not the one that a store reads, and backups never copy it. 0.10
- * restores every row as it is, so it gives a store without a setting, which an upgrade or a further backup cannot revive.
+ * The retention setting in a backup file. It is saved under a key that a store never reads, and that backups never
+ * copy. Release 0.10 restores every row as it is, so its restore gives a store without a setting, and neither an
+ * upgrade nor a further backup brings the setting back.
  */
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { RetentionPolicy } from '../../api/member-status.ts';
@@ -13,7 +14,7 @@ export function savedRetentionRow(policy: RetentionPolicy): Page[number] {
   return [SAVED_RETENTION_ROW, encodeStored(retentionV12, policy)];
 }
 
-/** Returns null for any other row. */
+/** Decodes the saved retention setting. Returns null for any other row. */
 export function decodeSavedRetention(key: string, row: Uint8Array): RetentionPolicy | null {
   return key === SAVED_RETENTION_ROW ? decodeRow(retentionV12, key, row) : null;
 }

@@ -3,7 +3,10 @@ import type { WatchResponse } from '../../api/watch_pb.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
 import { type ChangeStream, reachedBy, watchAllFrom } from '../uploader/source-store.ts';
 
-/** A member that lags reports less progress than was asked for, so it is asked again. */
+/**
+ * Interval at which a progress request is repeated, because a lagging member may report an earlier revision than the
+ * one needed.
+ */
 const PROGRESS_RETRY_MS = 250;
 
 /** Watches a Coterie member, whose progress notifications never overtake an event. */
@@ -12,7 +15,10 @@ export class CoterieWatch implements ChangeStream {
   #sendProgressRequest: () => void = () => {};
   #goal = 0;
   #reached: number;
-  /** Whether the watch exists and its reader waits for a response. At other times a request would return nothing new. */
+  /**
+   * Whether the watch exists and its reader is waiting for a response. At other times a progress request would return
+   * nothing new.
+   */
   #isWaiting = false;
 
   constructor(backend: RemoteBackend, startRevision: number, signal: AbortSignal) {

@@ -31,7 +31,7 @@ export async function* watchEtcd(
   }
 }
 
-/** Whether etcd has sent the expected revision when it committed it. */
+/** Returns whether etcd sent the expected revision live, as it committed it, and not from its history. */
 function isLive({ events, revision }: WatchResponse, expected: number): boolean {
   return revision === expected && events[0]?.kv?.modRevision === expected;
 }

@@ -1,4 +1,7 @@
-/** Turns a server's snapshot, which has history and may be etcd's, into an uploader's. */
+/**
+ * Converts a server's snapshot, which has history and may be in etcd's format, to the latest-version snapshot that an
+ * uploader needs.
+ */
 import { KeyValue } from '../../api/kv_pb.ts';
 import { RECEIVED_BACKUP } from '../file/backup-file.ts';
 import type { RestoreRecord, RestoreSource } from '../file/restore-source.ts';
@@ -29,7 +32,7 @@ export function readLatestSnapshot(chunks: AsyncIterable<Uint8Array>, signal: Ab
   });
 }
 
-/** Returns the other records: the leases, the users and the retention setting. */
+/** Adds the source's keys to `to`. Returns the other records: the leases, the users and the retention setting. */
 async function addKeys(source: RestoreSource, to: LatestVersions, signal: AbortSignal): Promise<RestoreRecord[]> {
   const metadata: RestoreRecord[] = [];
   for await (const record of source.records()) {

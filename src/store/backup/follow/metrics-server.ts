@@ -7,7 +7,7 @@ import type { ContinuousBackupStatus } from '../../api/member-status.ts';
 import { renderBackupMetrics } from '../metrics.ts';
 
 const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
-/** They always succeed, because neither a restart nor hiding the metrics would repair a backup. */
+/** Probe paths. They always succeed, because neither a restart nor hiding the metrics would repair a backup. */
 const PROBES = ['/livez', '/readyz'];
 
 /** @throws ListenError */

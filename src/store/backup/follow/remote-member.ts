@@ -25,13 +25,16 @@ import { CoterieWatch } from './coterie-watch.ts';
 import { watchEtcd } from './etcd-watch.ts';
 import { readLatestSnapshot } from './latest-snapshot.ts';
 
-/** etcd passes each request about users through its log, so the probes between segments ask less often. */
+/** Minimum interval between polls of etcd's users. It is long because etcd passes each such request through its log. */
 const ETCD_AUTH_INTERVAL_MS = 5_000;
-/** Only the status has the retention setting, and it costs more than a probe. */
+/**
+ * Interval between status requests. Only the status has the retention setting, and it costs more than a poll of the
+ * revision.
+ */
 const STATUS_INTERVAL_MS = 10_000;
 
 export interface MemberConnection {
-  /** It has only this member's address. */
+  /** A backend that knows only this member's address. */
   readonly backend: RemoteBackend;
   snapshot(signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
@@ -47,9 +50,12 @@ interface Server {
 export class RemoteMember implements SourceStore {
   readonly #connection: MemberConnection;
   readonly #backend: RemoteBackend;
-  /** Read again for each watch, because the server may have been replaced when the previous one broke. */
+  /**
+   * Cached facts about the server, or null. They are reread for each watch, because the server may have been replaced
+   * when the previous watch broke.
+   */
   #server: Server | null = null;
-  /** Whether the last answer to `READ_CLOCK` had a clock. */
+  /** Whether the last response to `READ_CLOCK` included a clock. */
   #hadClock = false;
   #etcdAuth = { version: '', readAtMs: Number.NEGATIVE_INFINITY };
 
@@ -90,9 +96,11 @@ export class RemoteMember implements SourceStore {
   }
 
   async takeSnapshot(signal: AbortSignal): Promise<Snapshot> {
-    await this.readHead(signal); // etcd sends what this member has applied. This also renews an expired auth token
+    // catch the member up first, because etcd's snapshot has only what it has applied. This also renews an expired auth
+    // token
+    await this.readHead(signal);
     const snapshot = await readLatestSnapshot(this.#connection.snapshot(signal), signal);
-    this.#server = null; // its retention setting may be older than the snapshot's
+    this.#server = null; // the cached retention setting may be older than the snapshot's
     return snapshot;
   }
 
@@ -100,7 +108,7 @@ export class RemoteMember implements SourceStore {
     if (isEtcd || status.groups !== undefined) return clockOf(null, status);
     const response = await this.#backend.call(READ_CLOCK, signal);
     if (response.type === 'refused') throw new RefusedError(response.code, response.message);
-    if (this.#hadClock && response.clock === null) this.#server = null; // it has just been sharded
+    if (this.#hadClock && response.clock === null) this.#server = null; // the store has just been sharded
     this.#hadClock = response.clock !== null;
     return clockOf(response.clock, (await this.#identify(signal)).status);
   }
@@ -133,7 +141,10 @@ export class RemoteMember implements SourceStore {
     return { authVersion: this.#etcdAuth.version, isAuthCached };
   }
 
-  /** It does not show a changed password, which therefore reaches the backup only with the next full one. */
+  /**
+   * Lists etcd's users and roles, to detect changes. A changed password is not visible here, so it reaches the backup
+   * only with the next full backup.
+   */
   async #listUsersAndRoles(signal: AbortSignal): Promise<unknown[]> {
     const backend = this.#backend;
     const read = <Request, Reply>(method: Method<Request, Reply>, request: Request): Promise<Reply> =>
@@ -149,7 +160,8 @@ export class RemoteMember implements SourceStore {
         permissions: (await read(authService.roleGet, { name })).permissions,
       })),
     ]);
-    // These requests need no token while authentication is off, and it cannot be on without the user root.
+    // Detect disabled authentication: these requests need no token while it is off, and it cannot be on without the
+    // user root.
     const canBeEnabled = users.includes('root') && !(await backend.login?.token(signal));
     return [...found.flat(), ...(canBeEnabled ? ['disabled'] : [])];
   }

@@ -13,14 +13,14 @@ import { RefusedError, UnavailableError } from '../../client/kv/errors.ts';
 import type { ChangeStream, HeadOptions, Snapshot, SourceStore, StoreHead } from '../uploader/source-store.ts';
 import { type MemberConnection, RemoteMember } from './remote-member.ts';
 
-/** The time that a member gets before the next one is tried. It is enough for a login. */
+/** Timeout after which the next member is tried. It is long enough for a login. */
 const MEMBER_TIMEOUT_MS = 4_000;
 
 export class RemoteStore implements SourceStore, AsyncDisposable {
   readonly #connections: readonly MemberConnection[];
-  /** The first is in use. */
+  /** The members, starting with the one in use. */
   #members: readonly RemoteMember[];
-  /** Ends the watches and snapshots of the member in use, when another takes over. */
+  /** Aborts the watches and snapshots of the member in use, on a failover to another. */
   #replaced = new AbortController();
 
   constructor(endpoints: readonly string[], options: ConnectOptions) {
@@ -79,7 +79,7 @@ export class RemoteStore implements SourceStore, AsyncDisposable {
 
 function connect(address: string, options: ConnectOptions, credentials: Credentials | null): MemberConnection {
   const backend = connectBackend([address], options, credentials);
-  /** A connection of its own keeps the snapshot from delaying the watch. */
+  /** Streams a snapshot over a separate connection, so that it does not delay the watch. */
   async function* snapshot(signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const endpoint = new GrpcEndpoint(address, credentials);
     try {

@@ -26,7 +26,7 @@ export class Backups {
     this.#backend = backend;
   }
 
-  /** Saves files one at a time, so that each backup prunes those before it. */
+  /** Saves a backup to a file. Backups run one at a time, so that each prunes those before it. */
   save(path: string | URL, options: BackupOptions): Promise<SavedBackup> {
     checkOptions('backup()', options, BACKUP_OPTIONS);
     checkPath(path);
@@ -45,7 +45,10 @@ export class Backups {
     return saved;
   }
 
-  /** Streams run beside other backups, so that a slow reader delays only its own. */
+  /**
+   * Writes a backup to a stream. It runs concurrently with other backups, so that a slow reader delays only its own
+   * backup.
+   */
   stream(sink: Sink, options: BackupOptions): Promise<Omit<SavedBackup, 'file'>> {
     checkOptions('backup()', options, BACKUP_OPTIONS);
     if (options.keep !== undefined)

@@ -42,7 +42,9 @@ export async function downloadBackup<Received>(
   throw noMember(failures);
 }
 
-/** A backup needs every group. If the core knows no leader for one, every other member would wait for it in vain too. */
+/**
+ * Returns whether some group has no leader. A backup needs every group, so trying another member would then fail too.
+ */
 async function hasLeaderlessGroup(backend: RemoteBackend, signal: AbortSignal): Promise<boolean> {
   const status = await backend.status(AbortSignal.any([signal, AbortSignal.timeout(STATUS_MS)])).catch(() => null);
   return status !== null && status.leader !== null && (status.leaderlessGroups ?? 0) > 0;

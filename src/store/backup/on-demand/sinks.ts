@@ -4,20 +4,20 @@ import { describe } from '../../../kernel/text/describe-value.ts';
 import { InvalidArgumentError } from '../../client/kv/errors.ts';
 
 export interface Sink {
-  /** Resolves when the stream can take more. */
+  /** Writes a chunk, and resolves when the stream can accept more. */
   write(chunk: Uint8Array): Promise<void>;
-  /** Resolves when the stream has finished. */
+  /** Ends the stream, and resolves when it has finished. */
   end(): Promise<void>;
   /** Whether data of earlier writes still waits in the stream's buffer. */
   hasBufferedData(): boolean;
 }
 
 export interface StreamSink extends Sink {
-  /** Puts the stream into its error state, so that its reader does not take the data for complete. */
+  /** Puts the stream into its error state, so that its reader does not mistake the data for a complete backup. */
   fail(error: unknown): void;
 }
 
-/** The optional members are those of `Writable` that older stream libraries lack. */
+/** A Node writable stream. The optional members are those of `Writable` that older stream libraries lack. */
 type NodeStream = NodeJS.WritableStream & { readonly writableLength?: number; destroy?(error: Error): void };
 
 export function toSink(stream: NodeJS.WritableStream | WritableStream<Uint8Array>): StreamSink {
@@ -42,7 +42,10 @@ function webSink(stream: WritableStream<Uint8Array>): StreamSink {
   };
 }
 
-/** Waits for `drain` and not for the callback of `write`, which wrappers such as Express's `compression` never call. */
+/**
+ * Adapts a Node stream. It waits for `drain` and not for the callback of `write`, which wrappers such as Express's
+ * `compression` never call.
+ */
 function nodeSink(stream: NodeStream): StreamSink {
   // As in `pipeline`, the standard streams stay open.
   const isStandard = stream === process.stdout || stream === process.stderr;

@@ -6,9 +6,12 @@ import { asOutageOf } from '../../client/kv/outage-errors.ts';
 import type { BackupPart } from '../target.ts';
 import type { Sink } from './sinks.ts';
 
-/** A member releases a snapshot that is not read for as long, so a longer wait would be in vain. */
+/**
+ * Timeout for a stalled sink. A member releases a snapshot that is unread for this long, so waiting longer would not
+ * help.
+ */
 const STALL_MS = 60_000;
-/** Small writes distinguish a slow reader from a stalled one. */
+/** Maximum size of one write. Small writes make it possible to tell a slow reader from a stalled one. */
 const WRITE_BYTES_MAX = 64 * 2 ** 10;
 
 /** Writes a backup with backpressure, and ends the sink. A failure closes `parts`, which releases the snapshot. */
@@ -27,7 +30,7 @@ export async function writeBackup(
     }
     written.revision = revision;
     written.bytes += chunk.length;
-    // A stream that has taken all data may need long to finish, as an upload does.
+    // A stream that has accepted all data may still take long to finish, as an upload does.
     if (isLast) await waitForSink(sink, () => sink.end(), clock, signal, sink.hasBufferedData);
   }
   return written;

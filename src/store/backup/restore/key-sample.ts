@@ -3,13 +3,16 @@ import { owns, type Shard } from '../../api/shard.ts';
 import { BOUND_BYTES_MAX } from '../../sharding/map.ts';
 
 const SAMPLES_MAX = 8_192;
-/** Each split takes a few round trips. Ranges that are still too large split by themselves after the restore. */
+/**
+ * Maximum number of splits before a restore, since each takes a few round trips. Ranges that are still too large split
+ * automatically afterwards.
+ */
 const SPLITS_MAX = 256;
 
 /** Estimates how a stream's bytes are spread over the key space, in bounded memory. */
 export class KeySample {
   bytes = 0;
-  /** Each sample stands for this many bytes. */
+  /** Number of bytes that each sample represents. */
   #stride = 1;
   /** The key at every multiple of `#stride` bytes into the stream. */
   #samples: string[] = [];

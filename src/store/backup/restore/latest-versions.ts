@@ -22,7 +22,7 @@ import { retentionV12 } from '../../machine/retention-row.ts';
 import type { RestoreRecord, RestoreSource } from '../file/restore-source.ts';
 import { RowSorter } from './row-sorter.ts';
 
-/** Keys sort before leases, so the leases in use are known when the first lease is read. */
+/** Row prefixes for keys and leases. Keys sort first, so the leases in use are known when the first lease is read. */
 const KEY = 'k';
 const LEASE = 'l';
 const NUMBER_BYTES = 4;
@@ -43,13 +43,13 @@ export class LatestVersions implements AsyncDisposable {
   async addVersions(versions: Iterable<Uint8Array>): Promise<void> {
     for (const row of versions) {
       const { key } = KeyValue.decode(row);
-      // The length keeps a key's rows together, whichever keys start with it.
+      // The length prefix keeps a key's rows adjacent, even if other keys start with that key.
       this.#add(KEY + numberBytes(key.length) + toByteString(key), row);
     }
     await this.#byKey.writeRunIfFull();
   }
 
-  /** Replaces an earlier TTL of the lease. A lease that no key uses in the end is left out. */
+  /** Adds a lease, or replaces its TTL. A lease that no key uses in the final state is omitted. */
   addLease(id: bigint, ttlSeconds: number): void {
     this.#add(LEASE + leaseDigits(id), GrantedLease.encodePart({ ttlSeconds }));
   }
@@ -100,7 +100,7 @@ export class LatestVersions implements AsyncDisposable {
     await this.#byRevision[Symbol.asyncDispose]();
   }
 
-  /** Appends the number of the run, so that a row sorts after the earlier rows of its name. */
+  /** Adds a row under its name plus the sort run's number, so that it sorts after earlier rows with that name. */
   #add(name: string, row: Uint8Array): void {
     this.#byKey.set(name + numberBytes(this.#byKey.runs), row);
   }
@@ -119,7 +119,7 @@ export class LatestVersions implements AsyncDisposable {
   }
 }
 
-/** Removes the number of the run from each key, and keeps the last row of each name. */
+/** Strips the sort run's number from each key, and keeps the last row for each name. */
 async function* lastOfEachName(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
   let previous: Page[number] | null = null;
   for await (const page of pages) {

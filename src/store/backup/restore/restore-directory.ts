@@ -33,7 +33,7 @@ export interface RestoreOptions {
   readonly directories: ReadonlyMap<NodeId, string>;
   /** Revision at which the restored store starts. See `store/admin/start-revision.ts`. */
   readonly revision: number;
-  /** Accepts a directory that has files of other programs, but no store. Default: it must be empty. */
+  /** Whether to accept a directory that has other programs' files, but no store. Default: it must be empty. */
   readonly allowsOtherFiles?: boolean;
   /** Receives the progress, which starts again for each directory. */
   readonly onProgress?: OnProgress;
@@ -55,7 +55,7 @@ const ID_DIGITS = 15;
  */
 export async function restore(state: InitialState, options: RestoreOptions): Promise<string> {
   const directories = [...options.directories.values()];
-  await checkDirectories(options); // all of them, before creating any
+  await checkDirectories(options); // check all directories before creating any
   const missing = directories.filter((directory) => !existsSync(directory));
   const locks: DirectoryLock[] = [];
   try {
@@ -143,7 +143,7 @@ async function requireUnused(directory: string, { allowsOtherFiles = false }: Di
   throw new BackupError('directoryUsed', `"${directory}" is not empty (${found.slice(0, 3).join(', ')}): ${remedy}`);
 }
 
-/** Returns the format that the data needs. */
+/** Writes the state to the storage. Returns the data format version that it needs. */
 async function fillStorage(
   storage: DurableStorage,
   state: InitialState,

@@ -16,14 +16,14 @@ export interface RestoreFile extends RestoreContents {
   readonly format: 'coterie' | 'etcd';
   readonly revision: number;
   readonly bytes: number;
-  /** In ISO 8601. Null for a snapshot that etcd wrote, which does not record it. */
+  /** Time of the backup in ISO 8601. Null for a snapshot that etcd wrote, which does not record it. */
   readonly takenAt: string | null;
   readonly hasChecksum: boolean;
   /** Whether a release of Coterie before 0.4 wrote the file. */
   readonly isBefore04: boolean;
   /** The users whose passwords etcd cannot verify, if the file has etcd's format. */
   readonly usersNeedingPasswords: readonly string[];
-  /** Returns null if the file has only the latest version of each key. */
+  /** Reads the key history. Returns null if the file has only the latest version of each key. */
   readHistory(): Promise<KeyHistory | null>;
 }
 

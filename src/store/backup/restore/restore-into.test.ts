@@ -102,7 +102,7 @@ test('a write that arrives as the restore begins cancels the restore, and is kep
   store.assertWhole();
 });
 
-test('a restore that another one has overtaken is not told to run again', async () => {
+test('a restore superseded by another restore is not advised to retry', async () => {
   const store = new AdministeredCluster([...'abc'], []).growBy({ partitions: 2 });
   const { send } = destinationOf(store);
   const overtaken = async (step) => {
@@ -124,7 +124,7 @@ test('of two backups whose restores begin at the same revision, only the first i
   await assert.rejects(restoreInto(source(), destination, OPTIONS), /part of another backup/);
 });
 
-test('a key that does not fit in a request is refused before the target closes', async () => {
+test('a key too large for a request is refused before the target store is closed to clients', async () => {
   const store = new AdministeredCluster([...'abc'], []).growBy({ partitions: 2 });
   async function* records() {
     yield { type: 'key', kv: { ...VERSIONS[0], value: new Uint8Array(3_000_000) }, sub: 0 };

@@ -23,36 +23,48 @@ export interface RestoreDestination {
 }
 
 export interface RestoreIntoOptions {
-  /** Where the restored store starts. It is raised if the target is already beyond it. */
+  /** Revision at which the restored store starts. It is raised if the target is already beyond it. */
   readonly revision: number;
-  /** `done` and `total` count bytes, except for splits. `total` is null while it is unknown. */
+  /**
+   * Reports progress. `done` and `total` count bytes, or splits in the phase `splitting`. `total` is null while it is
+   * unknown.
+   */
   onProgress(phase: 'verifying' | 'splitting' | 'loading', done: number, total: number | null): void;
 }
 
 export interface Restored {
   readonly revision: number;
   readonly leases: number;
-  /** Whether authentication is enabled in the source. Null if the source has no users or roles, so the target's stay. */
+  /**
+   * Whether authentication is enabled in the source. Null if the source has no users or roles, in which case the target
+   * keeps its own.
+   */
   readonly isAuthEnabled: boolean | null;
   /** The target's new retention setting. Absent if it has no setting, or had the same one. */
   readonly retention?: RetentionPolicy;
 }
 
-/** What the source holds. */
+/** Summary of the source's contents. */
 interface Contents {
   readonly sample: KeySample;
   readonly leases: number;
   readonly users: Users | null;
-  /** `'all'` for a source without a setting, because its programs may rely on its history. */
+  /**
+   * The source's retention setting. A source without one gets `'all'`, because its programs may rely on its history.
+   */
   readonly retention: RetentionPolicy;
 }
 
-/** A batch is one step of a group's state machine, and must fit in a request. A larger row gets a batch of its own. */
+/**
+ * Maximum size of a batch, which is one step of a group's state machine and must fit in a request. A larger row gets
+ * its own batch.
+ */
 const BATCH_BYTES_MAX = 1024 * 1024;
 const BATCH_RECORDS_MAX = 2_000;
 /**
- * More than an empty target can use between the check and the start of the restore. It is only ten seconds of the
- * revision clock, so that a target that was itself restored or recovered does not end up ahead of that clock.
+ * Safety margin of revisions, larger than an empty target can use between the check and the start of the restore. It is
+ * only ten seconds of the revision clock, so that a target that was itself restored or recovered does not end up ahead
+ * of that clock.
  */
 const REVISION_MARGIN = 1_000_000;
 

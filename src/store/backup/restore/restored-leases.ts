@@ -15,22 +15,25 @@ import { encodeRecord, type RestoreRecord, type RestoreSource, stateOf } from '.
 
 export interface FoundContents {
   readonly source: RestoreSource;
-  /** For a plain restore of a file into data directories, which keeps every lease id, the deadlines and their clock. */
+  /**
+   * The data for a plain restore of a file into data directories, which keeps every lease id, the deadlines and their
+   * clock.
+   */
   readonly state?: InitialState | undefined;
 }
 
-/** The same data in two forms. */
+/** The data to restore, in a form for each kind of target. */
 export interface RestoreContents {
-  /** For a running cluster. */
+  /** The data as records, for a restore into a running cluster. */
   readonly source: RestoreSource;
-  /** For new data directories. */
+  /** The data as storage rows, for a restore into new data directories. */
   readonly state: InitialState;
 }
 
 interface FoundLeases {
   /** The TTLs in seconds of the leases that the source has. */
   readonly granted: Map<bigint, number>;
-  /** The leases that any version of a key names. Deadlines are left out, because each key may have its own. */
+  /** The leases to which any version of a key refers. Deadlines are omitted, because each key may have its own. */
   readonly named: ReadonlySet<bigint>;
   /** Number of leases for deadlines that passed after the restored revision. */
   readonly endedDeadlines: number;
@@ -38,7 +41,10 @@ interface FoundLeases {
   readonly id: string;
 }
 
-/** Adds a lease for each unknown one that a key uses, and converts deadlines and reserved ids unless `state` keeps them. */
+/**
+ * Creates each lease that a key uses but the source lacks. Also converts deadlines and reserved ids, unless `state`
+ * keeps them.
+ */
 export async function restoreLeases(
   found: FoundContents,
 ): Promise<RestoreContents & { readonly unknownLeases: number }> {
@@ -79,7 +85,10 @@ async function scanLeases({ id: sourceId, records, clock }: RestoreSource): Prom
   return { granted, named, endedDeadlines: ended.size, id: isConverted ? checksum.digest('hex') : sourceId };
 }
 
-/** Returns those of `ids` that the latest version of a key has. A second pass needs no memory for any other key. */
+/**
+ * Returns the leases in `ids` that the latest version of some key uses. This second pass keeps only the keys with those
+ * leases in memory.
+ */
 async function findUsedLeases(source: RestoreSource, ids: ReadonlySet<bigint>): Promise<bigint[]> {
   if (ids.size === 0) return [];
   const leaseOfKey = new Map<string, bigint>();

@@ -21,7 +21,10 @@ export class RowSorter implements AsyncDisposable {
   readonly #runs: Extent[][] = [];
   readonly #bufferBytesMax: number;
   #buffer = new Map<string, Uint8Array>();
-  /** Counts replaced rows too, because a row may be a view that keeps its neighbours in memory. */
+  /**
+   * Estimated memory of the buffered rows. It includes replaced rows, because a row may be a view that keeps a larger
+   * buffer alive.
+   */
   #bytes = 0;
 
   constructor(bufferBytesMax: number = BUFFER_BYTES_MAX) {
@@ -33,7 +36,7 @@ export class RowSorter implements AsyncDisposable {
     return this.#runs.length;
   }
 
-  /** Replaces any row of the same key in the current run. Two runs must not have the same key. */
+  /** Adds a row, replacing any with the same key in the current sort run. Two runs must not have the same key. */
   set(key: string, row: Uint8Array): void {
     this.#buffer.set(key, row);
     this.#bytes += key.length + row.length + ROW_OVERHEAD_BYTES;

@@ -7,7 +7,7 @@ import { encode } from '../../../kernel/data/encode.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
 import { explainFileError } from '../file/backup-file.ts';
 
-/** Where a scratch file holds a value. */
+/** The location of a value in a scratch file. */
 export interface Extent {
   readonly at: number;
   readonly length: number;
@@ -21,7 +21,7 @@ export class ScratchFile<Value> implements AsyncDisposable {
   #handle: FileHandle | null = null;
   #bytes = 0;
 
-  /** Calls must not overlap. */
+  /** Appends a value, and returns its location. Calls must not overlap. */
   async append(value: Value): Promise<Extent> {
     const body = encode(value);
     try {
@@ -50,6 +50,6 @@ export class ScratchFile<Value> implements AsyncDisposable {
 async function openDeleted(): Promise<FileHandle> {
   const path = join(tmpdir(), `coterie-restore-${randomBytes(8).toString('hex')}`);
   const handle = await open(path, 'ax+', 0o600);
-  await rm(path).catch(() => {}); // the file is usable even where an open one cannot be deleted
+  await rm(path).catch(() => {}); // ignore failures: some systems cannot delete an open file, but it is still usable
   return handle;
 }

@@ -29,7 +29,7 @@ export interface Tail {
 }
 
 export interface Attachment extends Tail {
-  /** The number of the destination's newest chain. Once that changes, the owner may have changed too. */
+  /** Number of the destination's newest chain. If that changes, the owner may have changed too. */
   readonly newestChain: number;
   /** Whether this uploader has just started the chain. */
   readonly isNew: boolean;
@@ -42,15 +42,18 @@ type Continuation =
 
 type Verdict =
   | Continuation
-  /** `segment` is the chain's last. */
+  /**
+   * The store's history differs from the chain's end, or cannot be compared with it. `segment` is the chain's last
+   * segment.
+   */
   | { readonly type: 'different' | 'unknown'; readonly segment: number }
-  /** The segments that would be continued are lost. */
+  /** The chain's last segments are lost, so it cannot be continued. */
   | { readonly type: 'truncated' };
 
 type Plan =
   | Continuation
   | { readonly type: 'start'; readonly cause: ChainStart['cause']; readonly number: number }
-  /** The store is known to lack changes up to this segment, which is the chain's last. */
+  /** Refuse the store, because it lacks changes that the chain has up to `segment`, its last segment. */
   | { readonly type: 'refuse'; readonly chain: Chain; readonly segment: number };
 
 const RESTORE_FIRST =
@@ -63,15 +66,18 @@ export interface Search extends HistorySource {
   /** The end of the chain as this uploader last knew it, or null if it has just started. */
   readonly own: Tail | null;
   /**
-   * The ids of the chains whose changes this store was found to lack. The search keeps them up to date. With them, a running
-   * uploader records its refusal even after a compaction, if the destination has failed or the chain has gone on.
+   * Ids of the chains whose changes this store was found to lack, which the search updates. They let a running uploader
+   * record its refusal even after a compaction, if an earlier write of the record failed or the chain has grown since.
    */
   readonly refusedBy: Set<string>;
-  /** Receives the store's newest chain, if that cannot be continued, before the next chain is created. */
+  /** Called with the store's newest chain, if that cannot be continued, before the next chain is created. */
   readonly onGap?: (chain: Chain) => void;
 }
 
-/** @throws BackupError  `destinationTaken` if the destination belongs to another store */
+/**
+ * Finds the chain that the store may continue, or starts a new one.
+ * @throws BackupError  `destinationTaken` if the destination belongs to another store
+ */
 export async function attach(search: Search): Promise<Attachment> {
   const { destination, storeId, clock, signal } = search;
   for (;;) {
@@ -90,8 +96,8 @@ export async function attach(search: Search): Promise<Attachment> {
 }
 
 /**
- * Whether every uploader of this store would be accepted at the destination. Writes nothing.
- * That is not certain after a gap: an uploader may have seen the chain differ before the history was compacted.
+ * Returns whether every uploader of this store would be accepted at the destination. Writes nothing. Returns false
+ * after a gap, because another uploader may have seen the chain differ before the history was compacted.
  */
 export async function isAlwaysAccepted(search: Search): Promise<boolean> {
   try {
@@ -113,7 +119,7 @@ async function choosePlan(search: Search, folders: readonly ChainFolder[]): Prom
   if (newest === undefined) return { type: 'start', cause: 'first', number: 1 };
   const number = newest.folder.number + 1;
   if (newest.chain === null) {
-    // Only the chain's own uploader still knows whose it was.
+    // With the start object lost, only the uploader that was writing this chain still knows its owner.
     if (newest.folder.number === search.own?.chain.folder.number) return { type: 'start', cause: 'gap', number };
     throw refusal(search, `nothing shows whose backup it is, because ${newest.folder.startPath} is missing or damaged`);
   }
@@ -157,7 +163,10 @@ async function planForOwner(search: Search, newest: Chain, earlier: AsyncIterabl
   return { type: 'refuse', chain: newest, segment: verdict.segment };
 }
 
-/** Returns the error to throw. The store is refused even if the destination does not take the record. */
+/**
+ * Records a refusal at the destination, and returns the error to throw. The store is refused even if the record cannot
+ * be written.
+ */
 async function recordRefusal(search: Search, chain: Chain, segment: number): Promise<BackupError> {
   const why = "it has changes that this store lacks, so this store is a copy or an older state of the backup's";
   search.refusedBy.add(chain.start.chainId);
@@ -177,11 +186,11 @@ function isOwn({ own }: Search, chain: Chain): boolean {
 
 interface OpenedFolder {
   readonly folder: ChainFolder;
-  /** Null if its start is missing or damaged. */
+  /** The folder's chain, or null if its start object is missing or damaged. */
   readonly chain: Chain | null;
 }
 
-/** Skips empty folders. */
+/** Opens the chains, newest first. Skips empty folders. */
 export async function* openNewestFirst(folders: readonly ChainFolder[]): AsyncGenerator<OpenedFolder, undefined> {
   for (const folder of folders.toReversed()) {
     const chain = await orDamage(folder.open());
@@ -190,7 +199,8 @@ export async function* openNewestFirst(folders: readonly ChainFolder[]): AsyncGe
 }
 
 async function compare(search: Search, chain: Chain): Promise<Verdict> {
-  // Listed first, because another uploader may be running, and writes a manifest only after its first segment.
+  // List the manifests first, because another uploader may be running, and it writes a manifest only after that
+  // backup's first segment.
   const backup = (await chain.folder.listManifests()).at(-1);
   const segment = await chain.folder.lastSegment();
   if (segment === null) return backup === undefined ? { type: 'fill', chain } : { type: 'truncated' };
@@ -199,12 +209,16 @@ async function compare(search: Search, chain: Chain): Promise<Verdict> {
   const found = await compareHistory(search, last.position);
   if (found !== 'identical') return { type: found, segment };
   search.refusedBy.delete(chain.start.chainId);
-  // If the segments before a full backup's first are lost, new ones with their numbers would hide changes from a restore.
+  // If segments before a full backup's first segment are lost, reusing their numbers would hide the new changes from a
+  // restore.
   if (backup !== undefined && segment + 1 < firstSegmentOf(backup)) return { type: 'truncated' };
   return { type: 'continue', tail: { chain, segment, position: last.position } };
 }
 
-/** @param revisions  how many of the last revisions get a fingerprint, unless some of them are compacted */
+/**
+ * Reads the position at which a new chain starts.
+ * @param revisions  how many of the last revisions get a fingerprint, unless some of them are compacted
+ */
 export async function readStartPosition(source: HistorySource, revisions = 1): Promise<Position> {
   const { store, clock, signal } = source;
   const completeAtMs = clock.wallMs();

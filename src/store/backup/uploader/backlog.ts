@@ -1,16 +1,16 @@
-/** Knows what a restore lacks: up to which revision it reaches, and how old the first change beyond that is. */
+/** Tracks the backup's lag: the latest restorable revision, and the age of the first change beyond it. */
 import type { ChainUploader } from './chain-uploader.ts';
 import type { FullBackups } from './full-backups.ts';
 import { PROBE_INTERVAL_MS } from './segment-writer.ts';
 import type { UploaderClock } from './timing.ts';
 
-/** While all is well, the latest probe that the watch has reached is no older. */
+/** Maximum age, in normal operation, of the latest revision probe that the watch has reached. */
 export const PROBE_AGE_MS_MAX: number = 2 * PROBE_INTERVAL_MS;
 
 export interface BacklogState {
-  /** A restore has every change up to this revision. Null if that is not known. */
+  /** Revision up to which a restore has every change, or null if that is not known. */
   readonly revision: number | null;
-  /** The wall time before which a restore has every change. Null if it lacks no change that is known. */
+  /** Wall-clock time before which a restore has every change, or null if the backup lacks no known change. */
   readonly behindSinceMs: number | null;
 }
 
@@ -19,10 +19,10 @@ export class Backlog {
   readonly #chain: ChainUploader;
   readonly #fullBackups: FullBackups;
   #revision: number | null;
-  /** The last time at which a restore was known to lack nothing, or else when the uploader started. */
+  /** Last time at which the backup was known to be complete, or else when the uploader started. */
   #safeAtMs: number;
 
-  /** @param earlier  the last state of an earlier uploader. It counts until the destination can be read */
+  /** @param earlier  the last state of an earlier uploader, which is used until the destination can be read */
   constructor(clock: UploaderClock, chain: ChainUploader, fullBackups: FullBackups, earlier: BacklogState | null) {
     this.#clock = clock;
     this.#chain = chain;

@@ -1,4 +1,4 @@
-/** Keeps a `SegmentWriter` running: after each failure it finds the end of the chain again, and starts another. */
+/** Keeps a `SegmentWriter` running: after each failure it finds the end of the chain again, and starts a new writer. */
 
 import { equal } from '../../../kernel/data/equal.ts';
 import type { RetentionPolicy } from '../../api/member-status.ts';
@@ -12,7 +12,7 @@ import type { StoreHead } from './source-store.ts';
 import { backoffMs } from './timing.ts';
 import { type KnownUsers, UsersRecorder } from './users-recorder.ts';
 
-/** Only a takeover ends a refusal, so it is retried less often. */
+/** Retry interval after the destination has refused this store. It is long, because only a takeover ends a refusal. */
 const REFUSAL_RETRY_MS = 10_000;
 
 export interface ChainUploaderOptions extends Pick<WriterOptions, 'intervalMs' | 'isAwaited' | 'failures'> {
@@ -25,12 +25,18 @@ export class ChainUploader {
   readonly started: Promise<void>;
   /** The end of the chain, as far as it is known to hold this store's changes. Null until that is found. */
   tail: Tail | null = null;
-  /** Null between two writers. */
+  /** The running writer, or null while none is running. */
   writer: SegmentWriter | null = null;
-  /** The chain that the last search found to be this store's newest, even if it could not start the next. Or null. */
+  /**
+   * This store's newest chain according to the last search, even if starting the next chain failed. Null if none was
+   * found.
+   */
   ownChain: Chain | null = null;
   latestProbe: Probe | null = null;
-  /** The users that the chain has at `tail`. Null until a writer has found or recorded the store's version. */
+  /**
+   * The version of the users that the chain records at `tail`. Null until a writer has found or recorded the store's
+   * version.
+   */
   tailUsers: KnownUsers | null = null;
   /** The retention setting that the store has reported last. */
   latestRetention: RetentionPolicy | null = null;
@@ -42,7 +48,7 @@ export class ChainUploader {
   readonly #started = Promise.withResolvers<void>();
   /** The id of the latest `ownChain`, and the number of failures before it was found. */
   #found: { readonly chainId: string; readonly failures: number } | null = null;
-  /** Writers in a row that have ended without an upload. */
+  /** Number of consecutive writers that ended without an upload. */
   #attempts = 0;
   #latestAuthVersion: string | null = null;
 
@@ -53,7 +59,10 @@ export class ChainUploader {
     this.started.catch(() => {}); // the failure is also reported as a warning
   }
 
-  /** Whether a search has found a chain of this store, and none has been refused since. */
+  /**
+   * Whether this store may own the destination: a search has found one of its chains, and it has not been refused
+   * since.
+   */
   get mayOwn(): boolean {
     return this.#found !== null && !this.isRefused;
   }
@@ -63,12 +72,14 @@ export class ChainUploader {
     return this.#latestAuthVersion === this.tailUsers?.authVersion;
   }
 
-  /** The failures in a row since `ownChain` was found. Those of the search before it were reads. */
+  /**
+   * Number of consecutive failures since `ownChain` was found. Earlier failures are excluded, because they were reads.
+   */
   get failedWrites(): number {
     return this.#found === null ? 0 : this.#options.failures.count - this.#found.failures;
   }
 
-  /** Ends only by rejecting with the signal's reason. */
+  /** Runs writers until `signal` aborts, and then rejects with its reason. */
   async run(signal: AbortSignal): Promise<never> {
     for (;;) {
       try {
@@ -94,7 +105,10 @@ export class ChainUploader {
     return { ...head, atMs };
   }
 
-  /** Asks each writer in turn for a segment that reaches the probe, until the chain's end satisfies `isDone`. */
+  /**
+   * Requests a segment that reaches the probe from the current writer and any later one, until the chain's end
+   * satisfies `isDone`.
+   */
   async flush(probe: Probe, isDone: (tail: Tail | null) => boolean, signal: AbortSignal): Promise<void> {
     while (!isDone(this.tail)) {
       const { writer } = this;
@@ -121,7 +135,7 @@ export class ChainUploader {
   async #upload(signal: AbortSignal): Promise<void> {
     const { changed } = this.#context;
     const { intervalMs, isAwaited, failures, refusedBy, onNewChain } = this.#options;
-    // First of all, because it may show that nothing has changed since the last uploader stopped.
+    // Probe the store first, because that may show that nothing has changed since the last uploader stopped.
     const probe = await this.probe(signal);
     const storeId = storeIdOf(probe.clusterId);
     const onGap = (chain: Chain): void => this.#setOwnChain(chain);
@@ -150,7 +164,7 @@ export class ChainUploader {
         failures.clear();
       },
     });
-    // An upload shows that an earlier failure is over, which reading the destination does not.
+    // After a failure, force an upload. Only a successful write proves that the failure is over, and a read does not.
     if (failures.count > 0) this.writer.flush(probe);
     changed.notify();
     try {

@@ -1,10 +1,10 @@
-/** What the parts of an uploader share. */
+/** State and helpers shared by the parts of an uploader. */
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { Destination } from '../destinations/destination.ts';
 import type { SourceStore } from './source-store.ts';
 import { backoffMs, type Condition, type UploaderClock } from './timing.ts';
 
-/** Short, because changes wait for the next attempt. */
+/** Maximum backoff between upload attempts. It is short, because changes wait for the next attempt. */
 export const RETRY_MS_MAX = 2_000;
 
 export interface UploaderContext {
@@ -60,7 +60,7 @@ export async function upload(
   }
 }
 
-/** Uploads an object whose name is random. */
+/** Uploads an object with a random name. Throws if that name already exists. */
 export async function uploadNew(
   context: UploaderContext,
   path: string,

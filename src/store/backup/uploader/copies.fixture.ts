@@ -16,7 +16,10 @@ export interface TestStore {
 export interface SharedDestination {
   readonly destination: MemoryDestination;
   readonly clock: TestClock;
-  /** Stores with one id and the same keys are what a copied directory gives. */
+  /**
+   * Starts a store with this cluster id and these keys. Two stores with the same id and keys simulate a copied
+   * directory.
+   */
   storeWith(clusterId: bigint, ...keys: string[]): Promise<TestStore>;
   paths(): string[];
 }

@@ -1,4 +1,7 @@
-/** Recognizes a store by its changes, because a copy of its directory has the same ids and issues the same revisions. */
+/**
+ * Identifies a store by fingerprints of its changes, because a copy of its directory has the same ids and issues the
+ * same revisions.
+ */
 import { hash } from 'node:crypto';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
@@ -7,7 +10,10 @@ import { changeOf, reachedBy, type SourceStore, WATCH_SILENCE_MS_MAX } from './s
 import type { UploaderClock } from './timing.ts';
 
 const DIGEST_BYTES = 8;
-/** The last revision alone would not do: a store and its copy may both end with the same heartbeat. */
+/**
+ * Number of trailing revisions that get a fingerprint. One is not enough: a store and its copy may both end with the
+ * same periodic write.
+ */
 export const FINGERPRINTS_MAX = 16;
 
 export interface HistorySource {
@@ -34,7 +40,7 @@ export class RevisionDigest {
     this.count += 1;
   }
 
-  /** Returns the fingerprint of the changes so far, and releases them. */
+  /** Returns the fingerprint of the changes so far, and frees their memory. */
   fingerprint(): Fingerprint {
     for (const change of this.#unhashed) {
       const kv = KeyValue.decode(change);
@@ -57,8 +63,8 @@ function toHex(digest: bigint): string {
 }
 
 /**
- * Returns the fingerprints of revision `first`, and of the revisions with changes after it up to `last`, which the store
- * must have reached. If there are too many for a position, returns only one too many.
+ * Returns the fingerprints of revision `first`, and of the later revisions with changes up to `last`, which the store
+ * must have reached. It stops at one more than a position can hold.
  */
 export async function readFingerprints(
   { store, clock, signal }: HistorySource,
@@ -104,10 +110,10 @@ export async function compareHistory(
   source: HistorySource,
   { revision, fingerprints }: Position,
 ): Promise<'identical' | 'different' | 'unknown'> {
-  // Read only now, because another uploader of this store may have uploaded until a moment ago.
+  // Read the revision only now, because another uploader of this store may have been uploading until a moment ago.
   const head = await source.store.readHead(source.signal);
   if (head.revision < revision) return 'different';
-  // Every store was once empty, so that fingerprint does not show that the changes after it can still be read.
+  // The empty store's fingerprint matches every store, so also check that the changes after it can still be read.
   if (revision <= EMPTY_REVISION && head.revision > revision) {
     if (!Array.isArray(await readFingerprints(source, revision + 1, revision + 1))) return 'unknown';
   }

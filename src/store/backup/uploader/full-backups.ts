@@ -22,9 +22,9 @@ import { LISTING_INTERVAL_MS, untilHole } from './holes.ts';
 import { backoffMs } from './timing.ts';
 import type { KnownUsers } from './users-recorder.ts';
 
-/** The uploader checks this often that the objects for a restore of the latest moment still exist. */
+/** Interval between checks that the objects needed to restore the latest state still exist. */
 const CHECK_INTERVAL_MS = 3_600_000;
-/** Each attempt may read the whole store, so the backoff is longer than for segments. */
+/** Maximum backoff. It is longer than for segments, because each attempt may read the whole store. */
 const RETRY_MS_MAX = 60_000;
 
 export interface FullBackupOptions {
@@ -45,13 +45,19 @@ export class FullBackups {
   readonly #uploader: ChainUploader;
   readonly #options: FullBackupOptions;
   #isBusy = false;
-  /** The last full backup that made up for a loss, and how long after it no hole starts a check. Or null. */
+  /**
+   * Time of the last full backup that repaired a loss, and the backoff during which a missing segment triggers no
+   * check. Null if there was no repair.
+   */
   #repair: { readonly atMs: number; readonly pauseMs: number } | null = null;
   /** Whether a check has found a loss since the last full backup. */
   #hasLoss = false;
-  /** Whether a change of the users follows `newest`. Its version may have come back since, as that of etcd 3.4 can. */
+  /**
+   * Whether the users have changed since `newest`. Comparing versions is not enough, because a version can recur, as in
+   * etcd 3.4.
+   */
   #hasLaterChange = false;
-  /** The retention setting of `newest`. Null if it has none, or a damaged one. */
+  /** The retention setting of `newest`. Null if it has none, or its record is damaged. */
   #retention: RetentionPolicy | null = null;
 
   constructor(context: UploaderContext, uploader: ChainUploader, options: FullBackupOptions) {
@@ -69,7 +75,7 @@ export class FullBackups {
     return !this.#isBusy && !this.#isDue();
   }
 
-  /** Ends only by rejecting with the signal's reason. */
+  /** Takes due full backups until `signal` aborts, and then rejects with its reason. */
   async run(signal: AbortSignal): Promise<never> {
     const { changed } = this.#context;
     const uploader = this.#uploader;
@@ -95,7 +101,10 @@ export class FullBackups {
     }
   }
 
-  /** A hole only starts the check early. Its listing runs beside the wait, so that a slow one delays no full backup. */
+  /**
+   * Waits until the next check is due, or a missing segment is found. The search for those runs concurrently, so that a
+   * slow listing delays no full backup.
+   */
   async #untilNextCheck(checked: Tail, stop: AbortSignal): Promise<void> {
     if (this.newest === null) return;
     const { changed, clock } = this.#context;
@@ -112,7 +121,10 @@ export class FullBackups {
     await Promise.race([due, untilHole(this.#context, search, signal)]).finally(() => ended.abort());
   }
 
-  /** Each repair uploads the whole store, so the pause doubles, until an hour after it has passed without a loss. */
+  /**
+   * Doubles the backoff between repairs, because each uploads the whole store. It resets after a further hour without a
+   * loss.
+   */
   #onRepaired(): void {
     const atMs = this.#context.clock.elapsedMs();
     const last = this.#repair;
@@ -137,7 +149,10 @@ export class FullBackups {
     this.#context.changed.notify();
   }
 
-  /** The uploader's status changes with `newest`, so its report must follow before the next request to the destination. */
+  /**
+   * Sets `newest` and notifies at once, so that the progress report matches the status before the next request to the
+   * destination.
+   */
   #setNewest(manifest: Manifest | null, retention: RetentionPolicy | null): void {
     this.newest = manifest;
     this.#retention = retention;
@@ -149,7 +164,10 @@ export class FullBackups {
     this.#options.onDamage(message);
   }
 
-  /** A watch shows no users, no retention setting, and not the leases that `shards grow` has given to keys with deadlines. */
+  /**
+   * Returns whether a full backup is due: by age, or for changes that no watch reports. Those are the users, the
+   * retention setting, and the leases that `shards grow` gives to keys with deadlines.
+   */
   #isDue(users: KnownUsers | null = this.#uploader.tailUsers): boolean {
     if (this.newest === null || !this.isRestorable || this.#hasLaterChange) return true;
     if (!equal(this.#retention, this.#uploader.latestRetention)) return true;
@@ -160,7 +178,8 @@ export class FullBackups {
 
   async #take(start: Tail, users: KnownUsers, signal: AbortSignal): Promise<void> {
     const { chain } = start;
-    const { stoppedClock } = this.#uploader; // read before the snapshot, which is then known to follow `shards grow`
+    // read this before the snapshot, so that the snapshot is known to follow `shards grow`
+    const { stoppedClock } = this.#uploader;
     const { manifest: uploaded, retention } = await uploadParts(
       this.#context,
       start,
@@ -169,7 +188,8 @@ export class FullBackups {
       signal,
     );
     const manifest = stoppedClock === null ? uploaded : { clock: stoppedClock, ...uploaded };
-    // The chain may have been continued by a copy of the store. Only if it reaches the snapshot is that the chain's own.
+    // A copy of the store may have continued the chain. So write the manifest only once this uploader's chain has
+    // reached the snapshot's revision.
     const isOther = (tail: Tail | null): boolean => tail?.chain.start.chainId !== chain.start.chainId;
     const hasReached = (tail: Tail | null): boolean =>
       tail !== null && tail.segment >= manifest.firstSegment && tail.position.revision >= manifest.revision;
@@ -185,7 +205,10 @@ export class FullBackups {
   }
 }
 
-/** Whether a record makes a restore refuse the users of this full backup. What cannot be read shows no change. */
+/**
+ * Returns whether a users record shows a change after this full backup, so that a restore would refuse its users.
+ * Unreadable records are ignored.
+ */
 async function hasLaterChange(chain: Chain, manifest: Manifest): Promise<boolean> {
   const { backup, firstSegment } = manifest;
   const names = await chain.folder.listUsersRecords().catch(() => []);
@@ -197,7 +220,7 @@ async function hasLaterChange(chain: Chain, manifest: Manifest): Promise<boolean
 }
 
 /**
- * Returns null if the chain has no full backup.
+ * Reads and checks the newest manifest. Returns null if the chain has no full backup.
  * @throws BackupError  if the manifest is damaged, or one of its parts or a segment after it is missing
  */
 async function readNewestManifest({ chain, segment }: Tail): Promise<Manifest | null> {
@@ -213,7 +236,10 @@ async function readNewestManifest({ chain, segment }: Tail): Promise<Manifest | 
   return manifest;
 }
 
-/** Returns the end of the store's last chain with a full backup. Without one, returns when its first chain started. */
+/**
+ * Returns the end time of the store's last chain that has a full backup. If there is none, returns the start time of
+ * its first chain.
+ */
 async function restorableUntilMs(own: Chain): Promise<number> {
   const { destination, signal, number } = own.folder;
   const earlier = (await listChains(destination, signal)).filter((folder) => folder.number < number);
@@ -227,7 +253,10 @@ async function restorableUntilMs(own: Chain): Promise<number> {
   return later.start.startedAtMs;
 }
 
-/** @param found  in order, and none below `first` */
+/**
+ * Returns the first number from `first` to `last` that is not in `found`, or null.
+ * @param found  sorted, with no number below `first`
+ */
 function firstMissing(found: readonly number[], first: number, last: number): number | null {
   for (let number = first; number <= last; number += 1) if (found[number - first] !== number) return number;
   return null;

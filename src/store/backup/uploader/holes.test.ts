@@ -22,7 +22,7 @@ import {
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-describe('the search', () => {
+describe('the search for missing segments', () => {
   /** Starts a search in a chain whose segments up to `last` were listed. Each `look` lets one minute pass. */
   function setUp(t, last: number, firstSegment = 1) {
     const destination = new MemoryDestination();
@@ -49,7 +49,7 @@ describe('the search', () => {
     return { list, upload, look, lose: (number) => destination.objects.delete(folder.segmentPath(number)) };
   }
 
-  test('makes one listing a minute, two at a new folder, and none without an upload', async (t) => {
+  test('the search lists once a minute, twice at a new folder, and not at all without uploads', async (t) => {
     const { upload, look } = setUp(t, 2_879);
     for (const listings of [1, 1, 2, 1]) {
       upload(60);
@@ -59,7 +59,7 @@ describe('the search', () => {
   });
 
   for (const lost of [950, 970, 971, 999, 1_000, 1_030]) {
-    test(`finds the loss of segment ${lost}, after a listing up to 970`, async (t) => {
+    test(`the search detects the loss of segment ${lost} after a listing up to segment 970`, async (t) => {
       const { upload, look, lose } = setUp(t, 970);
       upload(60);
       lose(lost);
@@ -67,7 +67,7 @@ describe('the search', () => {
     });
   }
 
-  test('ignores pruned segments, and those that are uploaded during a slow listing', async (t) => {
+  test('the search ignores pruned segments, and segments uploaded during a slow listing', async (t) => {
     const { list, upload, look, lose } = setUp(t, 10, 12);
     upload(5);
     for (let number = 1; number < 12; number += 1) lose(number);
@@ -78,7 +78,7 @@ describe('the search', () => {
     assert.deepEqual([(await look()).isFound, (await look()).isFound], [false, false]);
   });
 
-  test('covers the segments of a failed listing with the next', async (t) => {
+  test('segments of a failed listing are checked by the next listing', async (t) => {
     const { list, upload, look, lose } = setUp(t, 990);
     upload(60);
     lose(995);
@@ -104,7 +104,10 @@ describe('an uploader', () => {
       destination.objects.delete(chain.folder.segmentPath(lost));
       return lost;
     };
-    /** The search's timer starts with that of the hourly check. No other is longer than a minute. */
+    /**
+     * Advances the clock by `minutes`. The search's timer starts together with the hourly check's, and no other timer
+     * is longer than a minute.
+     */
     const pass = async (minutes) => {
       await clock.untilTimerOf(HOUR_MS);
       const [, pauseMs] = clock.pendingDelaysMs.sort((a, b) => b - a);
@@ -115,7 +118,7 @@ describe('an uploader', () => {
     return { member, destination, clock, uploader, chain, upload, loseSegment, pass, hasFullBackups };
   }
 
-  test('notices a lost segment within a minute, and takes a full backup', async (t) => {
+  test('an uploader detects a lost segment within a minute, and takes a full backup', async (t) => {
     const { uploader, chain, loseSegment, pass, hasFullBackups } = await setUp(t);
     const lost = await loseSegment();
     await pass(1);
@@ -124,7 +127,7 @@ describe('an uploader', () => {
     assert((await readManifests(chain))[1].firstSegment > lost);
   });
 
-  test("warns, and pauses between repairs, if the chain's only full backup is lost too", async (t) => {
+  test("an uploader warns, and backs off between repairs, if the chain's only full backup is lost too", async (t) => {
     const { destination, uploader, chain, loseSegment, pass, hasFullBackups } = await setUp(t);
     for (const minutes of [1, 1, 2]) {
       await loseSegment();
@@ -135,7 +138,7 @@ describe('an uploader', () => {
     assert.match(uploader.warnings.join(), /^backupFailing: chain-000001\/full\/\S+ in memory is missing/);
   });
 
-  test('starts a new chain if the last segments are lost, but not the full backup among them', async (t) => {
+  test('an uploader starts a new chain if the last segments are lost but a full backup in their range survives', async (t) => {
     const { member, destination, clock, uploader, chain, upload, hasFullBackups } = await setUp(t);
     await upload();
     const kept = await chain.folder.lastSegment();
@@ -152,7 +155,7 @@ describe('an uploader', () => {
     assert.match(next.warnings.join(), /has a gap/);
   });
 
-  test('doubles the pause between repairs up to an hour, and starts anew after an hour without a loss', async (t) => {
+  test('the repair backoff doubles up to an hour, and resets after an hour without a loss', async (t) => {
     const { clock, loseSegment, pass, hasFullBackups } = await setUp(t);
     let fullBackups = 1;
     const repairAfter = async (pauses) => {
@@ -169,7 +172,7 @@ describe('an uploader', () => {
     await repairAfter([1, 1, 2]);
   });
 
-  test('neither warns nor takes a full backup if only one listing lacks a segment', async (t) => {
+  test('a segment absent from only one listing causes no warning and no full backup', async (t) => {
     const { destination, uploader, chain, upload, pass } = await setUp(t);
     await upload();
     let checks = 0;
@@ -186,7 +189,7 @@ describe('an uploader', () => {
     fails: () => Promise.reject(new Error('503')),
     hangs: () => once(new EventTarget(), 'never'),
   })) {
-    test(`is neither delayed nor failing if the listing ${what}`, async (t) => {
+    test(`an uploader is neither delayed nor failing if the listing ${what}`, async (t) => {
       const { member, destination, uploader, upload, pass, hasFullBackups } = await setUp(t);
       await upload();
       let listings = 0;

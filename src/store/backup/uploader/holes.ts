@@ -13,29 +13,32 @@ export interface HoleSearch {
   /** The end of the chain when its segments were last listed. */
   readonly listed: Tail;
   readonly currentTail: () => Tail | null;
-  /** That of the newest full backup. Earlier segments may be pruned. */
+  /** First segment of the newest full backup. Earlier segments may be pruned. */
   readonly firstSegment: number;
   /** The time until the first listing. */
   readonly delayMs: number;
 }
 
-/** Lists the new segments once a minute, and resolves when one is absent. Rejects only with the signal's reason. */
+/** Lists the new segments once a minute, and resolves when one is missing. Rejects only if `signal` aborts. */
 export async function untilHole({ changed }: UploaderContext, search: HoleSearch, signal: AbortSignal): Promise<void> {
   let { listed } = search;
   for (let { delayMs } = search; ; delayMs = LISTING_INTERVAL_MS) {
     await changed.pause(delayMs, signal);
-    const tail = search.currentTail(); // before the listing, which need not show later uploads
+    const tail = search.currentTail(); // read the tail first, because the listing may not show later uploads
     if (tail === null || tail === listed) continue;
     try {
       if (await hasHole(tail, listed.segment, search.firstSegment, signal)) return;
       listed = tail;
     } catch {
-      // The next listing covers these segments too. Uploads report a destination that is down.
+      // Ignore the error: the next listing covers these segments too, and uploads report a destination that is down.
     }
   }
 }
 
-/** Lists the folders from that of the tail back to that of the segment `since`, and checks all that they should hold. */
+/**
+ * Returns whether a segment is missing. Checks every expected segment in the folders from the tail's back to that of
+ * segment `since`.
+ */
 async function hasHole(tail: Tail, since: number, firstSegment: number, signal: AbortSignal): Promise<boolean> {
   const { folder } = tail.chain;
   let listing: { readonly dir: string; readonly names: ReadonlySet<string> } | null = null;

@@ -29,7 +29,7 @@ async function startUploader(t: TestContext) {
   return { uploader, destination, put, uploaded };
 }
 
-test('closing again uploads what was written during the close', async (t) => {
+test('a second close uploads the writes made during the first close', async (t) => {
   const { uploader, put, uploaded } = await startUploader(t);
   const before = await put();
   await uploader.close();
@@ -39,7 +39,7 @@ test('closing again uploads what was written during the close', async (t) => {
   assert.equal(await uploaded(), during);
 });
 
-test('closing again makes no request if nothing was written', async (t) => {
+test('a second close makes no request if nothing was written', async (t) => {
   const { uploader, destination, put } = await startUploader(t);
   await put();
   await uploader.close();

@@ -10,18 +10,20 @@ import { SharedProgress } from './shared-progress.ts';
 import { systemClock } from './timing.ts';
 import { Uploader, type UploaderOptions, type UploaderReport } from './uploader.ts';
 
-/** `destinations/transfer.ts` passes them to the member's thread. */
+/** Settings of an embedded store's continuous backup. `destinations/transfer.ts` passes them to the member's thread. */
 export interface BackupSettings extends Pick<UploaderOptions, 'intervalMs' | 'keepMs'> {
   readonly destination: DestinationSettings;
-  /** Shows whether the data directory's record is of this destination. */
+  /** Hash of the destination, which shows whether the data directory's backup record belongs to it. */
   readonly destinationId: number;
   /** The memory of a `SharedProgress`. */
   readonly progress: SharedArrayBuffer;
 }
 
-/** Without a leader, the former one keeps uploading this long, to finish, and in case it is elected again. */
+/**
+ * How long a former leader keeps uploading while there is no leader, to finish its work and in case it is re-elected.
+ */
 const LEADERLESS_MS_MAX = 10_000;
-/** Short, because other processes may be waiting to take the directory over. */
+/** Timeout of the final upload. It is short, because other processes may be waiting to take over the directory. */
 const LAST_UPLOAD_MS_MAX = 2_000;
 
 /** Backs up a member that runs in the application's own thread. Returns a function that uploads the rest and stops. */
@@ -42,15 +44,18 @@ export class HostedUploader {
   readonly #member: RunningMember;
   readonly #options: UploaderOptions;
   readonly #progress: SharedProgress;
-  /** Null without a data directory. */
+  /** The file with the local backup record, or null without a data directory. */
   readonly #recordFile: HintFile<LocalRecord> | null;
   readonly #destinationId: number;
-  /** Null until this destination has a record. */
+  /** The last recorded backup progress, or null until this destination has a record. */
   #record: BacklogState | null;
-  /** What an exit takes for uploaded until the destination has been read. In a first run, it waits only for new changes. */
+  /**
+   * Revision that process exit assumes to be uploaded until the destination has been read. In a first run, exit thus
+   * waits only for new changes.
+   */
   readonly #assumedRevision: number;
   #uploader: Uploader | null = null;
-  /** A purge waits for the changes up to this revision. */
+  /** Revision up to which a purge is waiting for changes to be uploaded. */
   #awaitedRevision = 0;
   #cancelStop: (() => void) | null = null;
   #closing: Promise<void> | null = null;
@@ -75,7 +80,7 @@ export class HostedUploader {
     };
   }
 
-  /** For the only member of a store. */
+  /** Starts uploading. Used for the only member of a store. */
   start(): void {
     this.#uploader ??= new Uploader({
       ...this.#options,
@@ -85,9 +90,9 @@ export class HostedUploader {
     });
   }
 
-  /** For an instance of a cluster. */
+  /** Uploads whenever this member is the leader. Used for an instance of a cluster. */
   uploadWhileLeading(): void {
-    // The event arrives in the middle of the replica's step, when no request may be made.
+    // Defer the call, because the event arrives in the middle of the replica's step, when no request may be made.
     this.#member.subscribe({ onCoreEvent: () => queueMicrotask(() => this.#uploadIfLeader()) });
     this.#uploadIfLeader();
   }
@@ -99,12 +104,12 @@ export class HostedUploader {
   }
 
   /**
-   * Uploads what other processes have written during `close`. Call it once the member takes no more requests. So they
-   * need not wait for a slow destination, and lose nothing if they are all closing too.
+   * Uploads the changes that other processes wrote during `close`. Call it once the member accepts no more requests.
+   * This way those processes need not wait for a slow destination, and lose nothing if they are all closing too.
    */
   async closeAgain(): Promise<void> {
     if (this.#closedAtRevision === null || this.#member.status().revision <= this.#closedAtRevision) return;
-    // The next owner, if there is one, uploads whatever this misses, so a failure deserves no warning.
+    // Do not warn about a failure: the next owner, if there is one, uploads whatever this misses.
     await new Uploader({ ...this.#options, onWarning: () => {} }).close(LAST_UPLOAD_MS_MAX);
   }
 
@@ -117,7 +122,8 @@ export class HostedUploader {
     const isLeaderless = this.#cancelStop !== null;
     this.#cancelStop?.();
     if (uploader === null) return;
-    // Without a leader, the uploader would wait in vain to learn that nothing is left.
+    // Without a leader, the uploader cannot confirm that nothing is left to upload, so check the local revision instead
+    // of waiting.
     const hasNothingLeft = isLeaderless && (uploader.status().revision ?? 0) >= this.#member.status().revision;
     if (await uploader.close(hasNothingLeft ? 0 : undefined)) this.#closedAtRevision = uploader.status().revision;
     this.#progress.write(null);
@@ -147,7 +153,7 @@ export class HostedUploader {
     else this.#stop();
   }
 
-  /** The next leader continues from the store's history. */
+  /** Stops uploading at once. The next leader continues the backup from the store's history. */
   #stop(): void {
     void this.#uploader?.close(0);
     this.#uploader = null;

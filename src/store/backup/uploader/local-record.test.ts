@@ -8,7 +8,7 @@ import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { open } from '../../../exports/coterie.ts';
 
 const RECORD = 'coterie-backup-state.json';
-/** The record's name in release 0.9, which users have for files of their own. */
+/** File name of the local backup record in release 0.9. Users may have their own files with this name. */
 const USERS_FILE = 'backup.json';
 const TEMPORARY_SUFFIX = '.0b9f6a52-6f0c-4c5e-9a43-1d2e3f4a5b6c';
 const newPath = pathsIn(temporaryDirectory());
@@ -46,19 +46,19 @@ for (const shared of [false, true]) {
   });
 }
 
-test('a record under the name of 0.9 is neither used nor changed', async (t) => {
+test('a record with the file name of 0.9 is neither used nor changed', async (t) => {
   const [directory, to] = [directoryWith(t, {}), newPath()];
   await putAndClose(directory, { backup: { to } });
   const record = JSON.parse(describeFile(directory, RECORD).text);
   const upgraded = directoryWith(t, { [USERS_FILE]: JSON.stringify({ ...record, behindSinceMs: 1 }) });
   const before = describeFile(upgraded, USERS_FILE);
-  // An owner without the option resets a record that names a destination.
+  // An owner process without the `backup` option resets a record that names a destination.
   await putAndClose(upgraded, { shared: true });
   assert.deepEqual(describeFile(upgraded, USERS_FILE), before);
   assert.ok(!readdirSync(upgraded).includes(RECORD));
 });
 
-test('a start closes the record to other users, and removes its temporary file', {
+test('start-up makes the record unreadable to other users, and removes its temporary file', {
   skip: skipWithoutPosix(),
 }, async (t) => {
   const directory = directoryWith(t, { [RECORD]: '', [RECORD + TEMPORARY_SUFFIX]: '' });

@@ -1,4 +1,4 @@
-/** What a data directory remembers of its continuous backup. */
+/** The continuous backup's state that is saved in a data directory. */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { count, finite, list, nullable, record, text } from '../../../kernel/data/schema.ts';
@@ -20,7 +20,10 @@ const localRecordV1 = record<LocalRecord>({
   behindSinceMs: ['behindSinceMs', nullable(finite)],
 });
 
-/** Release 0.9 kept the record in `backup.json`. Never open that file, because it may be the user's. */
+/**
+ * Returns the directory's backup record file. Release 0.9 used `backup.json`, which must never be opened, because it
+ * may be the user's file.
+ */
 export function localRecordIn(guard: DirectoryGuard): HintFile<LocalRecord> {
   return new HintFile(guard, 'coterie-backup-state.json', localRecordV1);
 }

@@ -54,7 +54,8 @@ function watch(member: Member, startRevision: number, signal: AbortSignal): Chan
       for await (const part of watchParts(member.watches, request, signal, goal)) {
         yield toWatchResponse(part);
         if (part.type === 'compacted' || part.isPartial) continue;
-        // A response with events proves nothing beyond its last event.
+        // A response with events confirms progress only up to its last event, so add a progress notification for the
+        // rest.
         const last = part.events.at(-1)?.kv?.modRevision ?? part.through;
         if (last < part.through) yield WatchResponse.of({ revision: part.through });
       }

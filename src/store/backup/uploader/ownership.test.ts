@@ -47,7 +47,7 @@ for (const [name, keys] of [
   ['differs only before the last revision', ['x', 'b']],
   ['has other changes and is ahead', ['a', 'x', 'y']],
 ]) {
-  test(`a copy that ${name} is refused`, async (t) => {
+  test(`a copy of the store that ${name} may not continue the backup`, async (t) => {
     const { destination, storeWith, paths } = setUp(t);
     const original = await storeWith(1n);
     const running = original.follow();
@@ -68,7 +68,7 @@ for (const [name, keys] of [
   });
 }
 
-test('a running store forks if a copy continues its chain, and each then keeps to its own', async (t) => {
+test('a running store forks a new chain if a copy continues its chain, and each then uses its own', async (t) => {
   const { destination, clock, storeWith } = setUp(t);
   const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'a')];
   const running = original.follow({ keepMs: HOUR_MS });
@@ -98,7 +98,7 @@ test('a running store forks if a copy continues its chain, and each then keeps t
   assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), false);
 });
 
-test('a running uploader does not fork if it is its store that has lost changes', async (t) => {
+test('a running uploader is refused, and does not fork, if its own store has lost changes', async (t) => {
   const { destination, storeWith } = setUp(t);
   const [original, wiped] = [await storeWith(1n, 'a', 'b'), await storeWith(1n)];
   const broken = new AbortController();
@@ -116,7 +116,7 @@ test('a running uploader does not fork if it is its store that has lost changes'
   assert.equal((await openChains(destination)).length, 1);
 });
 
-test('pruning keeps the full backup before the oldest moment to restore, and all that follows it', async (t) => {
+test('pruning keeps the full backup that precedes the retention window, and everything after it', async (t) => {
   const { destination, clock, storeWith } = setUp(t);
   const { member, follow } = await storeWith(1n, 'a');
   await destination.create('notes.txt', bytes('not ours'), NO_SIGNAL);
@@ -137,7 +137,7 @@ test('pruning keeps the full backup before the oldest moment to restore, and all
   await assertChainEquals(chain, member);
 });
 
-test("an empty store never displaces its predecessor's chain, and one with data only after the retention", async (t) => {
+test("the previous owner's chain is pruned only after the new store has had data for the retention period", async (t) => {
   const { destination, clock, storeWith } = setUp(t);
   await (await storeWith(1n, 'a')).follow().close();
   const { member, follow } = await storeWith(2n, 'b');
@@ -190,7 +190,7 @@ for (const [causes, remaining] of [
   });
 }
 
-/** Returns a store with a full backup from each of the last three days, whose destination takes no more objects. */
+/** Returns a store with a full backup from each of the last three days, whose destination has no space left. */
 async function withFullDestination(t) {
   const { destination, clock, storeWith } = setUp(t);
   const store = await storeWith(1n, 'a');
@@ -255,7 +255,7 @@ for (const [what, hinder] of Object.entries({
   });
 }
 
-test('a full backup that has lost a part is taken again, and nothing is pruned in its favour', async (t) => {
+test('a full backup that has lost a part is taken again, and justifies no pruning', async (t) => {
   const { destination, clock, storeWith, paths } = setUp(t);
   const { follow } = await storeWith(1n, 'a');
   await follow().close();
@@ -317,7 +317,7 @@ for (const method of ['list', 'create']) {
   });
 }
 
-test('a copy that could not be recognized prunes nothing of a chain that goes on', async (t) => {
+test('an unrecognized copy prunes nothing from a chain that is still being written', async (t) => {
   const { clock, storeWith, paths } = setUp(t);
   const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'x', 'y')];
   await call(copy.member, compact(3));
@@ -336,7 +336,7 @@ test('a copy that could not be recognized prunes nothing of a chain that goes on
   );
 });
 
-test('a full backup from a clock that was set back deletes nothing within the retention', async (t) => {
+test('a full backup dated by a clock that was set back causes no pruning within the retention period', async (t) => {
   const { destination, clock, storeWith } = setUp(t);
   const { member, follow } = await storeWith(1n, 'a');
   for (const stepMs of [0, -1_000 * DAY_MS, 1_000 * DAY_MS]) {
@@ -347,7 +347,7 @@ test('a full backup from a clock that was set back deletes nothing within the re
   assert.equal((await readManifests((await openChains(destination))[0])).length, 3);
 });
 
-test('a takeover by a copy is not taken for its own by the original, which has the same id', async (t) => {
+test('the original store does not mistake a takeover by a copy with the same id for its own', async (t) => {
   const { destination, storeWith } = setUp(t);
   const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'x')];
   await original.follow().close();

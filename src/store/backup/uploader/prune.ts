@@ -1,17 +1,17 @@
 /**
- * Deletes what no restore within the retention needs. The oldest moment to keep is restored from the newest full backup
- * before it, so only what precedes that backup is deleted. A backup without keys never serves as that bound, so an empty
- * store displaces no data.
+ * Deletes the objects that no restore within the retention period needs. The oldest point to keep is restored from the
+ * newest full backup before it, so only objects before that backup are deleted. A backup without keys never serves as
+ * that bound, so an empty store displaces no data.
  *
- * The oldest chain is deleted first. Within a chain, the manifests are first and the start is last. So what an
- * interruption leaves is never taken for damage.
+ * The oldest chain is deleted first. Within a chain, the manifests are deleted first and the start object last. So an
+ * interrupted pruning never looks like damage.
  */
 import { isDamage, type Manifest, orDamage } from '../continuous/format.ts';
 import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../continuous/layout.ts';
 import { lastActiveAtMs } from '../continuous/ownership.ts';
 import { inBatches } from './context.ts';
 
-/** What is to be deleted of one chain. */
+/** The part of one chain to delete. */
 interface Removal {
   readonly folder: ChainFolder;
   /** The first segment to keep. */
@@ -32,20 +32,25 @@ export async function prune(own: Chain, nowMs: number, keepMs: number): Promise<
   }
 }
 
-/** Returns the oldest chain first. */
+/** Plans the deletions, with the oldest chain first. */
 async function planRemovals(folders: readonly ChainFolder[], oldestMs: number, nowMs: number): Promise<Removal[]> {
   const removals: Removal[] = [];
   let isBoundFound = false;
-  /** Whether the bound is in the chain of a takeover or after it, so that earlier forks no longer matter. */
+  /**
+   * Whether the oldest full backup to keep is in a takeover's chain or a later one, so that earlier forks no longer
+   * matter.
+   */
   let isTakenOver = false;
   let later: Chain | null = null;
   for (const folder of folders.toReversed()) {
     const chain = await orDamage(folder.open());
     if (chain === null || isDamage(chain)) continue;
     const activeAtMs = later === null ? nowMs : await lastActiveAtMs(chain);
-    // A chain that goes on beside a later one is that of a copy, or of the original, which has its own retention.
+    // Stop at a chain that is still written alongside a later one. It belongs to another copy of the store, which has
+    // its own retention.
     if (later !== null && activeAtMs >= oldestMs && activeAtMs > later.start.startedAtMs) break;
-    // The earlier chains may be all that the other side of a fork has. Its start records that until a takeover.
+    // Keep a fork's start object and the earlier chains until a takeover, because they may be the only backup of the
+    // fork's other side.
     const isOpenFork = chain.start.cause === 'fork' && !isTakenOver;
     if (!isBoundFound) {
       const bound = await findBound(chain, oldestMs, nowMs);
@@ -61,7 +66,10 @@ async function planRemovals(folders: readonly ChainFolder[], oldestMs: number, n
   return removals;
 }
 
-/** An uploader may not have noticed a takeover yet, or that its chain is gone. */
+/**
+ * Returns whether `own` still exists and its store owns the destination. The uploader may not have noticed a takeover
+ * or a deleted chain yet.
+ */
 async function isOwner(own: Chain, folders: readonly ChainFolder[]): Promise<boolean> {
   for (const folder of folders.filter(({ number }) => number > own.folder.number)) {
     const later = await orDamage(folder.open());
@@ -72,8 +80,8 @@ async function isOwner(own: Chain, folders: readonly ChainFolder[]): Promise<boo
 }
 
 /**
- * Returns the newest full backup up to `oldestMs` that has keys and all of its parts. One that follows a backup within the
- * retention only looks old, because the clock was wrong.
+ * Returns the newest full backup up to `oldestMs` that has keys and all of its parts. A backup that follows one within
+ * the retention period is ignored, because only a wrong clock can make it look old.
  */
 async function findBound(chain: Chain, oldestMs: number, nowMs: number): Promise<Manifest | null> {
   const old: Manifest[] = [];

@@ -8,7 +8,7 @@ import { prune } from './prune.ts';
 import { backoffMs } from './timing.ts';
 
 const INTERVAL_MS = 3_600_000;
-/** Each attempt lists the whole destination, so the backoff is longer than for segments. */
+/** Maximum backoff. It is longer than for segments, because each attempt lists the whole destination. */
 const RETRY_MS_MAX = 60_000;
 
 export interface PrunerOptions {
@@ -21,7 +21,7 @@ export interface PrunerOptions {
 export class Pruner {
   readonly #context: UploaderContext;
   readonly #options: PrunerOptions;
-  /** The chain of the last attempt that succeeded, or null while another is due. */
+  /** Id of the chain for which pruning last succeeded, or null while pruning is due. */
   #prunedChainId: string | null = null;
   #isBusy = false;
 
@@ -30,12 +30,12 @@ export class Pruner {
     this.#options = options;
   }
 
-  /** Whether there is nothing to wait for but a retry. */
+  /** Whether no pruning is running or due, apart from the retry of a failed attempt. */
   get isSettled(): boolean {
     return !this.#isBusy && (this.#dueChain() === null || this.#options.failures.count > 0);
   }
 
-  /** Ends only by rejecting with the signal's reason. */
+  /** Prunes regularly until `signal` aborts, and then rejects with its reason. */
   async run(signal: AbortSignal): Promise<never> {
     const { changed } = this.#context;
     const { keepMs, failures } = this.#options;

@@ -1,4 +1,4 @@
-/** Each `follow()` is a new uploader, which knows nothing of the earlier ones, as after a restart in a new container. */
+/** Each `follow()` starts a new uploader without state from earlier ones, as after a restart in a new container. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { eventually } from '../../../../test/support/until.ts';
@@ -27,7 +27,7 @@ async function withCopy(t: TestContext) {
     copy,
     refusals: () => paths().filter((path) => path.includes('/refusals/')),
     causes: async () => (await openChains(destination)).map(({ start }) => start.cause).join(),
-    /** Lets a refused uploader make a whole further attempt. */
+    /** Lets a refused uploader complete one more attempt. */
     async retry() {
       let attempts = 0;
       destination.before = (_method, path) => {
@@ -53,7 +53,7 @@ async function assertRefused({ follow }: TestStore, message: RegExp): Promise<vo
   await uploader.finishPruning();
 }
 
-test('a refusal outlasts a compaction and any number of restarts, which write and delete nothing', async (t) => {
+test('a stale copy stays refused after a compaction and any restarts, and writes and deletes nothing', async (t) => {
   const { destination, clock, copy } = await withCopy(t);
   await assertRefused(copy, LACKS_CHANGES);
   const methods = new Set<string>();
@@ -69,7 +69,7 @@ test('a refusal outlasts a compaction and any number of restarts, which write an
   assert.partialDeepStrictEqual(latest.moment, { chain: 1, revision: 3 });
 });
 
-test('a takeover ends a recorded refusal, and records none itself', async (t) => {
+test('a takeover clears a recorded refusal, and records no new one', async (t) => {
   const { destination, original, copy, causes, refusals } = await withCopy(t);
   await assertRefused(copy, LACKS_CHANGES);
   await outrunBackup(copy);
@@ -81,7 +81,7 @@ test('a takeover ends a recorded refusal, and records none itself', async (t) =>
   assert.equal(refusals().length, 1);
 });
 
-test("a copy's refusal does not count for the original, whose history can be compared", async (t) => {
+test("a copy's refusal does not apply to the original store, whose history still matches the backup", async (t) => {
   const { destination, original, copy, causes } = await withCopy(t);
   await assertRefused(copy, LACKS_CHANGES);
   assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), false);
@@ -91,7 +91,7 @@ test("a copy's refusal does not count for the original, whose history can be com
 });
 
 for (const when of ['has written', 'was idle for a minute', 'was idle and has stopped'] as const) {
-  test(`the original starts a chain after a gap, if it ${when} since a copy was refused`, async (t) => {
+  test(`the original store starts a new chain after a gap, if it ${when} since a copy was refused`, async (t) => {
     const { destination, clock, original, copy, causes, paths } = await withCopy(t);
     await using running = original.follow();
     await clock.untilTimerOf(MINUTE_MS);
@@ -111,7 +111,7 @@ for (const when of ['has written', 'was idle for a minute', 'was idle and has st
   });
 }
 
-test("a copy that keeps to its own chain records no refusal in the original's", async (t) => {
+test("a copy that writes its own chain records no refusal in the original store's chain", async (t) => {
   const { original, storeWith, refusals, causes } = await withCopy(t);
   await using running = original.follow();
   await running.reaches(3);
@@ -127,7 +127,7 @@ test("a copy that keeps to its own chain records no refusal in the original's", 
   assert.equal(await causes(), 'first,fork,gap');
 });
 
-test('a running copy stays refused after a compaction while the original goes on, and records that again', async (t) => {
+test('a running copy stays refused after a compaction while the original continues, and records the refusal again', async (t) => {
   const { clock, original, copy, causes, retry } = await withCopy(t);
   await using running = copy.follow();
   await running.warns(LACKS_CHANGES);
@@ -160,7 +160,7 @@ test('an uploader whose server was rolled back while it ran starts no fork after
   assert.equal(await causes(), 'first');
 });
 
-test('a destination that takes no record still refuses, and gets the record once it works', async (t) => {
+test('a copy stays refused while its refusal record cannot be uploaded, and uploads it later', async (t) => {
   const { destination, copy, refusals, retry } = await withCopy(t);
   destination.before = (method) => {
     if (method === 'create') throw new Error('read-only file system');
@@ -175,7 +175,7 @@ test('a destination that takes no record still refuses, and gets the record once
   await assertRefused(copy, RECORDED);
 });
 
-test('a refusal that cannot be read is not taken for absent', async (t) => {
+test('an unreadable refusal record is not treated as absent', async (t) => {
   const { destination, copy, causes } = await withCopy(t);
   await assertRefused(copy, LACKS_CHANGES);
   await outrunBackup(copy);
@@ -188,7 +188,7 @@ test('a refusal that cannot be read is not taken for absent', async (t) => {
 });
 
 for (const folder of ['refusals', 'changes']) {
-  test(`a refusal outlasts damage to the last object in ${folder}/`, async (t) => {
+  test(`a refusal survives damage to the last object in ${folder}/`, async (t) => {
     const { destination, copy, paths } = await withCopy(t);
     await assertRefused(copy, LACKS_CHANGES);
     await outrunBackup(copy);
@@ -200,7 +200,7 @@ for (const folder of ['refusals', 'changes']) {
   });
 }
 
-test('a refusal that is left of a deleted chain does not count for the next chain in its folder', async (t) => {
+test('a refusal record left from a deleted chain does not apply to a new chain in that folder', async (t) => {
   const { destination, original, copy, paths, refusals } = await withCopy(t);
   await assertRefused(copy, LACKS_CHANGES);
   for (const path of paths()) if (!refusals().includes(path)) destination.objects.delete(path);
@@ -209,7 +209,7 @@ test('a refusal that is left of a deleted chain does not count for the next chai
   assert.equal(await original.follow().close(), true);
 });
 
-test('refusals are pruned with their segments, and with their chain', async (t) => {
+test('refusal records are pruned with their segments, and with their chain', async (t) => {
   const { clock, original, copy, paths, refusals } = await withCopy(t);
   const runAfterDay = async (): Promise<void> => {
     clock.advance(DAY_MS);

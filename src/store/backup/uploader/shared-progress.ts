@@ -1,9 +1,12 @@
-/** Lets an application's thread read its uploader's progress even while it exits, when it receives no more messages. */
+/**
+ * Shares an uploader's progress through shared memory, so that the application's thread can read it during exit, when
+ * it receives no more messages.
+ */
 
 export interface Progress {
   /** A restore has every change up to this revision. */
   readonly revision: number;
-  /** Whether further changes cannot be made restorable just now. */
+  /** Whether the backup is currently failing, so that new changes do not become restorable. */
   readonly isFailing: boolean;
 }
 
@@ -21,7 +24,7 @@ export class SharedProgress {
     this.#words = new BigInt64Array(memory);
   }
 
-  /** Returns null while this process runs no uploader. */
+  /** Returns the progress, or null while this process runs no uploader. */
   read(): Progress | null {
     const state = Atomics.load(this.#words, STATE);
     if (state === NO_UPLOADER) return null;
@@ -34,7 +37,7 @@ export class SharedProgress {
     Atomics.store(this.#words, STATE, progress === null ? NO_UPLOADER : state);
   }
 
-  /** Whether only the next upload keeps the process from exiting. */
+  /** Whether the process is waiting only for the next upload before it exits. */
   get isAwaited(): boolean {
     return Atomics.load(this.#words, IS_AWAITED) === 1n;
   }

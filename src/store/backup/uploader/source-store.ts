@@ -8,11 +8,11 @@ import type { StoreClock } from '../continuous/format.ts';
 import type { RestoreRecord } from '../file/restore-source.ts';
 
 /**
- * What an uploader needs of a store: a member in this thread, or Coterie or etcd over the network. No method writes to
- * the store, or keeps an embedding process alive. Any of them may fail, and the uploader then starts again.
+ * The store that an uploader backs up: a member in this thread, or Coterie or etcd over the network. No method writes
+ * to the store, or keeps an embedding process alive. Any method may fail, and the uploader then starts again.
  */
 export interface SourceStore {
-  /** A linearizable read. */
+  /** Reads the store's current revision and metadata, linearizably. */
   readHead(signal: AbortSignal, options?: HeadOptions): Promise<StoreHead>;
   /**
    * Watches all keys from a revision on, with fragments and without previous values. etcd may have dropped the changes of
@@ -21,7 +21,7 @@ export interface SourceStore {
   watch(startRevision: number, signal: AbortSignal): ChangeStream;
   /** Returns the TTL with which a lease was granted, in seconds, or null if the lease has ended. */
   readLeaseTtl(id: bigint, signal: AbortSignal): Promise<number | null>;
-  /** Contains every write that was acknowledged before the call. */
+  /** Takes a snapshot that contains every write acknowledged before the call. */
   takeSnapshot(signal: AbortSignal): Promise<Snapshot>;
 }
 
@@ -33,20 +33,29 @@ export interface HeadOptions {
 export interface StoreHead {
   readonly clusterId: bigint;
   readonly revision: number;
-  /** Changes when the users or roles do. All members of a store return the same text for the same users. */
+  /**
+   * Version of the users and roles, which changes whenever they do. All members of a store return the same version for
+   * the same users.
+   */
   readonly authVersion: string;
   /** Whether `authVersion` was read before this call, so that the users may have changed since. */
   readonly isAuthCached: boolean;
   /** The store's retention setting, or null. It may be a few seconds old, but is not older than the last snapshot. */
   readonly retention: RetentionPolicy | null;
-  /** Null if no key has had a deadline. */
+  /** The store's replicated clock, or null if no key has had a deadline. */
   readonly clock: StoreClock | null;
 }
 
-/** A sharded store is not asked, because it has no deadlines, and its answer needs the lease group. */
+/**
+ * Request that reads the store's replicated clock. It is not sent to a sharded store, which has no deadlines and would
+ * need its lease group to answer.
+ */
 export const READ_CLOCK: LeaseTimeToLiveRequest = LeaseTimeToLiveRequest.of({ id: CLOCK_ID });
 
-/** @param status  if `answer` is null, it must have been read afterwards, because the store may just have been sharded */
+/**
+ * Returns the store's clock from the response to `READ_CLOCK` and the status.
+ * @param status  if `answer` is null, it must have been read afterwards, because the store may just have been sharded
+ */
 export function clockOf(
   answer: DeadlineClock | null,
   { deadlinesConvertedAtMs }: Pick<MemberStatus, 'deadlinesConvertedAtMs'>,
@@ -62,8 +71,9 @@ export function retentionSettingOf(
 }
 
 /**
- * Ends when its signal aborts, and after a response with `compactRevision`. A response that has no events, and is neither
- * `created` nor a fragment, must prove that all changes up to its `revision` have been delivered.
+ * A watch of all keys. It ends when its signal aborts, and after a response with `compactRevision`. A response that has
+ * no events, and is neither `created` nor a fragment, must guarantee that all changes up to its `revision` have been
+ * delivered.
  */
 export interface ChangeStream extends AsyncIterable<WatchResponse> {
   /**
@@ -74,19 +84,22 @@ export interface ChangeStream extends AsyncIterable<WatchResponse> {
   requestProgress(revision: number): void;
 }
 
-/** A watch that is behind the store and has been silent for this long is opened again. */
+/** Time after which a silent watch that is behind the store is reopened. */
 export const WATCH_SILENCE_MS_MAX = 30_000;
 
 export interface Snapshot {
   readonly revision: number;
   /** The replicated time of the snapshot, or null if it has no deadlines. */
   readonly clockMs: number | null;
-  /** The leases, the users, the retention setting, and the latest version of each key that exists. No history. They can be read once. */
+  /**
+   * The leases, the users, the retention setting, and the latest version of each existing key, without history. They
+   * can be read only once.
+   */
   readonly records: AsyncIterable<RestoreRecord>;
   release(): Promise<void>;
 }
 
-/** Returns the revision without reading a key, so it needs no shard. */
+/** Request that returns the current revision without reading a key, so that it needs no shard. */
 export const READ_REVISION: TxnRequest = TxnRequest.of({
   failure: [RangeRequest.of({ key: EVERYTHING.key, keysOnly: true })],
 });
@@ -101,7 +114,9 @@ export function changeOf({ type, kv }: Event): KeyValue {
   return type === 'put' ? kv : KeyValue.of({ key: kv.key, modRevision: kv.modRevision });
 }
 
-/** Returns a revision up to which a stream has delivered every change, once it has delivered this response, or 0. */
+/**
+ * Returns the revision up to which this response confirms that every change was delivered, or 0 if it confirms none.
+ */
 export function reachedBy({ events, created, canceled, fragment, revision }: WatchResponse): number {
   if (fragment || canceled) return 0;
   return events.at(-1)?.kv?.modRevision ?? (created ? 0 : revision);

@@ -1,4 +1,7 @@
-/** Gives a destination to a running store. Unlike a restored store, that may share its id with a copy. */
+/**
+ * Transfers ownership of a destination to a running store. Unlike a restored store, a running one may share its id with
+ * a copy.
+ */
 
 import { type Chain, listChains } from '../continuous/layout.ts';
 import { lastActiveAtMs, storeIdOf, takeOver } from '../continuous/ownership.ts';
@@ -8,7 +11,7 @@ import { FINGERPRINTS_MAX } from './fingerprint.ts';
 import type { SourceStore } from './source-store.ts';
 import { systemClock } from './timing.ts';
 
-/** Returns false, and writes nothing, if the destination is known to belong to this store alone. */
+/** Takes over the destination. Returns false, and writes nothing, if it is known to belong to this store alone. */
 export async function takeOverUnlessOwner(
   store: SourceStore,
   destination: Destination,
@@ -18,7 +21,8 @@ export async function takeOverUnlessOwner(
   const search = { store, destination, storeId, own: null, refusedBy: new Set<string>(), clock: systemClock, signal };
   const chains = await openSinceTakeover(destination, signal);
   if ((await isAlwaysAccepted(search)) && !(await hasSeveralWriters(chains))) return false;
-  // Only the fingerprints of a position keep another store with this id out of the new chain.
+  // If the id is shared, start the chain with fingerprints, because only they keep another store with this id from
+  // continuing it.
   const isIdShared = chains.some(({ start }) => start.storeId === storeId);
   await takeOver(destination, storeId, signal, isIdShared ? await readStartPosition(search, FINGERPRINTS_MAX) : null);
   return true;
@@ -34,7 +38,7 @@ async function openSinceTakeover(destination: Destination, signal: AbortSignal):
   return chains;
 }
 
-/** Whether a store and its copy each have a chain, so that a restore asks which one is meant. */
+/** Returns whether a store and its copy each have a chain, so that a restore would require `--chain`. */
 async function hasSeveralWriters(newestFirst: readonly Chain[]): Promise<boolean> {
   for (const [index, { start }] of newestFirst.entries()) {
     const earlier = newestFirst[index + 1];

@@ -6,13 +6,13 @@ import { onAbort } from '../../api/calls/abort.ts';
 export interface UploaderClock {
   /** The wall clock, in whole milliseconds since the Unix epoch. */
   wallMs(): number;
-  /** Monotonic. */
+  /** Monotonic time, in milliseconds. */
   elapsedMs(): number;
   /** Calls back once after a delay. Returns a function that cancels the timer. */
   after(delayMs: number, call: () => void): () => void;
 }
 
-/** Its timers go on under a test's fake timers, so that `close()` ends. */
+/** The real clock. Its timers keep running under a test's fake timers, so that `close()` can finish. */
 export const systemClock: UploaderClock = {
   wallMs: () => Date.now(),
   elapsedMs: realNow,

@@ -20,7 +20,7 @@ export const NO_SIGNAL: AbortSignal = new AbortController().signal;
 const SHORT_DELAY_MS = 2_000;
 const TICK_MS = 5;
 
-/** Time stands still until `advance`. Short delays pass by themselves, so probes and retries go on. */
+/** A test clock that stands still until `advance`. Short timers fire by themselves, so probes and retries continue. */
 export class TestClock implements UploaderClock {
   #nowMs = Date.UTC(2027, 2, 1);
   readonly #pendingDelaysMs = new Map<unknown, number>();
@@ -41,7 +41,10 @@ export class TestClock implements UploaderClock {
     return [...this.#pendingDelaysMs.values()];
   }
 
-  /** Waits for timers with this delay. One that started after `advance` would not be due. */
+  /**
+   * Waits until `count` timers with this delay are pending. Call it before `advance`, which does not fire timers that
+   * start later.
+   */
   async untilTimerOf(delayMs: number, count = 1): Promise<void> {
     const pending = (): number => this.pendingDelaysMs.filter((ms) => ms === delayMs).length;
     await eventually(() => pending() >= count, `${count} timers of ${delayMs} ms`);
@@ -98,7 +101,7 @@ export async function call<Request extends StoreRequest>(
   return response;
 }
 
-/** Returns the revision. */
+/** Puts a key, and returns the revision. */
 export async function write(member: Member, key: string, value = key): Promise<number> {
   return (await call(member, put(fromByteString(key), fromByteString(value)))).revision;
 }

@@ -44,7 +44,7 @@ function fail() {
 }
 
 for (const shards of [null, ['k3', 'k6'], 4]) {
-  test(`a chain has every change, and its full backup no history (shards: ${shards})`, async (t) => {
+  test(`a chain contains every change, and its full backup contains no history (shards: ${shards})`, async (t) => {
     const { served, member, destination, follow, chain } = await setUp(t);
     if (shards !== null) await enableSharding([served], shards);
     const change = async (round) => {
@@ -75,7 +75,7 @@ for (const shards of [null, ['k3', 'k6'], 4]) {
   });
 }
 
-test('following writes nothing to the store, and records each TTL once', async (t) => {
+test("the uploader writes nothing to the store, and records each lease's TTL once", async (t) => {
   const { member, follow, chain } = await setUp(t);
   const uploader = follow();
   await uploader.reaches(1);
@@ -94,7 +94,7 @@ test('following writes nothing to the store, and records each TTL once', async (
   assert.equal(member.status().appliedSlot, appliedSlot);
 });
 
-test('a revision that spans segments counts only when complete, also if the uploader dies in between', async (t) => {
+test('a revision that spans segments is restorable only when complete, even if the uploader dies midway', async (t) => {
   const { member, destination, follow, chain } = await setUp(t);
   await follow().close();
   for (let at = 0; at < 30; at += 1) {
@@ -161,7 +161,7 @@ test('while the destination is down the uploader stops reading, reports its lag,
   await assertChainEquals(await chain(), member);
 });
 
-test('close() gives up at its time limit, and says what is missing', async (t) => {
+test('close() gives up at its timeout, and reports which changes were not uploaded', async (t) => {
   const { member, destination, follow } = await setUp(t);
   const uploader = follow();
   await uploader.reaches(1);
@@ -172,7 +172,7 @@ test('close() gives up at its time limit, and says what is missing', async (t) =
   assert.match(uploader.warnings.at(-1), /lacks the last changes: the destination is down/);
 });
 
-test('an upload whose response was lost is not repeated under another number', async (t) => {
+test('an upload whose response was lost is not repeated under another segment number', async (t) => {
   const { member, destination, follow, chain } = await setUp(t);
   destination.afterCreate = fail;
   const uploader = follow();
@@ -200,13 +200,13 @@ test('two uploaders of one store write one chain', async (t) => {
   );
 });
 
-test('a commit is dated between the last time without it and when it was seen', async (t) => {
+test("a commit's recorded time lies between the last poll before it and its arrival at the uploader", async (t) => {
   const { member, clock, follow, chain } = await setUp(t);
   const startMs = clock.wallMs();
   await write(member, 'before');
   await follow().close();
   clock.advance(3_600_000);
-  await follow().close(); // nothing has changed, so the hour without an uploader is no gap
+  await follow().close(); // nothing has changed, so the hour without an uploader is not a gap in the backup
   await write(member, 'missed');
   clock.advance(600_000);
   await follow().close();
@@ -223,7 +223,7 @@ test('an idle uploader records its position once a minute, and has no lag', asyn
   await using uploader = follow();
   await uploader.reaches(2);
   const before = await (await chain()).folder.lastSegment();
-  await clock.untilTimerOf(60_000, 2); // of the idle writer, and of the search for holes
+  await clock.untilTimerOf(60_000, 2); // the timers of the idle writer and of the search for missing segments
   for (const stepMs of [59_000, 1_000]) {
     assert.equal(await (await chain()).folder.lastSegment(), before);
     clock.advance(stepMs);
@@ -233,7 +233,7 @@ test('an idle uploader records its position once a minute, and has no lag', asyn
   assert((await (await chain()).readLastSegment()).position.completeAtMs >= clock.wallMs() - 1_000);
 });
 
-test('a full backup follows a change of the users, and each day', async (t) => {
+test('a full backup is taken daily, and after each change of the users', async (t) => {
   const { member, clock, follow, chain } = await setUp(t);
   await using uploader = follow();
   await uploader.reaches(await write(member, 'a'));
@@ -248,9 +248,9 @@ test('a full backup follows a change of the users, and each day', async (t) => {
   await assertChainEquals(await chain(), member);
 });
 
-test('a full backup follows a change of the retention setting, and the loss of its object', async (t) => {
+test('a full backup is taken after the retention setting changes, or its record is lost', async (t) => {
   const [directory, destination, clock] = [temporaryDirectory(t), new MemoryDestination(), new TestClock()];
-  /** Returns the setting in each full backup after a run. */
+  /** Runs an uploader, and returns the retention setting recorded in each full backup. */
   const run = async (keepHistory?) => {
     await using served = await serveMember({ directory, keepHistory });
     await served.member.catchUp();
@@ -286,7 +286,7 @@ test('a compacted history starts a new chain, but a compaction of uploaded chang
 });
 
 for (const shards of [null, ['m']]) {
-  test(`a chain that ends with the empty store is left once its first writes are compacted (shards: ${shards})`, async (t) => {
+  test(`a new chain starts if the old one ends at the empty store and the first writes are compacted (shards: ${shards})`, async (t) => {
     const { served, member, follow, chain } = await setUp(t);
     await follow().close();
     if (shards !== null) await enableSharding([served], shards);
@@ -300,7 +300,7 @@ for (const shards of [null, ['m']]) {
   });
 }
 
-test('a chain that ends with the empty store goes on while the first writes are in the history', async (t) => {
+test('a chain that ends at the empty store continues if the first writes are not yet compacted', async (t) => {
   const { member, destination, follow, chain } = await setUp(t);
   await follow().close();
   await write(member, 'a');
@@ -332,7 +332,7 @@ test('after a restart, the lag counts from the last report while the destination
 });
 
 for (const source of ['taken', 'found']) {
-  test(`the report keeps up with the status once a full backup is ${source}, also if a listing hangs`, async (t) => {
+  test(`the progress report matches the status once a full backup is ${source}, even if a listing hangs`, async (t) => {
     const { member, destination, follow } = await setUp(t);
     const revision = await write(member, 'a');
     if (source === 'found') await follow().close();
@@ -354,7 +354,7 @@ for (const source of ['taken', 'found']) {
   });
 }
 
-test('runs that end before their first failure pass the lag on, but only if something is left', async (t) => {
+test('lag accumulates across short uploader runs, but only while changes remain to upload', async (t) => {
   const { member, destination, clock, follow } = await setUp(t);
   let report = null;
   const restart = () => follow({ earlier: report, onReport: (next) => (report = next) });
@@ -406,7 +406,7 @@ test('an uploader starts again if its destination is emptied or its last segment
   await uploader.reaches(await write(member, 'a'));
   destination.objects.clear();
   await uploader.reaches(await write(member, 'b'));
-  await clock.untilTimerOf(60_000, 2); // of the idle writer, and of the search for holes
+  await clock.untilTimerOf(60_000, 2); // the timers of the idle writer and of the search for missing segments
   clock.advance(60_000);
   await uploader.warns(/has a gap/);
   await uploader.close();
@@ -434,7 +434,7 @@ test('a segment that goes missing is noticed by the hourly check, and a full bac
   await eventually(async () => (await readManifests(await chain())).at(-1).firstSegment > lost);
 });
 
-test('a restore into the followed store, whose keys no watch shows, starts a new chain', async (t) => {
+test('a restore into the backed-up store starts a new chain, because watches do not report restored keys', async (t) => {
   const { served, member, destination, follow } = await setUp(t);
   await enableSharding([served], ['t']);
   const uploader = follow();
@@ -449,7 +449,7 @@ test('a restore into the followed store, whose keys no watch shows, starts a new
   await assertChainEquals((await openChains(destination)).at(-1), member);
 });
 
-test('a comparison with the history that gets no response is given up, and tried again', async (t) => {
+test('a history comparison that gets no response times out and is retried', async (t) => {
   const { member, clock, follow } = await setUp(t);
   const revision = await write(member, 'a');
   const store = followMember(member);

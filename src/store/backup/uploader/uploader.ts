@@ -1,8 +1,9 @@
 /**
  * Backs a store up continuously. `docs/internals/server.md#continuous-backup` has the design.
  *
- * `ChainUploader` appends the store's changes to a chain, `FullBackups` adds a full backup now and then, and `Pruner`
- * deletes what is no longer needed. All retry for good. This class starts and stops them, and reports their state.
+ * `ChainUploader` appends the store's changes to a chain, `FullBackups` adds periodic full backups, and `Pruner`
+ * deletes objects that are no longer needed. All retry indefinitely. This class starts and stops them, and reports
+ * their state.
  */
 import { errorMessage } from '../../../kernel/realms.ts';
 import { keepProcess } from '../../../runtimes/host/time.ts';
@@ -25,38 +26,41 @@ export type UploaderWarning = 'backupFailing' | 'backupLagging';
 export interface UploaderOptions {
   readonly store: SourceStore;
   readonly destination: Destination;
-  /** The least time between two segments. Default: 1000. */
+  /** Minimum time between two segments. Default: 1000. */
   readonly intervalMs?: number | undefined;
   /** How far back a restore must remain possible. Default: nothing is deleted. */
   readonly keepMs?: number | undefined;
   readonly onWarning: (code: UploaderWarning, message: string) => void;
-  /** Receives a line for each chain and each full backup. */
+  /** Receives a log line for each new chain and each full backup. */
   readonly onLog?: ((line: string) => void) | undefined;
   readonly clock?: UploaderClock | undefined;
   /** The last report of an earlier uploader of this store. */
   readonly earlier?: BacklogState | null | undefined;
-  /** The ids of the chains whose changes the store is known to lack. The uploader keeps them up to date. Default: none. */
+  /** Ids of the chains whose changes the store is known to lack. The uploader updates this set. Default: none. */
   readonly refusedBy?: Set<string> | undefined;
-  /** Receives each change of the report, until the uploader stops. */
+  /** Called whenever the progress report changes, until the uploader stops. */
   readonly onReport?: ((report: UploaderReport) => void) | undefined;
-  /** While this is true, changes do not wait for the interval. */
+  /** Returns whether to upload changes at once, without waiting for the interval. */
   readonly isAwaited?: (() => boolean) | undefined;
 }
 
 export interface UploaderReport extends BacklogState {
-  /** Whether further changes cannot be made restorable just now. */
+  /** Whether the backup is currently failing, so that new changes do not become restorable. */
   readonly isFailing: boolean;
 }
 
 const DEFAULT_INTERVAL_MS = 1_000;
 const DEFAULT_CLOSE_TIMEOUT_MS = 10_000;
-/** A single failure is usual, as in an election, and is not reported. */
+/** Number of consecutive failures after which they are reported. A single failure is normal, as in an election. */
 const FAILURES_TO_REPORT = 2;
-/** Added to the interval. */
+/** Lag beyond the upload interval that causes a warning. */
 const LAG_MS_TO_WARN = 30_000;
-/** After its process was suspended, an uploader first gets the time to catch up. */
+/**
+ * Number of consecutive lagging checks before a warning, so that an uploader has time to catch up after its process was
+ * suspended.
+ */
 const LAGGING_CHECKS_TO_WARN = 5;
-/** For each topic. */
+/** Minimum time between two warnings on the same topic. */
 const WARNING_INTERVAL_MS = 600_000;
 
 const WARNING_CODES = {
@@ -69,7 +73,10 @@ const WARNING_CODES = {
 type Topic = keyof typeof WARNING_CODES;
 
 export class Uploader {
-  /** Settles with the first attempt to find or start the store's chain. The uploader goes on in either case. */
+  /**
+   * Settles with the first attempt to find or start the store's chain. The uploader keeps running whether that succeeds
+   * or fails.
+   */
   readonly started: Promise<void>;
   readonly #options: UploaderOptions;
   readonly #context: UploaderContext;
@@ -136,7 +143,7 @@ export class Uploader {
     return this.#closing;
   }
 
-  /** For a start that has failed: resolves once a full destination has been pruned, or after the time limit of `close`. */
+  /** After a failed start, waits until a full destination has been pruned, for at most the timeout of `close`. */
   async finishPruning(): Promise<void> {
     const isInDoubt = (): boolean => this.#chain.mayOwn && this.#chainToPrune() === null;
     const isDone = (): boolean => this.#pruner === null || (!isInDoubt() && this.#pruner.isSettled);
@@ -174,8 +181,9 @@ export class Uploader {
   }
 
   /**
-   * Waits until a restore reaches the probe. It also lets the uploader record the time and the users, take a full backup
-   * that is due, and prune, because a script may never run for longer. Those are not worth waiting for a retry.
+   * Waits until the probe's revision is restorable. Also lets the uploader record the time and the users, take a due
+   * full backup, and prune, because a short script may never give it another chance. If those extras fail, it does not
+   * wait for a retry.
    */
   async #finish(probe: Probe, signal: AbortSignal): Promise<void> {
     const chain = this.#chain;
@@ -192,8 +200,9 @@ export class Uploader {
   }
 
   /**
-   * A new chain's first full backup comes first, unless writes keep failing, as in a full destination. If this store is a
-   * copy that was taken for the original, that gives the original the time to show that its chain goes on.
+   * Returns the chain for which pruning may run, or null. Pruning waits for a new chain's first full backup, unless
+   * writes keep failing, as in a full destination. If this store is a copy that was mistaken for the original, that
+   * gives the original time to continue its chain.
    */
   #chainToPrune(): Chain | null {
     const failedWrites = Math.max(this.#chain.failedWrites, this.#fullFailures.uploads.count);
@@ -211,7 +220,7 @@ export class Uploader {
   }
 
   #report(): UploaderReport {
-    // A daily full backup that fails keeps no change from being restored.
+    // A failing daily full backup does not count, because changes stay restorable without it.
     const failures = this.#fullBackups.isRestorable ? [this.#segmentFailures] : this.#uploadFailures;
     return { ...this.#backlog.measure(), isFailing: this.#firstError(failures) !== null };
   }

@@ -14,13 +14,13 @@ import type { Probe } from './change-buffer.ts';
 import { type Failures, type UploaderContext, uploadNew } from './context.ts';
 import type { StoreHead } from './source-store.ts';
 
-/** A version of the users, and a probe up to which the store had no later one. */
+/** A version of the users, and a probe up to which it was known to be current. */
 export interface KnownUsers {
   readonly authVersion: string;
   readonly until: Probe;
 }
 
-/** Stands for the version of users that no longer admit the uploader. */
+/** Placeholder version for users and roles that no longer let the uploader log in. */
 const LOCKED_OUT_VERSION = 'locked out';
 const LOCKOUT_CODES: readonly unknown[] = [
   'authOff',
@@ -30,11 +30,14 @@ const LOCKOUT_CODES: readonly unknown[] = [
 ] satisfies StoreErrorCode[];
 
 export class UsersRecorder {
-  /** The version in the chain's latest records. Null stands for any version but the store's. */
+  /**
+   * Version of the users in the chain's latest records. Null if it is unknown, which counts as different from the
+   * store's.
+   */
   #recorded: string | null;
-  /** The version in the store's latest response. */
+  /** Version of the users in the store's latest response. */
   #seen: string;
-  /** The latest probe up to which the store had no later version than the recorded one. */
+  /** Latest probe up to which the recorded version was known to be current. */
   #until: Probe;
 
   private constructor(recorded: string | null, until: Probe, probe: Probe & StoreHead) {
@@ -44,7 +47,7 @@ export class UsersRecorder {
     this.observe(probe);
   }
 
-  /** Reads what the chain has recorded last. The users may have changed while no uploader ran. */
+  /** Creates a recorder from the chain's last recorded version. The users may have changed while no uploader ran. */
   static async resume(tail: Tail, probe: Probe & StoreHead): Promise<UsersRecorder> {
     const { chain, position } = tail;
     const end = { revision: position.revision, atMs: position.completeAtMs };
@@ -53,7 +56,7 @@ export class UsersRecorder {
       const segment = records.map(firstSegmentOf).at(-1) ?? 0;
       const backup = manifests.at(-1);
       if (backup !== undefined && firstSegmentOf(backup) > segment) {
-        // An uploader that wrote no record for its full backup recorded no later change either.
+        // An older uploader wrote this full backup without a users record, so it recorded no later change either.
         const { authVersion, revision, takenAtMs } = await chain.readManifest(backup);
         return new UsersRecorder(authVersion, { revision, atMs: takenAtMs }, probe);
       }
@@ -70,12 +73,12 @@ export class UsersRecorder {
     }
   }
 
-  /** Whether the next segment needs a record before it. */
+  /** Whether the users have changed, so that a record must be written before the next segment. */
   get hasChange(): boolean {
     return this.#seen !== this.#recorded;
   }
 
-  /** What the chain has, or null while it lacks the record of a change. */
+  /** The version of the users that the chain has recorded, or null while a change is not recorded yet. */
   get known(): KnownUsers | null {
     return this.hasChange ? null : { authVersion: this.#seen, until: this.#until };
   }
@@ -85,13 +88,17 @@ export class UsersRecorder {
     if (!this.hasChange && !isAuthCached) this.#until = { revision, atMs };
   }
 
-  /** A store that has admitted the uploader, and now refuses it, has other users. Its watch may go on all the same. */
+  /**
+   * Treats an auth error as a change of the users, since the store admitted the uploader before. The watch may keep
+   * running despite the error.
+   */
   observeFailure(error: unknown): void {
     if (isError(error) && 'code' in error && LOCKOUT_CODES.includes(error.code)) this.#seen = LOCKED_OUT_VERSION;
   }
 
   /**
-   * Call it before writing the segment after `tail`. Returns what the chain has then.
+   * Writes a users record if one is needed. Call it before writing the segment after `tail`. Returns the version that
+   * the chain then has.
    * @param isCurrent  whether the store has reported its version since that segment's last commit
    */
   async record(

@@ -1,4 +1,7 @@
-/** Reads what a destination holds, with a few requests for each chain: its start, its manifests and its last segment. */
+/**
+ * Reads the catalog of a backup destination, with a few requests for each chain: its start object, its manifests and
+ * its last segment.
+ */
 
 import { isDamage, type Manifest, orDamage, type Segment } from '../../continuous/format.ts';
 import { type Chain, ChainFolder, firstSegmentOf, listChains, MissingError } from '../../continuous/layout.ts';
@@ -13,11 +16,11 @@ import { isUnreadable, UnreadableError } from './unreadable.ts';
 export interface ChainEntry extends Manifests {
   readonly number: number;
   readonly chain: Chain;
-  /** Why the chain's start cannot be read, so that its store and its cause are unknown. Otherwise null. */
+  /** The error if the chain's start object cannot be read, which leaves its store and cause unknown. Otherwise null. */
   readonly lostStart: BackupError | null;
   /** The highest number of a segment that exists or must exist, or 0. */
   readonly lastSegment: number;
-  /** Why that segment cannot be read, so that the chain's end is unknown. Otherwise null. */
+  /** The error if the last segment cannot be read, which leaves the chain's end unknown. Otherwise null. */
   readonly lostEnd: BackupError | null;
   /** The last intact segment, without its changes. Null if none was found. */
   readonly tail: Omit<Segment, 'commits' | 'leases'> | null;
@@ -27,40 +30,40 @@ export interface ChainEntry extends Manifests {
   readonly startRevision: number;
 }
 
-/** A chain whose start is missing or damaged, or which cannot be listed. It may be missing altogether. */
+/** A chain whose start object is missing or damaged, or which cannot be listed. The whole chain may be missing. */
 export interface UnreadableChain {
   readonly number: number;
   readonly error: BackupError;
-  /** What `--chain` can restore without the start, if anything. */
+  /** The part of the chain that `--chain` can restore without the start object, or null if there is none. */
   readonly rest: ChainEntry | null;
   /**
-   * Set if the start is missing, and neither a manifest nor the last segment is damaged, as after a lifecycle rule has
-   * deleted the oldest objects. It has that segment's revision and time, which are 0 if there is none.
+   * Revision and time of the last segment (0 if there is none), if the chain looks expired by a lifecycle rule: its
+   * start object is missing, and neither a manifest nor the last segment is damaged. Otherwise null.
    */
   readonly expired: ChainEntry['head'] | null;
 }
 
 export interface Catalog {
   readonly name: string;
-  /** The oldest first. */
+  /** The readable chains, oldest first. */
   readonly chains: readonly ChainEntry[];
   readonly unreadable: readonly UnreadableChain[];
 }
 
-/** What is read of a chain besides its start. */
+/** A chain's manifests and last segment. */
 interface Contents {
   readonly manifests: Manifests;
   readonly lastSegment: number;
-  /** Null if the chain has no segment. */
+  /** The last segment, or the error from reading it. Null if the chain has no segment. */
   readonly last: Segment | BackupError | null;
 }
 
-/** How far back from its end a chain is searched for an intact segment. */
+/** Maximum number of trailing segments that are searched for an intact one. */
 const TAIL_SEGMENTS_MAX = 100;
 
 /**
- * Reads everything at once, so that however many objects are unreadable, their retries take the time of one.
- * Only the first segments that turn out to be needed follow in a second round.
+ * Reads the catalog. All objects are requested concurrently, so that the retries of any number of unreadable objects
+ * overlap. Only the first segments that turn out to be needed are read in a second round.
  * @param target  decides which manifests are optional
  * @throws BackupError  if the destination cannot be read, or holds no chain
  */
@@ -85,7 +88,7 @@ export async function readCatalog(
   throw new BackupError('backupUnusable', `${destination.name} holds no continuous backup. ${remedy}`);
 }
 
-/** Reads a chain's first segment only where it can decide between chains. */
+/** Adds a chain's start revision from its first segment, but only if that is needed to choose between chains. */
 async function withStartRevision(entry: ChainEntry, previous: ChainEntry | undefined): Promise<ChainEntry> {
   const hasNoManifest = entry.backups.length + entry.damagedBackups.length === 0;
   if (entry.lastSegment === 0 || !(hasNoManifest || previous?.lostEnd instanceof MissingError)) return entry;
@@ -94,8 +97,8 @@ async function withStartRevision(entry: ChainEntry, previous: ChainEntry | undef
 }
 
 /**
- * Chains are numbered without gaps. Pruning deletes one together with the full backups of those before it, unless they
- * went on beside a later chain.
+ * Finds chains that are missing entirely. Chains are numbered without gaps, and pruning deletes a chain only together
+ * with the full backups of earlier chains, unless those continued alongside a later chain.
  */
 function findMissingChains(folders: readonly ChainFolder[], chains: readonly ChainEntry[]): UnreadableChain[] {
   return chains.flatMap((entry, index) => {
@@ -156,7 +159,10 @@ async function toEntry(chain: Chain, contents: Contents, lostStart: BackupError 
   return { number, chain, lostStart, backups, damagedBackups, lastSegment, lostEnd, tail, head, startRevision: 0 };
 }
 
-/** The result only describes the chain. A replay reads these segments again, and waits for them as usual. */
+/**
+ * Finds the last intact segment before `lastSegment`, without long retries. The result only describes the chain: a
+ * replay reads these segments again, with the usual retries.
+ */
 async function findIntactBefore(chain: Chain, lastSegment: number): Promise<Segment | null> {
   for (let number = lastSegment - 1; number > Math.max(0, lastSegment - TAIL_SEGMENTS_MAX); number -= 1) {
     const segment = await orDamage(chain.readSegment(number, { isOptional: () => true }));
@@ -166,18 +172,21 @@ async function findIntactBefore(chain: Chain, lastSegment: number): Promise<Segm
   return null;
 }
 
-/** Pruning deletes a manifest before anything that it needs. What went missing afterwards may be no damage. */
+/**
+ * Returns whether a full backup was pruned since the catalog was read. Pruning deletes a manifest before the objects
+ * that it needs, so their absence is then not damage.
+ */
 export async function wasPruned({ chain, backups }: ChainEntry): Promise<boolean> {
   const remaining = await chain.folder.listManifests();
   return backups.some(({ backup }) => !remaining.includes(backup));
 }
 
-/** When the chain's uploader last saw its store. */
+/** Returns the time at which the chain's uploader last reached its store. */
 export function endMs({ tail, backups }: ChainEntry): number {
   return Math.max(tail?.writtenAtMs ?? 0, backups.at(-1)?.takenAtMs ?? 0);
 }
 
-/** Whether a chain that can be restored went on after a later one had started. */
+/** Returns whether a restorable chain was still written to after a later chain had started. */
 export function outlasts(earlier: ChainEntry, later: ChainEntry): boolean {
   return earlier.number < later.number && earlier.backups.length > 0 && endMs(earlier) > later.chain.start.startedAtMs;
 }
@@ -186,7 +195,7 @@ export function momentOfBackup({ number }: ChainEntry, { revision, takenAtMs }: 
   return { chain: number, revision, timeMs: takenAtMs };
 }
 
-/** Whether a moment needs `--chain`. */
+/** Returns whether restore points must be qualified with `--chain`. */
 export function needsChainNumbers({ chains, unreadable }: Catalog): boolean {
   return chains.length > 1 || unreadable.length > 0;
 }

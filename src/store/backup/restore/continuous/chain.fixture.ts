@@ -36,7 +36,7 @@ export class ChainWriter {
   /** The uploader's last confirmed time. */
   completeAtMs: number;
   users: Users | null = null;
-  /** False writes the chain as releases before 0.11 did. */
+  /** Whether to write users records. Releases before 0.11 did not. */
   recordsUsers = true;
   /** The store's replicated clock, or null if no key has had a deadline. */
   clockMs: number | null = null;
@@ -105,7 +105,7 @@ export class ChainWriter {
     await this.#create(this.chain.folder.segmentPath(this.segments), await encodeObject(segmentV1, segment));
   }
 
-  /** Lets a second pass for each set of changes, commits it and uploads it. */
+  /** For each set of changes, advances the clock by a second, commits the changes and uploads them. */
   async follow(...revisions: readonly Changes[]): Promise<void> {
     for (const changes of revisions) {
       this.nowMs += 1_000;

@@ -1,4 +1,4 @@
-/** Decides which chain a restore means. It never guesses between chains that may hold different data. */
+/** Selects the chain to restore. It never guesses between chains that may hold different data. */
 import type { Manifest } from '../../continuous/format.ts';
 import { MissingError } from '../../continuous/layout.ts';
 import { BackupError } from '../../file/backup-file.ts';
@@ -9,7 +9,7 @@ export type Choice =
   | { readonly type: 'chosen'; readonly entry: ChainEntry; readonly warnings: readonly string[] }
   | { readonly type: 'none'; readonly why: string };
 
-/** Leaves only the chain with this number in the catalog, if a number is given. That chain needs no start. */
+/** Restricts the catalog to the chain with this number, if a number is given. That chain may lack its start object. */
 export function onlyChain(catalog: Catalog, wanted: number | undefined): Catalog {
   if (wanted === undefined) return catalog;
   const chains = [...catalog.chains, ...chainsWithoutStart(catalog)].filter(({ number }) => number === wanted);
@@ -22,14 +22,17 @@ export function onlyChain(catalog: Catalog, wanted: number | undefined): Catalog
   );
 }
 
-/** @throws BackupError  if several chains could be meant */
+/**
+ * Selects the chain that has the target.
+ * @throws BackupError  if several chains may have it
+ */
 export function chooseChain(catalog: Catalog, target: Target): Choice {
   return target.type === 'latest' ? chooseLatest(catalog) : chooseCovering(catalog, target);
 }
 
 /**
- * Returns the damage that hides whether another chain has the target too, with other data. Chains before the last
- * takeover that precedes the chosen one do not count.
+ * Returns the damage in other chains that makes it unknown whether they also have the target, with different data.
+ * Chains before the last takeover that precedes the chosen chain are ignored.
  */
 export function findDoubts(catalog: Catalog, chosen: ChainEntry, target: Target): BackupError[] {
   const { chains, unreadable } = catalog;
@@ -45,8 +48,8 @@ export function findDoubts(catalog: Catalog, chosen: ChainEntry, target: Target)
 }
 
 /**
- * Whether an expired chain cannot hold the target, whatever its start said. A start records only how a chain relates to
- * earlier ones, so it is not needed if those have nothing left to restore.
+ * Returns whether an expired chain cannot hold the target, whatever its lost start object said. A start object records
+ * only how a chain relates to earlier chains, so it is not needed if those have nothing left to restore.
  */
 function isRuledOut(lost: UnreadableChain, catalog: Catalog, chosen: ChainEntry, target: Target): boolean {
   const { number, rest, expired } = lost;
@@ -72,7 +75,8 @@ function findDoubt(entry: ChainEntry, { chains }: Catalog, chosen: ChainEntry, t
   if (backups.length > 0)
     return lostEnd ?? (mayCover && backupsBefore(entry, target).length === 0 ? lostManifest : null);
   if (lostManifest !== null) return lostManifest;
-  // A removed manifest looks like a first full backup that was never finished, which is harmless without a copy.
+  // A removed manifest looks like an unfinished first full backup. That is harmless unless the chain may belong to a
+  // copy of the store.
   const isRelevant = lastSegment > 0 && (target.type === 'latest' || mayCover) && mayBeCopies(entry, chosen, chains);
   const found =
     `chain ${number} in ${chain.folder.destination.name} has changes, but no manifest: ` +
@@ -81,8 +85,8 @@ function findDoubt(entry: ChainEntry, { chains }: Catalog, chosen: ChainEntry, t
 }
 
 /**
- * Whether the destination lost the last segments of a chain, and its store then started the next chain. A store that was
- * rolled back starts one too, which shows only if it is still below the highest revision that the earlier chain has seen.
+ * Returns whether a chain lost its last segments, and its store then continued in the next chain. A rolled-back store
+ * also starts a new chain, which is detectable only if it starts below the earlier chain's highest revision.
  */
 function isReplaced(entry: ChainEntry, chains: readonly ChainEntry[]): boolean {
   const { number, lostEnd, damagedBackups, head } = entry;
@@ -91,7 +95,10 @@ function isReplaced(entry: ChainEntry, chains: readonly ChainEntry[]): boolean {
   return next?.chain.start.cause === 'gap' && !outlasts(entry, next) && next.startRevision >= head.revision;
 }
 
-/** Whether a chain after the earlier of two, up to the later, began as a fork or while the earlier one went on. */
+/**
+ * Returns whether two chains may belong to different copies of a store: a chain after the earlier one, up to the later
+ * one, began as a fork or while the earlier one was still being written.
+ */
 function mayBeCopies(one: ChainEntry, other: ChainEntry, chains: readonly ChainEntry[]): boolean {
   const [earlier, later] = one.number < other.number ? [one, other] : [other, one];
   const starts = chains
@@ -113,8 +120,9 @@ export function backupsBefore(entry: ChainEntry, target: Target): Manifest[] {
 }
 
 /**
- * Leaves out the full backups that look older than an earlier one, because the clock was set back. A time after the
- * end of the chain shows that the clock was ahead instead, and does not count against later backups.
+ * Returns the full backups whose times are usable. Omits those dated before an earlier backup, because the clock was
+ * set back. A time after the chain's end means that the clock was ahead instead, so it does not disqualify later
+ * backups.
  */
 function datedBackups(entry: ChainEntry): Manifest[] {
   const dated: Manifest[] = [];
@@ -125,7 +133,7 @@ function datedBackups(entry: ChainEntry): Manifest[] {
   return dated;
 }
 
-/** Returns the chain that has the latest moment, if any has. */
+/** Returns the chain with the latest restore point, if there is one. */
 export function newestChain({ chains }: Catalog): ChainEntry | undefined {
   return chains.findLast((entry) => !isEmptyTakeover(entry));
 }
@@ -161,13 +169,19 @@ function chooseLatest(catalog: Catalog): Choice {
   return { type: 'chosen', entry: newest, warnings: [...formerOwners, ...nextOwners] };
 }
 
-/** The takeover itself may have written a segment, which has the time of the chain's start. */
+/**
+ * Returns whether a chain was started by a takeover, and has no uploads. The takeover itself may have written one
+ * segment, with the chain's start time.
+ */
 function isEmptyTakeover({ chain: { start }, backups, damagedBackups, lastSegment, tail }: ChainEntry): boolean {
   if (start.cause !== 'takeover' || backups.length + damagedBackups.length > 0) return false;
   return lastSegment === 0 || (tail?.number === lastSegment && tail.writtenAtMs === start.startedAtMs);
 }
 
-/** Returns the chains that may hold the owner's latest state, if a copy has written too since the last takeover. */
+/**
+ * Returns the competing chains that may hold the owner's latest state, if a copy of the store has also written since
+ * the last takeover.
+ */
 function findRivals(chains: readonly ChainEntry[]): ChainEntry[] {
   const takeover = chains.findLast(({ chain }) => chain.start.cause === 'takeover');
   const current = chains.filter(({ number }) => number >= (takeover?.number ?? 0));
@@ -218,7 +232,7 @@ function endsAtOrAfter({ revision, timeMs }: ChainEntry['head'], target: Target)
   return compareToTarget({ revision, timeMs: timeMs + LAG_MS_MAX }, target) >= 0;
 }
 
-/** Whether the chain had ended when another one began, which has the time as well. */
+/** Returns whether a chain ended before a later chain began that also covers the target time. */
 function isSucceeded(entry: ChainEntry, started: readonly ChainEntry[], target: Target): boolean {
   const startsLater = ({ number, backups: [oldest] }: ChainEntry): boolean =>
     number > entry.number && oldest !== undefined && oldest.takenAtMs >= endMs(entry);

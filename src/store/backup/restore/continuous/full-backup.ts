@@ -21,8 +21,8 @@ export async function* readParts(chain: Chain, { backup, parts, keys }: Manifest
 }
 
 /**
- * Reads the first part of each full backup, all at once. Those that are unreadable wait together, and then fail at once
- * in `readParts`. Returns the full backups whose first part is intact.
+ * Reads the first part of each full backup concurrently, and returns the backups whose first part is intact. The
+ * retries of unreadable parts overlap, and those parts then fail at once in `readParts`.
  */
 export async function probeBackups(chain: Chain, backups: readonly Manifest[]): Promise<Manifest[]> {
   const probe = async ({ backup }: Manifest): Promise<boolean> => !isDamage(await orDamage(chain.readPart(backup, 1)));

@@ -11,7 +11,7 @@ import { findLatestMoment } from './latest-moment.ts';
 const { signal } = new AbortController();
 const find = (destination, chain = undefined) => findLatestMoment(destination, { chain, signal, timeoutMs: 600_000 });
 
-/** The second full backup has two parts, and starts at segment 5 of 8. */
+/** Writes a chain with two full backups. The second has two parts, and starts at segment 5 of 8. */
 async function twoBackups() {
   const destination = new MemoryDestination();
   const writer = await ChainWriter.start(destination);
@@ -22,7 +22,7 @@ async function twoBackups() {
   return { destination, writer, first, second, folder: writer.chain.folder };
 }
 
-test('only the start, the manifests and the last segment are read, however long the chain is', async () => {
+test("the check reads only the chain's start object, manifests and last segment, however long the chain is", async () => {
   const { destination, writer, first, second, folder } = await twoBackups();
   const record = async () => {
     const requests = [];
@@ -41,7 +41,7 @@ test('only the start, the manifests and the last segment are read, however long 
   );
 });
 
-test('the time is that up to which the backup is complete, and not that of its last upload', async () => {
+test('the reported time is the latest restorable time, not the time of the last upload', async () => {
   const { destination, writer } = await twoBackups();
   writer.nowMs += 3_600_000;
   writer.commit({ late: '' });
@@ -49,7 +49,7 @@ test('the time is that up to which the backup is complete, and not that of its l
   assert.deepEqual((await find(destination)).moment, { chain: 1, revision: 8, timeMs: START_MS + 7_000 });
 });
 
-test('each missing object that the latest moment needs is named, and no other matters', async () => {
+test('the check names each missing object that the latest restore point needs, and ignores others', async () => {
   const { destination, second, folder } = await twoBackups();
   const parts = [1, 2].map((number) => folder.partPath(second.backup, number));
   const needed = [folder.startPath, ...parts, ...[5, 6, 7].map((number) => folder.segmentPath(number))];
@@ -61,7 +61,7 @@ test('each missing object that the latest moment needs is named, and no other ma
   }
 });
 
-test('damage is found in the start, the newest manifest and the last segment', async () => {
+test('the check detects damage in the start object, the newest manifest and the last segment', async () => {
   const { destination, second, folder } = await twoBackups();
   for (const path of [folder.startPath, folder.manifestPath(second.backup), folder.segmentPath(8)]) {
     const object = destination.objects.get(path);
@@ -71,7 +71,7 @@ test('damage is found in the start, the newest manifest and the last segment', a
   }
 });
 
-test('lost segments at the end are found if a full backup is ahead of the rest', async () => {
+test('lost trailing segments are detected if a full backup is newer than the remaining segments', async () => {
   const { destination, writer, folder } = await twoBackups();
   writer.commit({ g: '' });
   const upload = writer.upload.bind(writer);
@@ -80,7 +80,7 @@ test('lost segments at the end are found if a full backup is ahead of the rest',
   await assert.rejects(find(destination), new RegExp(`${folder.segmentPath(10)} in memory is missing`));
 });
 
-test('a takeover that has uploaded nothing does not make the backup younger', async () => {
+test("a takeover that has uploaded nothing does not reduce the backup's age", async () => {
   const { destination } = await twoBackups();
   const before = await find(destination);
   await takeOver(destination, 'b2', signal, { revision: 99, completeAtMs: Date.now(), fingerprints: [] });
@@ -89,7 +89,7 @@ test('a takeover that has uploaded nothing does not make the backup younger', as
   assert.match(warnings.join(), /store b2 .* has uploaded nothing yet/);
 });
 
-test('a new chain without a full backup fails, and so does a fork unless its chain is named', async () => {
+test('the check fails for a new chain without a full backup, and for a fork unless its chain is named', async () => {
   const { destination, writer } = await twoBackups();
   const fork = await ChainWriter.start(destination, { cause: 'fork', startedAtMs: writer.nowMs });
   await fork.follow({ other: '' });
@@ -99,7 +99,7 @@ test('a new chain without a full backup fails, and so does a fork unless its cha
   assert.equal((await find(destination, 1)).moment.revision, 7);
 });
 
-test('what is pruned during the check is not missing', async () => {
+test('objects pruned during the check are not reported as missing', async () => {
   const { destination, writer } = await twoBackups();
   destination.before = async (_, path) => {
     if (!path.includes('/parts/')) return;

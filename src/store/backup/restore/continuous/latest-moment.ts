@@ -1,7 +1,7 @@
 /**
- * Finds the latest moment of a continuous backup, for `restore --max-age`. It reads only the catalog and the latest
- * records of the users, and lists the other objects that the moment needs. So it finds every missing one, but not the
- * damage within a part or an earlier segment.
+ * Finds the latest restore point of a continuous backup, for `restore --max-age`. It reads only the catalog and the
+ * latest users records, and lists the other objects that a restore would need. So it detects every missing object, but
+ * not damage within a part or an earlier segment.
  */
 import { assert } from '../../../../kernel/assert.ts';
 import { isDamage, orDamage } from '../../continuous/format.ts';
@@ -18,7 +18,7 @@ import { type RetryOptions, retryReads } from './retry-reads.ts';
 import { isUnreadable } from './unreadable.ts';
 
 export interface LatestMoment {
-  /** The backup has every change that was committed before its time. */
+  /** The latest restore point. The backup has every change that was committed before its time. */
   readonly moment: Moment & { readonly timeMs: number };
   readonly warnings: readonly string[];
 }
@@ -26,11 +26,14 @@ export interface LatestMoment {
 interface Options extends RetryOptions {
   readonly chain: number | undefined;
   readonly signal: AbortSignal;
-  /** For each request, and for its retries. A scheduled check must end before the next one starts. */
+  /** Timeout for each request, and for its retries. A scheduled check must end before the next one starts. */
   readonly timeoutMs: number;
 }
 
-/** @throws BackupError  if there is no such moment, several chains have one, or it lacks an object or its users */
+/**
+ * Returns the latest restore point.
+ * @throws BackupError  if there is none, several chains have one, or it lacks an object or its users
+ */
 export async function findLatestMoment(destination: Destination, options: Options): Promise<LatestMoment> {
   const refuse = (code: BackupError['code'], why: string): BackupError =>
     new BackupError(code, `the latest moment in ${destination.name} cannot be relied on: ${why}`);
@@ -40,7 +43,7 @@ export async function findLatestMoment(destination: Destination, options: Option
     const choice = chooseChain(catalog, { type: 'latest' });
     if (choice.type === 'none') throw refuse('backupUnusable', choice.why);
     const { entry } = choice;
-    // Cron jobs rely on the exit code, which the missing or corrupt objects of other chains do not change.
+    // Cron jobs rely on the exit code, so missing or corrupt objects in other chains only cause a warning.
     const doubts = findDoubts(catalog, entry, { type: 'latest' });
     const unreadable = doubts.find(isUnreadable);
     if (unreadable !== undefined) throw refuse('backupUnusable', describeDoubt(unreadable, entry));
@@ -56,11 +59,14 @@ export async function findLatestMoment(destination: Destination, options: Option
   }
 }
 
-/** An older full backup is no substitute for the newest, because it may lack changes to users and roles. */
+/**
+ * Checks that a chain's end is restorable from its newest full backup, and returns it. An older full backup is no
+ * substitute, because it may lack changes to users and roles.
+ */
 async function readEnd(entry: ChainEntry): Promise<LatestMoment['moment']> {
   const { chain, backups, damagedBackups, lastSegment, lostEnd, tail } = entry;
   const { folder } = chain;
-  if (entry.lostStart !== null) throw entry.lostStart; // no uploader continues such a chain
+  if (entry.lostStart !== null) throw entry.lostStart; // no uploader continues a chain without a start object
   const base = backups.at(-1);
   assert(base !== undefined, `chain ${entry.number} was chosen without a full backup`);
   const damaged = damagedBackups.find(({ name }) => firstSegmentOf(name) >= base.firstSegment);

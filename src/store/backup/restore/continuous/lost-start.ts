@@ -1,11 +1,15 @@
 /**
- * Opens a chain whose start is missing or damaged. Its manifests repeat the chain's id, by which every other object is
- * verified. Nothing repeats whose chain it is or why it began, so only a user can say that it is the right one.
+ * Opens a chain whose start object is missing or damaged. Its manifests repeat the chain id, against which every other
+ * object is verified. No other object records the chain's store or cause, so the user must select such a chain
+ * explicitly.
  */
 import type { Manifest } from '../../continuous/format.ts';
 import { Chain, type ChainFolder } from '../../continuous/layout.ts';
 
-/** Returns null if no manifest is intact, or they are of different chains. Of the start, only `chainId` is known. */
+/**
+ * Opens a chain from its manifests. Returns null if none is intact, or if they belong to different chains. In the
+ * resulting `start`, only `chainId` is real.
+ */
 export function openWithoutStart(folder: ChainFolder, manifests: readonly Manifest[]): Chain | null {
   const [oldest] = manifests;
   if (oldest === undefined || manifests.some(({ chainId }) => chainId !== oldest.chainId)) return null;

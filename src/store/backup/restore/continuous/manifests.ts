@@ -6,13 +6,13 @@ import type { BackupError } from '../../error.ts';
 export interface Manifests {
   /** The intact manifests, the oldest first. */
   readonly backups: readonly Manifest[];
-  /** The oldest first. */
+  /** The damaged manifests, oldest first. */
   readonly damagedBackups: readonly { readonly name: string; readonly error: BackupError }[];
 }
 
 /**
- * Reads all at once, so that those that fail wait together. They are not yet known to belong to the chain.
- * @param isUsable  whether the restore could start from this full backup. It then needs no older one
+ * Reads all manifests concurrently, so that the retries of failing ones overlap. Their chain ids are not checked yet.
+ * @param isUsable  whether the restore could start from this full backup, in which case older manifests are optional
  */
 export async function readManifests(
   folder: ChainFolder,
@@ -39,7 +39,7 @@ export async function readManifests(
   return { backups, damagedBackups };
 }
 
-/** Counts the manifests of any other chain as damaged. */
+/** Reclassifies manifests with another chain's id as damaged. */
 export function ownManifests(folder: ChainFolder, chainId: string, { backups, damagedBackups }: Manifests): Manifests {
   const foreign = backups
     .filter((backup) => backup.chainId !== chainId)

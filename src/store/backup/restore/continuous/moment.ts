@@ -1,4 +1,4 @@
-/** The points in a continuous backup that a restore is asked for, reaches or suggests. */
+/** Restore points (moments) in a continuous backup: those that a restore is asked for, reaches or suggests. */
 import type { Manifest } from '../../continuous/format.ts';
 import { BackupError } from '../../file/backup-file.ts';
 
@@ -7,15 +7,18 @@ export type Target =
   | { readonly type: 'revision'; readonly revision: number }
   | { readonly type: 'time'; readonly timeMs: number };
 
-/** A state that can be restored. Both its revision and its time are valid targets for its keys. */
+/** A restore point. Restoring to either its revision or its time gives the same keys. */
 export interface Moment {
   readonly chain: number;
   readonly revision: number;
-  /** Null if the uploader was so far behind that only the revision identifies the state. */
+  /** The restore point's time, or null if the uploader was so far behind that only the revision identifies it. */
   readonly timeMs: number | null;
 }
 
-/** A restore to a time may stop this much before it, because the uploader had not yet confirmed the time. */
+/**
+ * Maximum time by which a restore may stop before its target time, because the uploader had not yet confirmed that
+ * time.
+ */
 export const LAG_MS_MAX = 5_000;
 
 export function formatTime(timeMs: number): string {
@@ -26,7 +29,9 @@ export function describeMoment({ revision, timeMs }: Moment): string {
   return timeMs === null ? `revision ${revision}` : `${formatTime(timeMs)} (revision ${revision})`;
 }
 
-/** Returns the target by which errors name a moment. */
+/**
+ * Returns the target that selects a restore point: its time, or else its revision. Error messages suggest this target.
+ */
 export function targetOf({ revision, timeMs }: Moment): Target {
   return timeMs === null ? { type: 'revision', revision } : { type: 'time', timeMs };
 }
@@ -44,7 +49,10 @@ export function describeTarget(target: Target): string {
   }
 }
 
-/** Returns a negative number, zero or a positive one as a state is before, at or after a target. */
+/**
+ * Returns a negative number if a state is before the target, zero if it is at the target, and otherwise a positive
+ * number.
+ */
 export function compareToTarget(state: { readonly revision: number; readonly timeMs: number }, target: Target): number {
   if (target.type === 'latest') return -1;
   return target.type === 'time' ? state.timeMs - target.timeMs : state.revision - target.revision;
@@ -54,13 +62,17 @@ export function isAtOrBefore({ revision, takenAtMs }: Manifest, target: Target):
   return compareToTarget({ revision, timeMs: takenAtMs }, target) <= 0;
 }
 
-/** The moments around a target that can be restored. */
+/** The nearest restore points before and after a target. */
 export interface Nearest {
   readonly before: Moment | null;
   readonly after: Moment | null;
 }
 
-/** @param namesChains  whether the destination has several chains, so that a moment alone could be ambiguous */
+/**
+ * Builds the error for a target that cannot be restored, with the nearest restore points.
+ * @param namesChains  whether the destination has several chains, so that a restore point without `--chain` could be
+ * ambiguous
+ */
 export function unreachable(target: Target, why: string, nearest: Nearest, namesChains: boolean): BackupError {
   const flagsOf = ({ chain, revision, timeMs }: Moment): string => {
     const at = timeMs === null ? `${revision}` : `${formatTime(timeMs)} (revision ${revision})`;

@@ -1,4 +1,4 @@
-/** Finds the moments to suggest when a target cannot be restored. */
+/** Finds the restore points to suggest when a target cannot be restored. */
 import { isDamage, type Manifest, type Segment } from '../../continuous/format.ts';
 import { type ChainEntry, momentOfBackup } from './catalog.ts';
 import { compareToTarget, type Moment, type Nearest, type Target } from './moment.ts';
@@ -6,15 +6,21 @@ import { numbersBetween, readAhead } from './read-ahead.ts';
 import { surveyChain, verifyBackups } from './survey.ts';
 import { sizeOfSegment, Timeline } from './timeline.ts';
 
-/** The last segments of each chain are read. The others are only listed, so that an error does not take minutes. */
+/**
+ * Number of trailing segments read in each chain. The others are only listed, so that building an error does not take
+ * minutes.
+ */
 const SEGMENTS_READ = 200;
 
-/** What a failed replay has found out about its chain. */
+/** The restore points that a failed replay found in its chain. */
 export interface Attempt extends Partial<Nearest> {
   readonly chain: number;
 }
 
-/** Chooses among the full backups, the ends of the chains and of their gaps, and the moments of the attempt. */
+/**
+ * Returns the nearest restore points, chosen among the full backups, the ends of the chains and of their gaps, and
+ * those that the failed attempt found.
+ */
 export async function findNearest(chains: readonly ChainEntry[], target: Target, attempt?: Attempt): Promise<Nearest> {
   const moments = attempt?.after ? [attempt.after] : [];
   const found = await Promise.all(chains.map((entry) => findMoments(entry, entry.number === attempt?.chain)));
@@ -33,7 +39,8 @@ export async function findNearest(chains: readonly ChainEntry[], target: Target,
 
 async function findMoments(entry: ChainEntry, hasFailed: boolean): Promise<Moment[]> {
   const options = { readsFromSegment: entry.lastSegment + 1 - SEGMENTS_READ, readsParts: false, onObject() {} };
-  // A survey may not read the damaged segment that stopped the replay. Only a full backup leads past that.
+  // A survey might not read the damaged segment that stopped the replay. So suggest only full backups, which do not
+  // need that segment.
   if (hasFailed) return (await verifyBackups(entry, options)).backups.map((backup) => momentOfBackup(entry, backup));
   const { backups, range, gaps } = await surveyChain(entry, options);
   return [
@@ -43,7 +50,9 @@ async function findMoments(entry: ChainEntry, hasFailed: boolean): Promise<Momen
   ];
 }
 
-/** Returns the first moment after `timeMs` at which the uploader had caught up, if the chain has one. */
+/**
+ * Returns the first restore point after `timeMs` at which the uploader had caught up, or null if the chain has none.
+ */
 export async function findEndOfLag(
   entry: ChainEntry,
   base: Manifest,

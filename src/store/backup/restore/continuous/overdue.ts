@@ -1,4 +1,4 @@
-/** Finds out whether a chain lacks a full backup that it should have by now. Its segments may be complete all the same. */
+/** Detects that a chain's next full backup is overdue, even if its segments are complete. */
 import { assert } from '../../../../kernel/assert.ts';
 import { DAY_MS, formatDuration, HOUR_MS } from '../../../../kernel/duration.ts';
 import { isDamage, type Manifest, orDamage } from '../../continuous/format.ts';
@@ -8,11 +8,11 @@ import { listUnfinished } from './full-backup.ts';
 import { formatTime } from './moment.ts';
 import { describeUsersDoubt, firstSegmentAmong, readUsersHistory } from './users.ts';
 
-/** Full backups are taken daily. */
+/** Age of the newest full backup at which another is reported as due. Full backups are normally taken daily. */
 const AGE_MS_MAX = 3 * DAY_MS;
-/** The time for the snapshot and the first part of a full backup. */
+/** Time allowed for the snapshot and the first part of a full backup. */
 const START_MS_MAX = HOUR_MS;
-/** A full backup that takes longer cannot be taken daily. */
+/** Time after which a running full backup counts as overdue, because it could not be taken daily. */
 const RUNNING_MS_MAX = DAY_MS;
 
 export const NO_FULL_BACKUP_CAUSES: string =
@@ -22,7 +22,7 @@ export const NO_FULL_BACKUP_CAUSES: string =
 export interface DueBackup {
   /** Why a full backup is due. */
   readonly why: string;
-  /** False while it may still be running. */
+  /** Whether the full backup is overdue. False while it may still be running. */
   readonly isOverdue: boolean;
 }
 
@@ -31,7 +31,10 @@ export function describeRunning({ why }: DueBackup): string {
   return `a full backup is due, and may still be running: ${why}`;
 }
 
-/** The age is by the uploader's clock, so it does not grow while the store is closed. */
+/**
+ * Returns the due full backup if the newest is too old, or else null. Age is measured by the uploader's clock, so it
+ * does not grow while the store is closed.
+ */
 export async function findDueByAge(entry: ChainEntry, nowMs: number): Promise<DueBackup | null> {
   const base = newestBackup(entry);
   const ageMs = (entry.tail?.position.completeAtMs ?? 0) - base.takenAtMs;
@@ -60,13 +63,19 @@ function newestBackup({ backups, number }: ChainEntry): Manifest {
   return base;
 }
 
-/** The first attempt counts, because a script that ends without `close()` begins another in each run. */
+/**
+ * Returns whether a full backup may still be running. Time counts from the first attempt, because a script that exits
+ * without `close()` begins a new attempt in each run.
+ */
 async function isRunning(entry: ChainEntry, base: Manifest, nowMs: number): Promise<boolean> {
   const [first] = await listUnfinished(entry, base);
   return first !== undefined && (await elapsedSinceMs(entry, firstSegmentOf(first), nowMs)) < RUNNING_MS_MAX;
 }
 
-/** Returns the time since a segment was written. One that does not exist yet counts from the end of the chain. */
+/**
+ * Returns the time since a segment was written. For a segment that does not exist yet, returns the time since the
+ * chain's end.
+ */
 async function elapsedSinceMs(entry: ChainEntry, number: number, nowMs: number): Promise<number> {
   const latestMs = Math.max(nowMs, endMs(entry));
   if (number > entry.lastSegment) return latestMs - endMs(entry);

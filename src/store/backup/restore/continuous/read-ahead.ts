@@ -1,7 +1,7 @@
 import { REQUESTS_MAX } from './request-slots.ts';
 
 const BYTES_MAX = 32 * 2 ** 20;
-/** The estimate of an object's size falls by this factor with each smaller object. */
+/** Decay factor of the estimated object size, applied with each smaller object. */
 const ESTIMATE_DECAY = 0.9;
 /** An estimate of the memory that a decoded row takes besides its bytes. */
 const ROW_OVERHEAD_BYTES = 100;
@@ -26,7 +26,7 @@ export async function* readAhead<Name, Value>(
       const next = unread.next();
       if (next.done) break;
       const request = read(next.value);
-      request.catch(() => {}); // the reader may stop before this object
+      request.catch(() => {}); // avoid an unhandled rejection if the consumer stops before this object
       requests.push(request);
     }
     const oldest = requests.shift();

@@ -30,7 +30,10 @@ async function restore(destination, target, chain) {
   });
 }
 
-/** Expects a refusal. Restores each moment that it suggests, by its time and its revision, and returns the revisions. */
+/**
+ * Expects the restore to be refused. Restores each restore point that the error suggests, by time and by revision, and
+ * returns the revisions.
+ */
 async function refusal(destination, target, why) {
   const { message } = await restore(destination, target).then(
     () => assert.fail(`restored ${JSON.stringify(target)}`),
@@ -68,7 +71,7 @@ async function twoBackups({ recordsUsers = true } = {}) {
   return { destination, writer, first, second, folder: writer.chain.folder };
 }
 
-test('every revision and every time of a random chain gives the store as it was, with the same id', async () => {
+test('restoring any revision or time of a random chain reproduces the store, with the same id', async () => {
   const changes = fc.dictionary(fc.constantFrom('a', 'a\0', 'ab', 'b', 'é'), fc.option(fc.string()), { minKeys: 1 });
   const step = fc.record({ changes, skips: fc.nat(2), next: fc.constantFrom('wait', 'upload', 'split', 'backUp') });
   const property = fc.property(fc.array(step, { maxLength: 12 }), async (steps) => {
@@ -105,7 +108,7 @@ test('every revision and every time of a random chain gives the store as it was,
   await fc.assert(property, { numRuns: seedCount(8, 500) });
 });
 
-test('a revision counts only when it is complete, and starts again after a restart of the uploader', async () => {
+test('a revision is restorable only when complete, and is uploaded anew after an uploader restart', async () => {
   const { destination, writer } = await twoBackups();
   writer.nowMs += 1_000;
   const abandoned = writer.commit({ n: 'half', other: 'half' });
@@ -119,7 +122,7 @@ test('a revision counts only when it is complete, and starts again after a resta
   assert.deepEqual((await restore(destination, LATEST)).values, { n: '9', b: '' });
 });
 
-test('the leases are those that keys use, and the users those of the full backup', async () => {
+test('a restore has only the leases that keys use, and the users of the full backup', async () => {
   const destination = new MemoryDestination();
   const writer = await ChainWriter.start(destination);
   writer.commit({ a: '' }, -7n);
@@ -153,7 +156,7 @@ test('each object is downloaded once, and failed reads are retried', async () =>
   assert(!reads.includes(folder.segmentPath(5)));
 });
 
-describe('times', () => {
+describe('restoring by time', () => {
   test('a time outside the backup is refused, except in the first five seconds after it', async () => {
     const { destination } = await twoBackups();
     assert.deepEqual(await refusal(destination, atSecond(-0.001), /no complete full backup is that old/), { later: 1 });
@@ -161,7 +164,7 @@ describe('times', () => {
     assert.deepEqual(await refusal(destination, atSecond(12.001), /ends before it/), { earlier: 8 });
   });
 
-  test('a time at which the uploader was down or catching up is refused, but not one at which the store was idle', async () => {
+  test('a restore is refused for times when the uploader was down or catching up, but not when the store was idle', async () => {
     const { destination, writer } = await twoBackups();
     writer.nowMs = START_MS + 100_000;
     writer.commit({ n: '9' });
@@ -183,7 +186,7 @@ describe('times', () => {
   });
 });
 
-test('a full backup that looks old, because the clock was set back, does not make a restore late', async () => {
+test('a full backup dated early by a clock that was set back does not restore changes after the target time', async () => {
   const { destination, writer } = await twoBackups();
   writer.nowMs = 1_000;
   await writer.backUp();
@@ -232,7 +235,7 @@ describe('damage', () => {
     });
   }
 
-  test('a damaged last segment, and one that a full backup proves to be missing, are not taken for the end', async () => {
+  test("a damaged last segment, or one that a full backup proves missing, is not mistaken for the chain's end", async () => {
     const { destination, folder } = await twoBackups();
     corrupt(destination, folder.segmentPath(9));
     for (const target of [LATEST, atRevision(8)])
@@ -250,7 +253,7 @@ describe('damage', () => {
     for (const target of [LATEST, atRevision(2)]) await refusal(destination, target, /full\/.* is damaged/);
   });
 
-  test('without records of the users, a damaged or missing manifest is refused, because they may have changed', async () => {
+  test('without users records, a damaged or missing manifest fails the restore, because users may have changed', async () => {
     for (const [harm, apply] of Object.entries(HARMS)) {
       const { destination, writer, folder, second } = await twoBackups({ recordsUsers: false });
       apply(destination, folder.manifestPath(second.backup));
@@ -264,7 +267,7 @@ describe('damage', () => {
     }
   });
 
-  test('a full backup that is running, or whose manifest is missing, is skipped if its record has the same users', async () => {
+  test('a full backup that is unfinished or lacks its manifest is skipped if its users record is unchanged', async () => {
     const { destination, folder, second } = await twoBackups();
     destination.objects.delete(folder.manifestPath(second.backup));
     assert.partialDeepStrictEqual(await restore(destination, LATEST), { values: { n: '8' }, warnings: '' });
@@ -273,14 +276,14 @@ describe('damage', () => {
     assert.equal((await survey(destination)).chains[0].problems.length, 1);
   });
 
-  test('the end of a long chain is not suggested after a damaged segment', async () => {
+  test('the error for a damaged segment does not suggest restoring the end of a long chain', async () => {
     const { destination, writer, folder } = await twoBackups();
     await writer.follow(...Array.from({ length: 210 }, () => ({ n: '' })));
     corrupt(destination, folder.segmentPath(8)); // revision 7
     assert.deepEqual(await refusal(destination, atRevision(9), /8 in memory is damaged/), { earlier: 6 });
   });
 
-  test('a restore that pruning overtakes says so, and does not report a loss', async () => {
+  test('a restore whose objects are pruned while it runs reports pruning, not data loss', async () => {
     const { destination, writer, folder, first, second } = await twoBackups();
     const selection = await selectChain(await readCatalog(destination, signal), LATEST);
     await writer.backUp();
@@ -294,7 +297,7 @@ describe('damage', () => {
     );
   });
 
-  test('intact segments that do not continue each other are refused', async () => {
+  test('intact segments that are not consecutive are refused', async () => {
     const { destination, writer } = await twoBackups();
     writer.commits = [{ ...writer.commit({ n: '9' }), offset: 3 }];
     await writer.upload();
@@ -306,7 +309,7 @@ describe('damage', () => {
     assert.deepEqual(await refusal(other.destination, LATEST, /continues from revision 8/), { earlier: 7 });
   });
 
-  test('what pruning leaves is no damage, even while the check runs', async () => {
+  test('leftovers of pruning are not reported as damage, even if pruning runs during the check', async () => {
     const { destination, folder, first } = await twoBackups();
     const prune = () => {
       for (const path of [folder.manifestPath(first.backup), folder.segmentPath(1), folder.segmentPath(2)])
@@ -343,7 +346,7 @@ describe('several chains', () => {
     ['missing', (destination, path) => destination.objects.delete(path)],
     ['damaged', corrupt],
   ]) {
-    test(`a chain whose start is ${what} is restored only if it is named`, async () => {
+    test(`a chain whose start object is ${what} is restored only if it is named`, async () => {
       const { destination, folder } = await twoBackups();
       const targets = [LATEST, atRevision(3), atSecond(5)];
       const before = await Promise.all(targets.map((target) => restore(destination, target)));
@@ -363,7 +366,7 @@ describe('several chains', () => {
     });
   }
 
-  test("without its start, a chain still accepts no other chain's objects", async () => {
+  test('a chain without its start object still rejects objects of another chain', async () => {
     const [{ destination, folder, first }, other] = [await twoBackups(), await twoBackups()];
     const copy = (path) => destination.objects.set(path, other.destination.objects.get(path));
     destination.objects.delete(folder.startPath);
@@ -388,7 +391,7 @@ describe('several chains', () => {
     assert.deepEqual((await readCatalog(destination, signal)).unreadable, []);
   });
 
-  test('a chain that starts just after another ends has the later times', async () => {
+  test('when one chain starts just after another ends, later times restore from the new chain', async () => {
     const { destination } = await twoBackups();
     await (await nextChain(destination, 8, { cause: 'gap', revision: 19 })).backUp();
     assert.equal((await restore(destination, atSecond(7.5))).moment.chain, 1);
@@ -400,7 +403,7 @@ describe('several chains', () => {
     'chains that overlap': [3, { cause: 'gap', revision: 19 }, [LATEST, atSecond(3)]],
   };
   for (const [name, [second, start, targets]] of Object.entries(RIVALS)) {
-    test(`${name}: the restore asks which chain is meant`, async () => {
+    test(`${name}: the restore requires the user to select a chain`, async () => {
       const { destination } = await twoBackups();
       await (await nextChain(destination, second, start)).backUp();
       for (const target of targets) {
@@ -412,7 +415,7 @@ describe('several chains', () => {
     });
   }
 
-  test('the latest moment is that of the new owner, even if the former one wrote after the takeover', async () => {
+  test("the latest restore point is the new owner's, even if the former owner wrote after the takeover", async () => {
     const { destination } = await twoBackups();
     const owner = await nextChain(destination, 3, { cause: 'takeover', storeId: 'b2', revision: 19 });
     await owner.backUp();
@@ -436,7 +439,7 @@ describe('several chains', () => {
   });
 });
 
-test('a listing reads only the recent segments, but finds every missing one', async () => {
+test('listing restore points reads only recent segments, but detects every missing segment', async () => {
   const { destination, writer, folder } = await twoBackups();
   writer.nowMs = START_MS + 120_000;
   await writer.upload();
@@ -452,7 +455,7 @@ test('a listing reads only the recent segments, but finds every missing one', as
   assert.equal(isWhole, false);
 });
 
-test('a check of one day of seven takes a sixth of the requests', async () => {
+test('verifying one day of a seven-day backup takes a sixth of the requests', async () => {
   const destination = new MemoryDestination();
   const writer = await ChainWriter.start(destination);
   const segmentsPerDay = 300;

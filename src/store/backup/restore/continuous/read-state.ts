@@ -48,12 +48,12 @@ export interface Selection {
 export interface ReadState {
   readonly source: RestoreSource;
   readonly moment: Moment;
-  /** The state has every change that was committed before this time. It dates a moment that has no time. */
+  /** Time before which the state has every committed change. It is used to date a restore point that has no time. */
   readonly completeAtMs: number;
   readonly warnings: readonly string[];
 }
 
-/** `done` and `total` count objects, except that sorting counts bytes. */
+/** Progress callback. `done` and `total` count objects, except in the phase `sorting`, where they count bytes. */
 export type OnReadProgress = (phase: 'full backup' | 'changes' | 'sorting', done: number, total: number | null) => void;
 
 export interface ReadStateOptions {
@@ -108,7 +108,7 @@ export async function withState<T>(
     const error = await orDamage(loadBackup(entry, base, versions, onProgress));
     if (isDamage(error)) {
       damaged.push({ backup: base, error });
-      // Parts that were archived together should not take their 90 s one after another.
+      // Probe the older full backups concurrently, so that archived parts do not each take 90 s of retries in turn.
       if (damaged.filter((one) => isUnreadable(one.error)).length === 2) await probeBackups(entry.chain, older);
       entry = await retryManifests(entry, (backup) => isAtOrBefore(backup, target) && !isAmong(damaged, backup));
       continue;
@@ -122,7 +122,7 @@ export async function withState<T>(
     const restored = {
       entry,
       base,
-      // The moment that an error names instead of the target must have its users too.
+      // If the error suggests another restore point, check the users for that point instead.
       target: isReached ? target : targetOf(replayed.moment),
       reached: replayed,
       skipped: damaged.map(({ backup }) => backup),
@@ -158,7 +158,10 @@ function isAmong(damaged: readonly DamagedBackup[], { backup }: Manifest): boole
   return damaged.some((one) => one.backup.backup === backup);
 }
 
-/** A manifest that was optional, and was given up early, may be needed in place of a damaged full backup. */
+/**
+ * Rereads the unreadable manifests. One that was optional, and was abandoned early, may now be needed in place of a
+ * damaged full backup.
+ */
 async function retryManifests(entry: ChainEntry, isUsable: (backup: Manifest) => boolean): Promise<ChainEntry> {
   const { chain, backups, damagedBackups } = entry;
   if (!damagedBackups.some(({ error }) => isUnreadable(error))) return entry;
@@ -199,7 +202,7 @@ async function describeDetours(restored: Restored, damaged: readonly DamagedBack
   return [...errors.map(({ message }) => `${message}. ${instead}`), ...describeUnneeded(entry, base)];
 }
 
-/** Explains the wait for older manifests. One warning covers all of them. */
+/** Returns a single warning for all unreadable older manifests, which explains the delay that they caused. */
 function describeUnneeded({ damagedBackups }: ChainEntry, base: Manifest): string[] {
   const [first, ...others] = damagedBackups.filter(
     ({ name, error }) => isUnreadable(error) && firstSegmentOf(name) < base.firstSegment,
@@ -221,7 +224,7 @@ async function explain(
   }
   const intact = { ...entry, backups: entry.backups.filter((backup) => !isAmong(damaged, backup)) };
   let candidates = chains.with(chains.indexOf(entry), intact);
-  // Parts are archived many at a time, which no listing shows.
+  // Probe every full backup, because parts are archived in bulk, and a listing does not show that.
   if (damaged.some(({ error }) => isUnreadable(error)))
     candidates = await Promise.all(candidates.map(withProbedBackups));
   const nearest = await findNearest(candidates, target, { chain: entry.number, ...known });

@@ -15,17 +15,20 @@ export interface Watermark {
   readonly timeMs: number;
 }
 
-/** How far a replay has come. */
+/** The progress of a replay. */
 export interface Progress {
   readonly moment: Moment;
   readonly lastSegment: number;
-  /** The last change passed that is not after the watermark, or else the full backup. */
+  /** The last replayed change that is not after the watermark, or else the full backup's restore point. */
   readonly atWatermark: Moment;
 }
 
 export type Replayed =
   | (Progress & { readonly type: 'reached'; readonly completeAtMs: number; readonly clock: SourceClock | null })
-  /** Neither this full backup nor an earlier one leads to the target. `moment` is the last one before it. */
+  /**
+   * The target cannot be reached from this full backup or any earlier one. `moment` is the last restore point before
+   * it.
+   */
   | (Progress & { readonly type: 'unreachable'; readonly cause: Cause; readonly why: string });
 
 type Cause = 'lag' | 'end' | 'damage';
@@ -88,12 +91,15 @@ export async function replay(
   return target.type === 'revision' || isInGap() ? unreachable('end', END) : reached();
 }
 
-/** Leaves out the time of the last change if that time would include the commit too. */
+/**
+ * Returns the restore point just before a commit. Its time is omitted if a restore to that time would include the
+ * commit too.
+ */
 function momentBefore({ seenAtMs }: Commit, lastChange: Moment): Moment {
   return seenAtMs > (lastChange.timeMs ?? 0) ? lastChange : { ...lastChange, timeMs: null };
 }
 
-/** Whether no later segment can have a change that belongs to the target. */
+/** Returns whether the replay is complete: no later segment can have a change at or before the target. */
 function isConfirmed({ revision, completeAtMs }: Timeline, target: Target): boolean {
   if (target.type === 'revision') return revision >= target.revision;
   return target.type === 'time' && completeAtMs > target.timeMs;
@@ -104,7 +110,10 @@ function isAfter({ revision, seenAtMs }: Commit, target: Target): boolean {
   return target.type === 'time' && seenAtMs > target.timeMs;
 }
 
-/** Holds back the changes of a revision until it is complete. One revision may delete more keys than fit in memory. */
+/**
+ * Buffers a revision's changes until the revision is complete. It spills to a file, because one revision may delete
+ * more keys than fit in memory.
+ */
 class CompleteRevisions implements AsyncDisposable {
   readonly #versions: LatestVersions;
   readonly #file = new ScratchFile<readonly Uint8Array[]>();

@@ -9,7 +9,7 @@ import type { Moment, Target } from './moment.ts';
 
 export class ReplayedClock {
   readonly #target: Target;
-  /** Null as long as no key has had a deadline. */
+  /** The clock reading to use, or null as long as no key has had a deadline. */
   #reading: ClockReading | null;
   #atLastChange: SourceClock | null;
 
@@ -22,7 +22,8 @@ export class ReplayedClock {
   enter({ position: { clock, completeAtMs } }: Segment): void {
     const known = this.#reading;
     if (clock === undefined) return;
-    // A stopped clock says nothing about earlier times. It is needed only with the changes after `shards grow`.
+    // Ignore a stopped clock here: it is not valid for earlier times, and is needed only for the changes after `shards
+    // grow`.
     if (clock.isStopped && known?.isStopped === false) return;
     const neededMs = this.#target.type === 'time' ? Math.min(this.#target.timeMs, completeAtMs) : completeAtMs;
     if (known === null || known.atMs < neededMs) this.#reading = clock;

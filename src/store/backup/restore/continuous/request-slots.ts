@@ -1,4 +1,4 @@
-/** The most requests that a restore has in flight. */
+/** Maximum number of requests that a restore has in flight. */
 export const REQUESTS_MAX = 128;
 
 /** Limits the requests in flight. A request that waits for its retry holds no slot, and so delays no other. */

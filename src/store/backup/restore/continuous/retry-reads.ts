@@ -15,16 +15,21 @@ import type { Destination, ReadOptions } from '../../destinations/destination.ts
 import { RequestSlots } from './request-slots.ts';
 import { findReadable, UnreadableError } from './unreadable.ts';
 
-/** A request that was sent in an outage may wait for its timeout, so this is longer than the minute that it outlasts. */
+/**
+ * Time for which a read is retried. It must ride out a one-minute outage, plus the timeout of a request that was sent
+ * during that outage.
+ */
 const TIMEOUT_MS = 90_000;
-/** Only the first optional object that fails takes this long, because thousands may follow. */
+/**
+ * Retry time for the first optional object that fails. Later ones are abandoned sooner, because thousands may follow.
+ */
 const OPTIONAL_TIMEOUT_MS = 10_000;
 const INTERVAL_MS = 500;
 
 export interface RetryOptions {
-  /** Replaces the 90 s. */
+  /** Time for which a read is retried. Default: 90,000. */
   readonly timeoutMs?: number;
-  /** Default: real time. */
+  /** The clock for retries. Default: real time. */
   readonly clock?: Required<RetryClock>;
 }
 
@@ -38,14 +43,20 @@ class RetryingDestination implements Destination {
   readonly #timeoutMs: number;
   readonly #clock: RetryOptions['clock'];
   readonly #slots = new RequestSlots();
-  /** By path, the objects and folders that have had all of their time. They are not requested again. */
+  /** Objects and folders whose retries are exhausted, by path. They are not requested again. */
   readonly #unreadable = new Map<string, UnreadableError>();
   #optionalTimeoutMs = OPTIONAL_TIMEOUT_MS;
-  /** Until the first read, a failure probably means a wrong setting, which should be reported soon. */
+  /**
+   * Whether any read has succeeded. Until then, a failure probably means a wrong setting, which should be reported
+   * soon.
+   */
   #hasRead = false;
-  /** The path of the object with which failures are compared, or null if none is known to be readable. */
+  /**
+   * Path of the reference object that is read after a failure to rule out an outage, or null if none is known to be
+   * readable.
+   */
   #readable: string | null = null;
-  /** The comparison in flight, which all failed requests share. */
+  /** The read of the reference object that is in flight, shared by all failed requests. */
   #comparison: Promise<boolean> | null = null;
 
   constructor(destination: Destination, { timeoutMs = TIMEOUT_MS, clock }: RetryOptions) {
@@ -64,7 +75,7 @@ class RetryingDestination implements Destination {
 
   list(folder: string, signal: AbortSignal): Promise<string[]> {
     const request = (): Promise<string[]> => this.#destination.list(folder, signal);
-    // Without the root's listing, there is nothing to compare with.
+    // Do not retry the first listing of the root, because no reference object can be found without it.
     return folder === '' && !this.#hasRead ? request() : this.#retry(folder, request, signal);
   }
 
@@ -93,7 +104,10 @@ class RetryingDestination implements Destination {
     }
   }
 
-  /** @throws UnreadableError  if the object has failed alone for long enough */
+  /**
+   * Abandons an object that has kept failing, while other objects were readable, for its full retry time.
+   * @throws UnreadableError  if the object is abandoned
+   */
   #giveUpIfDue(path: string, failure: unknown, aloneMs: number, options: ReadOptions | undefined): void {
     if (aloneMs >= this.#timeoutMs) {
       const error = UnreadableError.from(failure);
@@ -121,11 +135,17 @@ class RetryingDestination implements Destination {
   }
 }
 
-/** Divides the time for which one request has been failing. */
+/** Splits the time for which a request has been failing into outage time, and time in which only this object failed. */
 class FailureTimes {
-  /** The time between failures after both of which another object could be read. */
+  /**
+   * Time in which only this object failed: the intervals between two failures after each of which another object was
+   * readable.
+   */
   aloneMs = 0;
-  /** The time up to failures after which no other object could be read. */
+  /**
+   * Time in which the destination was down: the intervals that end in a failure after which no other object was
+   * readable.
+   */
   outageMs = 0;
   #previousMs: number;
   #wasAlone = false;

@@ -1,4 +1,4 @@
-/** Surveys all chains of a destination, for `restore --list` and `restore --check`. */
+/** Scans all chains of a destination, for `restore --list` and `restore --check`. */
 
 import { isDamage, orDamage } from '../../continuous/format.ts';
 import type { Destination } from '../../destinations/destination.ts';
@@ -6,30 +6,33 @@ import { type Catalog, type ChainEntry, readCatalog, wasPruned } from './catalog
 import { backupsBefore, newestChain, onlyChain } from './choose-chain.ts';
 import { type ChainSurvey, surveyChain } from './survey.ts';
 
-/** How much to read. Other objects are only listed, which shows whether any is missing. */
+/** Which objects a scan reads. Other objects are only listed, which shows whether any is missing. */
 export type Scope =
   | { readonly type: 'everything' }
   | { readonly type: 'recent' }
-  /** The segments since a time. */
+  /** Reads the segments written since `timeMs`. */
   | { readonly type: 'since'; readonly timeMs: number }
-  /** The segments and the full backups since a time, and all that a restore of the latest moment reads. */
+  /**
+   * Reads the segments and full backups written since `timeMs`, and everything that a restore of the latest state
+   * needs.
+   */
   | { readonly type: 'checkSince'; readonly timeMs: number };
 
 export interface DestinationSurvey {
   readonly catalog: Catalog;
-  /** The oldest first. */
+  /** The result for each chain, oldest first. */
   readonly chains: readonly ChainSurvey[];
 }
 
 interface Options {
   readonly scope: Scope;
-  /** Default: all chains. */
+  /** Number of the only chain to scan. Default: all chains. */
   readonly chain: number | undefined;
   readonly signal: AbortSignal;
   onObject(): void;
 }
 
-/** An hour of a store that changes every second, or more of one that does not. */
+/** Number of segments that count as recent: an hour's worth if the store changes every second, and longer otherwise. */
 const RECENT_SEGMENTS = 3_600;
 
 export async function surveyDestination(destination: Destination, options: Options): Promise<DestinationSurvey> {
@@ -73,8 +76,8 @@ function countSegments({ backups: [oldest], lastSegment }: ChainEntry): number {
 }
 
 /**
- * Returns the first segment that was written from `timeMs` on, by binary search. Damage makes it an earlier one, but
- * none before the last full backup up to that time.
+ * Returns the first segment written at or after `timeMs`, by binary search. If segments are damaged, it may return an
+ * earlier segment, but never one before the last full backup up to that time.
  */
 async function findSegment(entry: ChainEntry, timeMs: number): Promise<number> {
   const { chain, backups, lastSegment } = entry;

@@ -11,18 +11,21 @@ import { readAhead } from './read-ahead.ts';
 import { sizeOfSegment, Timeline } from './timeline.ts';
 import { isUnreadable, UnreadableError } from './unreadable.ts';
 
-/** The times between two moments cannot be restored. In a gap of `lag`, the revisions can. */
+/**
+ * A period between two restore points to which no restore by time is possible. In a `lag` gap, restores by revision
+ * still work.
+ */
 export interface Gap {
   readonly cause: 'lag' | 'damage' | 'nextChain';
   readonly from: Moment;
-  /** Null if the gap lasts to the end of the chain. */
+  /** The restore point that ends the gap, or null if the gap lasts to the end of the chain. */
   to: Moment | null;
 }
 
 export interface Minute {
-  /** When the uploader saw the changes. */
+  /** Start of the minute in which the uploader saw the changes. */
   readonly startMs: number;
-  /** The state before the first of them. */
+  /** The revision before the minute's first change. */
   readonly revisionBefore: number;
   changes: number;
   deletions: number;
@@ -32,11 +35,11 @@ export interface ChainSurvey {
   readonly entry: ChainEntry;
   /** The full backups in which no damage was found. */
   readonly backups: readonly Manifest[];
-  /** The first and the last moment that can be restored. Null without such a backup. */
+  /** The first and the last restore point, or null if the chain has no intact full backup. */
   readonly range: { readonly from: Moment; readonly to: Moment } | null;
   readonly gaps: readonly Gap[];
   readonly minutes: readonly Minute[];
-  /** One for each missing, damaged or unreadable object. */
+  /** An error for each missing, damaged or unreadable object. */
   readonly problems: readonly BackupError[];
   /** Whether every segment was read. Otherwise the earlier minutes, gaps of `lag` and damaged segments are unknown. */
   readonly isWhole: boolean;
@@ -52,9 +55,9 @@ export interface Coverage {
 }
 
 export interface SurveyOptions {
-  /** Earlier segments are only listed. */
+  /** First segment to read. Earlier segments are only listed. */
   readonly readsFromSegment: number;
-  /** Whether to read the records of the users, and the parts of the full backups from that segment on. */
+  /** Whether to also read the users records, and the parts of the full backups from `readsFromSegment` on. */
   readonly readsParts: boolean;
   onObject(): void;
 }
@@ -67,7 +70,10 @@ interface Step {
 }
 
 const MINUTE_MS = 60_000;
-/** After this many unreadable segments in a row, a survey continues at the next full backup. A month has millions. */
+/**
+ * Number of consecutive unreadable segments after which a scan skips to the next full backup. A month has millions of
+ * segments.
+ */
 const UNREADABLE_IN_ROW_MAX = 100;
 
 export async function surveyChain(entry: ChainEntry, options: SurveyOptions): Promise<ChainSurvey> {
@@ -124,14 +130,20 @@ async function verifyBackup({ chain }: ChainEntry, backup: Manifest, options: Su
   for await (const _ of readParts(chain, backup)) options.onObject();
 }
 
-/** Returns the damage. A record that was pruned after the listing is not damaged. */
+/**
+ * Reads the users records, and returns an error for each damaged one. A record that was pruned after the listing is not
+ * damaged.
+ */
 async function verifyUsersRecords({ chain }: ChainEntry, oldest: Manifest): Promise<BackupError[]> {
   const names = (await chain.folder.listUsersRecords()).filter((name) => firstSegmentOf(name) >= oldest.firstSegment);
   const records = await Promise.all(names.map((name) => orDamage(chain.readUsersRecord(name))));
   return records.filter(isDamage).filter((error) => !(error instanceof MissingError));
 }
 
-/** Returns the damage. It does not spoil a full backup, which is then restored without its setting. */
+/**
+ * Reads the retention records, and returns an error for each damaged one. Its full backup is still restorable, without
+ * the setting.
+ */
 async function verifyRetentionRecords({ chain, backups }: ChainEntry, options: SurveyOptions): Promise<BackupError[]> {
   const read = backups.filter((backup) => readsPartsOf(backup, options));
   const policies = await Promise.all(read.map(({ backup }) => orDamage(chain.readRetention(backup))));
@@ -142,7 +154,7 @@ function readsPartsOf({ firstSegment }: Manifest, { readsParts, readsFromSegment
   return readsParts && firstSegment >= readsFromSegment;
 }
 
-/** Returns the number of segments that were requested. */
+/** Reads the planned segments into `scan`. Returns the number of segments that were requested. */
 async function scanSteps(entry: ChainEntry, steps: Step[], scan: Scan, options: SurveyOptions): Promise<number> {
   let [requested, unreadableInRow, resumesAt] = [0, 0, 0];
   let hasFailed = false;
@@ -165,7 +177,10 @@ async function scanSteps(entry: ChainEntry, steps: Step[], scan: Scan, options: 
   return requested;
 }
 
-/** Returns the missing segments, and those to read. The segment before a missing one says where the gap starts. */
+/**
+ * Plans which segments to read, and which are missing. The segment before a missing one is always read, because it
+ * shows where the gap starts.
+ */
 function planSteps(existing: readonly number[], first: number, lastSegment: number, readsFrom: number): Step[] {
   const steps: Step[] = [];
   let expected = first;
@@ -186,7 +201,7 @@ async function readStep({ chain }: ChainEntry, step: Step, options: ReadOptions)
   return first === last ? error : new BackupError(error.code, `${error.message}, and so is each segment up to ${last}`);
 }
 
-/** Takes a chain's segments in order, though not necessarily all of them. */
+/** Accumulates gaps, statistics and damage from a chain's segments, which come in order but may be a subset. */
 class Scan {
   readonly gaps: Gap[] = [];
   readonly minutes = new Map<number, Minute>();
@@ -197,9 +212,9 @@ class Scan {
   #nextSegment: number;
   /** The open gap after a damaged segment, and the full backup that ends it. */
   #damage: { readonly gap: Gap; readonly until: Manifest | undefined } | null = null;
-  /** The open gap of `lag`. It ends with the first moment from `untilMs` on. */
+  /** The open `lag` gap, or null. It ends at the first restore point at or after `untilMs`. */
   #lag: { readonly gap: Gap; readonly untilMs: number } | null = null;
-  /** The counts of the revision that is not complete yet. */
+  /** Counts of changes and deletions in the revision that is not complete yet. */
   #counts = { changes: 0, deletions: 0 };
 
   constructor(entry: ChainEntry, backups: readonly Manifest[], oldest: Manifest) {
@@ -239,7 +254,10 @@ class Scan {
     this.#lag = null;
   }
 
-  /** Call it after damage. Reports the rest of the gap as not read, and returns the number of the segment after it. */
+  /**
+   * After damage, skips to the next full backup. Reports the skipped segments as not read, and returns the number of
+   * the segment at which to resume.
+   */
   skipToNextBackup(from: number): number {
     const { chain, lastSegment } = this.#entry;
     const next = this.#damage?.until?.firstSegment ?? lastSegment + 1;
@@ -249,7 +267,7 @@ class Scan {
     return next;
   }
 
-  /** Returns the last moment that can be restored. */
+  /** Ends the scan, and returns the last restore point. */
   finish(): Moment {
     try {
       if (this.#damage === null) this.#timeline.requireEnd();
@@ -257,7 +275,7 @@ class Scan {
       if (!isDamage(error)) throw error;
       this.addDamage(error, this.#nextSegment);
     }
-    // A full backup alone needs no segment.
+    // A newer full backup is a restore point by itself, without any segment.
     const { moment } = this.#timeline;
     const newest = this.#backups.findLast(({ revision }) => revision > moment.revision);
     return newest === undefined ? moment : momentOfBackup(this.#entry, newest);

@@ -1,4 +1,7 @@
-/** Follows the segments of a chain from a full backup on. Checks their continuity, and knows the moment reached. */
+/**
+ * Tracks a replay of a chain's segments from a full backup on. Checks their continuity, and knows the restore point
+ * reached.
+ */
 import { type Commit, damagedObject, type Manifest, type Segment } from '../../continuous/format.ts';
 import type { BackupError } from '../../file/backup-file.ts';
 import type { ChainEntry } from './catalog.ts';
@@ -6,21 +9,21 @@ import { LAG_MS_MAX, type Moment } from './moment.ts';
 import { sizeOfRows } from './read-ahead.ts';
 
 export class Timeline {
-  /** Every change up to this revision has been passed. */
+  /** Revision up to which every change has been replayed. */
   revision: number;
-  /** Every change that was committed before this time has been passed. */
+  /** Time before which every committed change has been replayed. */
   completeAtMs: number;
-  /** The latest moment so far that has a time. */
+  /** The latest restore point so far that has a time. */
   lastTimed: Moment & { readonly timeMs: number };
   readonly #entry: ChainEntry;
   readonly #base: Manifest;
   /** The last complete revision with changes, or that of the full backup. */
   #changedRevision: number;
-  /** The latest time at which one of the revisions passed was seen. */
+  /** Latest time at which the uploader received any of the replayed revisions. */
   #seenAtMs: number;
-  /** The position of the previous segment, or null before the first and after `skipTo`. */
+  /** Revision of the previous segment's position, or null before the first segment and after `skipTo`. */
   #previousRevision: number | null = null;
-  /** The revision of which more changes must follow, with the number of its changes so far. */
+  /** The partly replayed revision, with its number of changes so far, or null. */
   #incomplete: { readonly revision: number; readonly changes: number } | null = null;
 
   constructor(entry: ChainEntry, base: Manifest) {
@@ -33,23 +36,25 @@ export class Timeline {
     this.lastTimed = { chain: entry.number, revision: base.revision, timeMs: base.takenAtMs };
   }
 
-  /** The last change passed, with the time at which the uploader saw it. */
+  /** The last replayed change, with the time at which the uploader received it. */
   get lastChange(): Moment {
     const timeMs = this.isInGap(this.#seenAtMs) ? null : this.#seenAtMs;
     return { chain: this.#entry.number, revision: this.#changedRevision, timeMs };
   }
 
-  /** The last change passed, with the latest time at which the store is known to have been in that state. */
+  /** The last replayed change, with the latest time at which the store is known to have been in that state. */
   get moment(): Moment {
     return this.isInGap(this.#seenAtMs) ? this.lastChange : this.lastTimed;
   }
 
-  /** Whether the store may have changed well before this time, in a way that has not been passed yet. */
+  /**
+   * Returns whether this time is in a gap: the store may have changes from well before it that are not replayed yet.
+   */
   isInGap(timeMs: number): boolean {
     return timeMs - this.completeAtMs > LAG_MS_MAX;
   }
 
-  /** Continues with this segment, without having passed all earlier ones. */
+  /** Continues at this segment, although earlier segments were skipped. */
   skipTo({ previousRevision, commits: [first] }: Segment): void {
     this.#previousRevision = null;
     this.#incomplete = first === undefined ? null : { revision: first.revision, changes: first.offset };
@@ -99,8 +104,9 @@ export class Timeline {
   }
 
   /**
-   * Call it after the last segment. A full backup is completed only after the chain has reached its revision.
-   * @throws BackupError  if that shows that further segments have existed
+   * Checks, after the last segment, that no trailing segments are missing. A full backup is completed only after the
+   * chain has reached its revision.
+   * @throws BackupError  if a full backup is ahead of the last segment
    */
   requireEnd(): void {
     const { chain, backups, lastSegment } = this.#entry;

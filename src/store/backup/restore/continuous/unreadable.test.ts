@@ -31,7 +31,7 @@ class Bucket {
     return this.clock.realNow() / 1_000;
   }
 
-  /** @param isRefused  whether a read fails */
+  /** @param isRefused  returns whether the read of a path fails */
   refuse(isRefused) {
     this.destination.before = (method, path) => {
       this.requests += 1;
@@ -55,7 +55,7 @@ class Bucket {
     });
   }
 
-  /** Expects a refusal, and restores with the flag that it names. */
+  /** Expects the restore to be refused, and repeats it with the flag that the error suggests. */
   async restoreOlderUsers(target = LATEST) {
     await assert.rejects(this.restore(target), /add --accept-older-users$/);
     return await this.restore(target, undefined, true);
@@ -100,8 +100,8 @@ async function chainOf(backupCount, segmentsEach = 3) {
   return { bucket, writer, folder, backups, manifests, parts };
 }
 
-describe('an object that keeps failing', () => {
-  test('costs ten seconds if it is an old manifest, however many there are', async () => {
+describe('an object whose reads keep failing', () => {
+  test('unreadable old manifests delay a restore by ten seconds in total, however many there are', async () => {
     const { bucket, writer, manifests } = await chainOf(300, 1);
     const old = new Set(manifests.slice(0, -1));
     bucket.refuse((path) => old.has(path));
@@ -115,7 +115,7 @@ describe('an object that keeps failing', () => {
     bucket.assertTook(10, 12);
   });
 
-  test('is replaced after 90 s, if it belongs to the newest full backup and older users are accepted', async () => {
+  test('an unreadable newest full backup falls back to an older one after 90 s, if older users are accepted', async () => {
     const { bucket, writer, manifests, parts } = await chainOf(2);
     for (const bad of [manifests[1], parts[1]]) {
       bucket.refuse((path) => path === bad);
@@ -127,7 +127,7 @@ describe('an object that keeps failing', () => {
     }
   });
 
-  test('is not skipped if it is a manifest that may have later users for the revision in --at', async () => {
+  test('an unreadable manifest is not skipped if it may have newer users for the revision in --at', async () => {
     const { bucket, writer, folder, backups, manifests } = await chainOf(3);
     bucket.refuse((path) => path === manifests[1]);
     assert.deepEqual((await bucket.restoreOlderUsers(atRevision(backups[1].revision))).roles, ['r0']);
@@ -142,7 +142,7 @@ describe('an object that keeps failing', () => {
     await bucket.restoreOlderUsers(atRevision(revision));
   });
 
-  test('leaves the keys recoverable if it is a record of the users, or their folder', async () => {
+  test('keys stay restorable if a users record or its folder is unreadable', async () => {
     const { bucket, writer, folder } = await chainOf(1);
     const record = folder.usersRecordPath(await writer.recordUsers('later'));
     await writer.follow({ later: '' });
@@ -155,7 +155,7 @@ describe('an object that keeps failing', () => {
     }
   });
 
-  test('is never skipped if it is a segment, and is waited for once', async () => {
+  test('an unreadable segment is never skipped, and is waited for only once', async () => {
     const { bucket, writer, folder } = await chainOf(2);
     for (const back of [0, 1]) {
       bucket.refuse((path) => path === folder.segmentPath(writer.segments - back));
@@ -168,7 +168,7 @@ describe('an object that keeps failing', () => {
     }
   });
 
-  test('is compared with another object even if it is the first that is read', async () => {
+  test('a failure of the very first read is told apart from an outage by reading another object', async () => {
     const { bucket, writer, folder } = await chainOf(1);
     bucket.destination.before = async (method, path) => {
       if (path === folder.startPath) throw refusal(path);
@@ -178,7 +178,7 @@ describe('an object that keeps failing', () => {
     assert.equal((await bucket.restore(LATEST, 1)).revision, writer.revision);
   });
 
-  test('may hang until its request times out', async () => {
+  test('an object whose reads hang until they time out counts as unreadable', async () => {
     const { bucket, writer, manifests } = await chainOf(2);
     bucket.destination.before = async (_, path) => {
       if (path !== manifests[0]) return;
@@ -190,7 +190,7 @@ describe('an object that keeps failing', () => {
     assert.equal((await bucket.latestMoment()).moment.revision, writer.revision);
   });
 
-  test("fails --max-age after its 30 s, with the server's answer, if the latest moment needs it", async () => {
+  test("--max-age fails after 30 s with the server's error if the latest restore point needs an unreadable object", async () => {
     const { bucket, writer, folder, manifests } = await chainOf(2);
     for (const bad of [folder.startPath, manifests[1], folder.segmentPath(writer.segments)]) {
       bucket.refuse((path) => path === bad);
@@ -200,8 +200,8 @@ describe('an object that keeps failing', () => {
   });
 });
 
-describe('a short outage selects no older data', () => {
-  test('if it hits any one object that the latest moment needs', async () => {
+describe('a short outage does not make a restore fall back to older data', () => {
+  test('a short outage of any one required object still restores the latest data', async () => {
     const { bucket, writer, folder, manifests, parts } = await chainOf(2);
     const segments = [0, 1].map((back) => folder.segmentPath(writer.segments - back));
     for (const bad of [folder.startPath, manifests[1], parts[1], ...segments]) {
@@ -210,7 +210,7 @@ describe('a short outage selects no older data', () => {
     }
   });
 
-  test('if an old manifest has been given up before', async () => {
+  test('a short outage causes no fallback after an old manifest was found unreadable', async () => {
     const { bucket, manifests, parts } = await chainOf(3);
     for (const bad of [manifests[2], parts[2]]) {
       bucket.refuse((path) => path === manifests[0] || (path === bad && bucket.seconds < 85));
@@ -218,7 +218,7 @@ describe('a short outage selects no older data', () => {
     }
   });
 
-  test('if it hits the newer of two manifests with the same first segment, whatever their names', async () => {
+  test('a short outage of the newer of two manifests with the same first segment causes no fallback', async () => {
     const { bucket, writer, folder, backups } = await chainOf(2);
     // Two uploaders have begun a full backup at the same segment.
     const [older, newer] = backups;
@@ -231,13 +231,13 @@ describe('a short outage selects no older data', () => {
     assert.deepEqual((await bucket.restore()).roles, ['r1']);
   });
 
-  test('if it hits the old manifest that --at needs', async () => {
+  test('a short outage of the old manifest that --at needs causes no fallback', async () => {
     const { bucket, backups, manifests } = await chainOf(3);
     bucket.refuse((path) => path === manifests[1] && bucket.seconds < 85);
     assert.deepEqual((await bucket.restore(atRevision(backups[1].revision + 1))).roles, ['r1']);
   });
 
-  test('if it hits the manifest that replaces a corrupt full backup', async () => {
+  test('a short outage of the manifest that replaces a corrupt full backup causes no further fallback', async () => {
     const { bucket, manifests, parts } = await chainOf(3);
     bucket.refuse((path) => path === manifests[1] && bucket.seconds < 85);
     for (const corrupt of [parts[2], manifests[2]]) {
@@ -246,7 +246,7 @@ describe('a short outage selects no older data', () => {
     }
   });
 
-  test('if the whole bucket is down first, and the object then takes longer to come back', async () => {
+  test('a bucket outage after which one object recovers more slowly causes no fallback', async () => {
     const { bucket, parts } = await chainOf(2);
     let isDown = false;
     bucket.refuse((path) => {
@@ -257,13 +257,13 @@ describe('a short outage selects no older data', () => {
   });
 });
 
-describe('an outage is no damage', () => {
-  test('at whichever request it begins, a minute is outlasted, and a lasting one fails as such', async () => {
+describe('an outage is not reported as damage', () => {
+  test('a restore survives a one-minute outage at any request, and reports a permanent one as an outage', async () => {
     const { bucket } = await chainOf(3);
     for (const command of [() => bucket.restore(), async () => (await bucket.survey()).chains[0].problems]) {
       bucket.refuse(() => false);
       const [expected, total] = [await command(), bucket.requests];
-      // The first requests are the root's listing and the start.
+      // The first two requests list the root and read the chain's start object.
       for (let healthy = 2; healthy < total; healthy += 1) {
         const failFor = (seconds) => {
           bucket.destination.before = (_, path) => {
@@ -287,8 +287,8 @@ describe('an outage is no damage', () => {
   });
 });
 
-describe('many unreadable objects wait together', () => {
-  test("a month's parts", async () => {
+describe('many unreadable objects are retried concurrently', () => {
+  test('a month of unreadable full backup parts is retried concurrently', async () => {
     const { bucket, parts } = await chainOf(30);
     bucket.refuse((path) => parts.includes(path) && path !== parts[0]);
     assert.deepEqual((await bucket.restoreOlderUsers()).roles, ['r0']);
@@ -297,7 +297,7 @@ describe('many unreadable objects wait together', () => {
     bucket.assertTook(90, 185);
   });
 
-  test('archived parts, none of whose moments an error names', async () => {
+  test('with archived full backup parts, the error suggests only restore points that do not need them', async () => {
     const { bucket, backups, parts } = await chainOf(30);
     bucket.refuse((path) => parts.slice(0, 20).includes(path));
     const { message } = await bucket.restore(atRevision(backups[5].revision)).then(assert.fail, (error) => error);
@@ -306,14 +306,14 @@ describe('many unreadable objects wait together', () => {
     assert.deepEqual((await bucket.restore({ type: 'time', timeMs: Date.parse(time) })).roles, ['r20']);
   });
 
-  test('scattered segments, each of which a check names', async () => {
+  test('scattered unreadable segments are retried concurrently, and the check names each', async () => {
     const { bucket } = await chainOf(1, 500);
     bucket.refuse((path) => /changes.*[05]$/.test(path));
     assert.equal((await bucket.survey()).chains[0].problems.length, 100);
     bucket.assertTook(90, 130);
   });
 
-  test('all segments before the newest full backup, of which a check reads only some, and says so', async () => {
+  test('if all segments before the newest full backup are unreadable, the check samples them and says so', async () => {
     const { bucket, writer, folder, backups } = await chainOf(2, 1_500);
     bucket.refuse((path) => path.includes('/changes/') && path < folder.segmentPath(backups[1].firstSegment));
     const [{ problems, range, coverage }] = (await bucket.survey()).chains;
@@ -322,14 +322,14 @@ describe('many unreadable objects wait together', () => {
     bucket.assertTook(90, 130);
   });
 
-  test('the last segments', async () => {
+  test('unreadable trailing segments are retried concurrently', async () => {
     const { bucket, folder } = await chainOf(1, 300);
     bucket.refuse((path) => path.includes('/changes/') && path >= folder.segmentPath(50));
     await assert.rejects(bucket.restore(), /0000000050 in memory.*\(revision 49\)$/);
     bucket.assertTook(90, 195);
   });
 
-  test('and yet the requests in flight are limited', async () => {
+  test('concurrent retries of unreadable objects respect the limit on requests in flight', async () => {
     const { bucket } = await chainOf(2 * REQUESTS_MAX, 0);
     let [inFlight, most] = [0, 0];
     bucket.destination.before = async () => {
@@ -342,8 +342,10 @@ describe('many unreadable objects wait together', () => {
   });
 });
 
-describe('damage never decides between chains', () => {
-  /** Chain 1 ends with revision 7 in second 6, unless it goes on. Chain 2 begins in second 10. */
+describe('damage never determines which chain is restored', () => {
+  /**
+   * Writes two chains. Chain 1 ends with revision 7 in second 6, unless `goesOn` is set. Chain 2 begins in second 10.
+   */
   async function twoChains(cause, { goesOn = false } = {}) {
     const first = await chainOf(2);
     const next = await ChainWriter.start(first.bucket.destination, { cause, startedAtMs: START_MS + 10_000 });
@@ -354,7 +356,7 @@ describe('damage never decides between chains', () => {
     return { ...first, next };
   }
 
-  /** The destination has lost the last segments of chain 1, and chain 2 has only its start. */
+  /** Sets up a destination that has lost the last segments of chain 1, and where chain 2 has only its start object. */
   async function afterLostEnd(isRolledBack) {
     const { bucket, writer, folder, backups } = await chainOf(2);
     for (let number = backups[1].firstSegment - 2; number <= writer.segments; number += 1)
@@ -378,7 +380,7 @@ describe('damage never decides between chains', () => {
   };
   for (const [what, pathsOf] of Object.entries(OBJECTS)) {
     for (const [harm, apply] of Object.entries(HARMS)) {
-      test(`with the other chain's ${what} ${harm}, only --chain restores`, async () => {
+      test(`a restore requires --chain if the other chain's ${what} is ${harm}`, async () => {
         for (const chains of [await twoChains('fork'), await twoChains('gap', { goesOn: true })]) {
           const { bucket, next } = chains;
           apply(bucket, pathsOf(chains));
@@ -389,7 +391,7 @@ describe('damage never decides between chains', () => {
         }
       });
 
-      test(`a chain before a takeover does not count, with its ${what} ${harm}`, async () => {
+      test(`a chain from before a takeover is ignored even if its ${what} is ${harm}`, async () => {
         const chains = await twoChains('takeover');
         apply(chains.bucket, pathsOf(chains));
         assert.equal((await chains.bucket.restore()).chain, 2);
@@ -409,14 +411,14 @@ describe('damage never decides between chains', () => {
     });
   }
 
-  test('--at warns if a chain before the takeover may have the moment too', async () => {
+  test('--at warns if a chain from before the takeover may also cover the requested point', async () => {
     const { bucket, folder } = await twoChains('takeover');
     await assert.rejects(bucket.restore(atRevision(7)), /several chains have revision 7/);
     bucket.refuse((path) => path.startsWith('chain-000001/changes/') && path > folder.segmentPath(5));
     assert.match((await bucket.restore(atRevision(7))).warnings, /SlowDownRead.*that chain was not considered/);
   });
 
-  test('a lifecycle rule that deletes the oldest objects calls for --chain only while it is ambiguous', async () => {
+  test('after a lifecycle rule deletes the oldest objects, --chain is required only while the choice is ambiguous', async () => {
     for (const [cause, goesOn] of [
       ['gap', false],
       ['gap', true],
@@ -440,7 +442,7 @@ describe('damage never decides between chains', () => {
     }
   });
 
-  test('a chain whose last segments were lost does not count once its store has gone on in the next chain', async () => {
+  test('a chain that lost its last segments is ignored once its store has continued in the next chain', async () => {
     for (const isRolledBack of [false, true]) {
       const { bucket, next } = await afterLostEnd(isRolledBack);
       const { backup } = await next.backUp();
@@ -457,7 +459,7 @@ describe('damage never decides between chains', () => {
     }
   });
 
-  test('only its first segment shows whether the next chain began with a rolled-back store', async () => {
+  test("only a chain's first segment reveals whether it began from a rolled-back store", async () => {
     for (const isRolledBack of [false, true]) {
       const { bucket, next } = await afterLostEnd(isRolledBack);
       await next.follow({ a: '' }, { b: '' });
@@ -477,7 +479,7 @@ describe('damage never decides between chains', () => {
     }
   });
 
-  test("a chain whose manifests were removed still counts if it may be a copy's, or the original's", async () => {
+  test('a chain without manifests still requires --chain if it may belong to a copy or the original store', async () => {
     for (const chains of [await twoChains('fork'), await twoChains('gap', { goesOn: true })]) {
       const { bucket, manifests } = chains;
       for (const path of manifests) bucket.destination.objects.delete(path);
@@ -494,7 +496,7 @@ describe('damage never decides between chains', () => {
     }
   });
 
-  test('a fork whose first full backup is unfinished counts only from the revision at which it began', async () => {
+  test('a fork with an unfinished first full backup is a candidate only from the revision at which it began', async () => {
     const { bucket } = await chainOf(2);
     const start = { cause: 'fork', startedAtMs: START_MS + 10_000, revision: 5 };
     await (await ChainWriter.start(bucket.destination, start)).follow({ a: '' }, { b: '' });
@@ -502,7 +504,7 @@ describe('damage never decides between chains', () => {
     await assert.rejects(bucket.restore(atRevision(5)), /chain 2 in memory has changes, but no manifest/);
   });
 
-  test('an unfinished chain that overlaps the next in time, as with a wrong clock, looks like a copy', async () => {
+  test("an unfinished chain that overlaps the next in time, as with a wrong clock, is treated as a copy's", async () => {
     const { bucket, writer } = await chainOf(0);
     await writer.follow({ a: '' });
     const next = await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS - 30_000 });
@@ -510,14 +512,14 @@ describe('damage never decides between chains', () => {
     await assert.rejects(bucket.restore(), /chain 1 .* never finished.*--chain/);
   });
 
-  test('a chain without a manifest does not count if its store went on in the next, or was taken over', async () => {
+  test('a chain without a manifest is ignored if its store continued in the next chain, or was taken over', async () => {
     for (const { bucket, manifests } of [await twoChains('gap'), await twoChains('takeover', { goesOn: true })]) {
       for (const path of manifests) bucket.destination.objects.delete(path);
       assert.partialDeepStrictEqual(await bucket.restore(), { chain: 2, warnings: '' });
     }
   });
 
-  test("an expired chain that outlasted a copy's still counts when the copy has started another", async () => {
+  test("an expired chain that outlasted a copy's chain still requires --chain after the copy starts another", async () => {
     const { bucket, folder, manifests, next } = await twoChains('gap', { goesOn: true });
     await (await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS + 600_000 })).backUp();
     for (const path of [folder.startPath, ...manifests]) bucket.destination.objects.delete(path);
@@ -526,7 +528,7 @@ describe('damage never decides between chains', () => {
     await assert.rejects(bucket.restore(), /--list.* --chain/);
   });
 
-  test('an expired chain does not count for a moment after its end', async () => {
+  test('an expired chain is ignored for a restore point after its end', async () => {
     const { bucket, folder, manifests, next } = await twoChains('gap', { goesOn: true });
     next.nowMs += 600_000;
     await next.upload();
@@ -538,14 +540,14 @@ describe('damage never decides between chains', () => {
     await assert.rejects(bucket.restore(atRevision(7)), /--list.* --chain/);
   });
 
-  test('a missing start may be that of a fork, if an earlier chain can be restored', async () => {
+  test('a chain without its start object is treated as a possible fork if an earlier chain is restorable', async () => {
     const { bucket, next } = await twoChains('fork');
     await (await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS + 60_000 })).backUp();
     bucket.destination.objects.delete(next.chain.folder.startPath);
     await assert.rejects(bucket.restore(), /chain-000002\/start in memory is missing.*--list.* --chain/);
   });
 
-  test('an old manifest counts only for the moments that need it', async () => {
+  test('an unreadable old manifest affects only the restore points that need it', async () => {
     const { bucket, manifests } = await twoChains('gap');
     bucket.refuse((path) => path === manifests[0]);
     assert.equal((await bucket.restore()).chain, 2);
@@ -553,7 +555,7 @@ describe('damage never decides between chains', () => {
     await assert.rejects(bucket.restore(atRevision(2)), /SlowDownRead.*name one with --chain/);
   });
 
-  test('an older chain can be named while all later ones are archived', async () => {
+  test('--chain restores an older chain while all later chains are archived', async () => {
     const { bucket, writer } = await twoChains('fork');
     for (let count = 0; count < 5; count += 1) await (await ChainWriter.start(bucket.destination)).backUp();
     bucket.refuse((path) => !path.startsWith('chain-000001'));

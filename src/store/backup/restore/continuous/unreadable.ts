@@ -4,13 +4,16 @@ import { listChains } from '../../continuous/layout.ts';
 import type { Destination } from '../../destinations/destination.ts';
 import { BackupError } from '../../error.ts';
 
-/** It counts as damage. But the object may only be archived, so nothing may advise moving or deleting it. */
+/**
+ * Error for an unreadable object. It counts as damage, but the object may only be archived, so no message may advise
+ * moving or deleting it.
+ */
 export class UnreadableError extends BackupError {
   constructor(message: string) {
     super('backupDamaged', message);
   }
 
-  /** @param failure  that of the last request, which names the object and has the server's answer */
+  /** @param failure  the last request's error, which names the object and includes the server's response */
   static from(failure: unknown): UnreadableError {
     const conclusion = 'Other objects can be read, so this one is damaged, archived or not accessible';
     return new UnreadableError(`${errorMessage(failure)}. ${conclusion}`);

@@ -1,9 +1,11 @@
 /**
- * Decides whether a full backup has the users and roles of a later moment. Segments do not hold them, so any change since
- * the full backup makes them outdated: authentication may be off in them, or a deleted user may exist.
+ * Decides whether a full backup's users and roles are still current at a later restore point. Segments do not contain
+ * them, so any change since the full backup makes them outdated: authentication may be off in them, or a deleted user
+ * may exist.
  *
- * If a `UsersRecord` has another version, only the moments up to the last proof of the full backup's version are safe.
- * Releases before 0.11 wrote no records, so a full backup of theirs without an intact manifest may have had any users.
+ * If a `UsersRecord` has another version, a restore is safe only up to the last point at which the full backup's
+ * version is known to have been current. Releases before 0.11 wrote no records, so the users of their full backups are
+ * unknown without an intact manifest.
  */
 import {
   FULL_BACKUP_INTERVAL_MS,
@@ -20,15 +22,15 @@ import { listUnfinished } from './full-backup.ts';
 import { formatTime, type Moment, type Target, targetOf } from './moment.ts';
 import type { Progress, Watermark } from './replay.ts';
 
-/** What a chain shows about the users and roles after one of its full backups. */
+/** Evidence in a chain of changes to the users and roles after one of its full backups. */
 export interface UsersHistory {
-  /** The records of another version than the full backup's. */
+  /** The users records whose version differs from the full backup's. */
   readonly changes: readonly UsersRecord[];
   /** The last point that is known to precede all of `changes`, or null if there are none. */
   readonly watermark: Watermark | null;
-  /** Why the first full backup among `changes` that lacks an intact manifest cannot be used. */
+  /** The manifest error of the first full backup among `changes` that lacks an intact manifest, if any. */
   readonly unusable: BackupError | undefined;
-  /** The damaged or missing objects that may hide a change before those, the oldest first. */
+  /** Damaged or missing objects that may hide a change of the users before `changes`, oldest first. */
   readonly unknown: readonly { readonly segment: number; readonly error: BackupError }[];
 }
 
@@ -68,7 +70,7 @@ async function readEvidence(entry: ChainEntry, base: Manifest): Promise<UsersHis
 
   const changes = records.filter((record) => showsOtherUsers(record, base));
   const changedAt = firstSegmentAmong(changes);
-  // Nothing has changed before an object that still has the version.
+  // The users were unchanged up to the last object that still has the full backup's version.
   const unchangedUntil = [...records, ...backups.map(({ backup, authVersion }) => ({ name: backup, authVersion }))]
     .filter(({ authVersion }) => authVersion === base.authVersion)
     .reduce((highest, { name }) => Math.max(highest, firstSegmentOf(name)), 0);
@@ -83,10 +85,13 @@ async function readEvidence(entry: ChainEntry, base: Manifest): Promise<UsersHis
   };
 }
 
-/** Whether a full backup began a day after the previous one. An earlier start suggests that the users had changed. */
+/**
+ * Returns whether a full backup was the regular daily one. One that began sooner after the previous backup suggests
+ * that the users had changed.
+ */
 async function wasDueByAge({ chain, backups, lastSegment }: ChainEntry, name: string): Promise<boolean> {
   const number = firstSegmentOf(name);
-  if (number > lastSegment) return true; // it has only just begun, and no write follows it
+  if (number > lastSegment) return true; // the full backup has only just begun, and no segment follows it
   const previous = backups.findLast(({ firstSegment }) => firstSegment < number);
   const segment = await orDamage(chain.readSegment(number));
   if (previous === undefined || isDamage(segment)) return false;
@@ -118,11 +123,11 @@ export interface Restored {
 
 export interface UsersDoubt {
   readonly why: string;
-  /** The last moment that is known to have the users of the full backup. */
+  /** The last restore point that is known to have the full backup's users. */
   readonly before: Moment;
 }
 
-/** Returns null if the users of the full backup are those of the target. */
+/** Returns why the full backup's users may be outdated at the target, or null if they are current. */
 export async function findUsersDoubt(history: UsersHistory, restored: Restored): Promise<UsersDoubt | null> {
   const { entry, base, target, reached } = restored;
   if (target.type === 'time' && target.timeMs === base.takenAtMs && reached.moment.revision === base.revision)
@@ -132,7 +137,8 @@ export async function findUsersDoubt(history: UsersHistory, restored: Restored):
   const hasChanged = others.length > 0 || mayFollowChange(history, entry, target, reached.moment.revision);
   const isHidden = unknown !== undefined && (await mayPrecedeTarget(unknown.segment, restored));
   if (!hasChanged && !isHidden) return null;
-  // Only a record dates a change. Any other evidence before the first record leaves just the full backup's own moment.
+  // Only a users record gives the time of a change. With any other evidence before the first record, only the full
+  // backup's own restore point is safe.
   const changedAt = firstSegmentAmong(history.changes);
   const { atWatermark } = reached;
   const isDated =
@@ -145,27 +151,29 @@ export async function findUsersDoubt(history: UsersHistory, restored: Restored):
   };
 }
 
-/** Whether a target, at which the store had this revision, may be after a recorded change. */
+/** Returns whether a target, at which the store had `revision`, may be after a recorded change of the users. */
 function mayFollowChange(history: UsersHistory, entry: ChainEntry, target: Target, revision: number): boolean {
   const { watermark, changes } = history;
   if (watermark === null) return false;
   if (target.type === 'latest' || revision > watermark.revision) return true;
   if (target.type === 'time') return target.timeMs > watermark.timeMs;
-  // One revision can have had both versions. The last revision stands for the latest moment, as when each member of a
-  // cluster is restored to it. And damage must not make a restore choose the older version.
+  // Auth changes have no revision, so one revision can have had both versions of the users. The last revision is
+  // treated as the latest state, as when each member of a cluster is restored to it. Damage must not make a restore
+  // choose the older version either.
   if (entry.tail !== null && target.revision >= entry.tail.position.revision) return true;
   const isDamaged = ({ name }: UsersRecord): boolean => entry.damagedBackups.some((damaged) => damaged.name === name);
   return changes.some((change) => isDamaged(change) && target.revision >= change.untilRevision);
 }
 
-/** Returns infinity if there are no records. */
+/** Returns the lowest first segment of the records, or Infinity if there are none. */
 export function firstSegmentAmong(records: readonly UsersRecord[]): number {
   return records.reduce((lowest, { name }) => Math.min(lowest, firstSegmentOf(name)), Number.POSITIVE_INFINITY);
 }
 
 /**
+ * Explains why a full backup's users may be outdated.
  * @param hiding  the damage that may hide a change, unless a change is known
- * @param unusable  what is wrong with the full backup that has the new users
+ * @param unusable  the damage of the full backup that has the new users
  */
 export function describeUsersDoubt(
   { takenAtMs }: Manifest,
@@ -179,8 +187,8 @@ export function describeUsersDoubt(
 }
 
 /**
- * Whether an object that was written before this segment may belong to the target. A change of the users has no revision,
- * so that includes an object after the replay's end, if the store had no later revision until then.
+ * Returns whether an object written before this segment may precede the target. A change of the users has no revision,
+ * so this includes an object after the replay's end, if the store had no later revision until then.
  */
 export async function mayPrecedeTarget(segment: number, { entry, target, reached }: Restored): Promise<boolean> {
   if (target.type === 'latest' || segment <= reached.lastSegment) return true;

@@ -22,7 +22,7 @@ async function stop({ running }) {
 }
 
 describe('a salvage of damaged rows', { concurrency: true }, () => {
-  test('lists the keys whose latest version or deletion is lost, or all keys if the index cannot tell', async (t) => {
+  test('a salvage lists keys whose latest version or deletion is lost, or all keys if the index cannot identify them', async (t) => {
     await using cluster = await startWithKeys(false);
     await using store = connect(cluster.first.address, LONG_TIMEOUT);
     await store.put('deleted', '');
@@ -34,11 +34,11 @@ describe('a salvage of damaged rows', { concurrency: true }, () => {
     for (const text of ['value-of-a', 'old-of-b', '-of-c', tombstone]) await damage(directory, text);
     const values = ['old-of-a', 'value-of-b', undefined];
     assert.deepEqual(await salvaged(t, directory), { values, uncertain: ['a', 'c', 'deleted'] });
-    await damage(directory, '\x00\x07deleted'); // in the index
+    await damage(directory, '\x00\x07deleted'); // damages the key's index row
     assert.deepEqual(await salvaged(t, directory), { values, uncertain: ['a', 'b', 'deleted'] });
   });
 
-  test('keeps and lists the keys of a shard whose bounds are damaged, and names a damaged log position', async (t) => {
+  test('a salvage keeps and lists the keys of a shard with damaged bounds, and reports a damaged log position', async (t) => {
     await using cluster = await startWithKeys(true);
     const [, { learner }] = replicasOf(cluster.first).find(([, { machine }]) => machine.shard?.to === 'm');
     const applied = cluster.running[2].member.core.learner.membership.cluster;
@@ -47,7 +47,7 @@ describe('a salvage of damaged rows', { concurrency: true }, () => {
     await stop(cluster);
     const state = writes.calls.findLast((call) => call.arguments[0] === STATE_ROW)?.arguments[1] ?? before;
     await damage(cluster.directoryOf('a'), Buffer.from(state), 9);
-    await damage(cluster.directoryOf('b'), STATE_ROW, 9); // also the shard map
+    await damage(cluster.directoryOf('b'), STATE_ROW, 9); // also damages the shard map
     const expected = { values: ['value-of-a', 'value-of-b', 'value-of-c'], uncertain: ['a', 'b', 'c'] };
     for (const name of ['a', 'b']) assert.deepEqual(await salvaged(t, cluster.directoryOf(name)), expected);
     await damage(cluster.directoryOf('c'), applied);
@@ -55,7 +55,7 @@ describe('a salvage of damaged rows', { concurrency: true }, () => {
   });
 
   for (const isSharded of [false, true]) {
-    test(`reads a ${isSharded ? 'shard' : 'store'} in which a command was interrupted`, async (t) => {
+    test(`a salvage reads a ${isSharded ? 'shard' : 'store'} in which a command was interrupted`, async (t) => {
       await using cluster = await startWithKeys(isSharded);
       const { first } = cluster;
       for (const [, { catchUp }] of replicasOf(first)) t.mock.method(catchUp, 'onSnapshot', () => {});

@@ -53,7 +53,8 @@ export function dropDamagedRows(replica: CoreReplica | GroupReplica, isStateKnow
     return null;
   }
   const lost = findLostRows(storage);
-  // An invalid replica has already deleted its damaged rows, so only an intact index shows that none is overlooked.
+  // A replica marked as invalid has already deleted its damaged rows, so only an intact index proves that no lost row
+  // is overlooked.
   const mayLackNodes = damagedNodes.length > 0 || (lost.size === 0 && storage.get(INDEX) === undefined);
   const isKeyUnknown = damagedRows.some((row) => !lost.has(row)) || (isInvalid && mayLackNodes);
   const lastLost = new Map([...lost].sort(([a], [b]) => (a < b ? -1 : 1)).map(([row, key]) => [key, row]));
@@ -134,7 +135,10 @@ function findLostRows(storage: Storage): Map<string, string> {
   return lost;
 }
 
-/** Yields the keys that the remaining votes may change. Their outcomes are unknown, since they may depend on a lost row. */
+/**
+ * Yields the keys that the unexecuted votes may change. Their outcomes are unknown, since they may depend on a lost
+ * row.
+ */
 function* unexecutedKeys(replica: CoreReplica | GroupReplica): Generator<string> {
   const { versions } = replica.machine;
   const prepared = replica instanceof GroupReplica ? [...replica.machine.participant.prepared.values()] : [];
@@ -146,7 +150,10 @@ function* unexecutedKeys(replica: CoreReplica | GroupReplica): Generator<string>
   for (const { span, isExclusive } of locks) if (isExclusive) yield* keysIn(span, versions);
 }
 
-/** An invalid replica has flushed the effects of some slots without recording them as executed. */
+/**
+ * Returns whether a put's value is already stored. That can happen because an invalid replica has flushed the effects
+ * of some slots without recording them as executed.
+ */
 function isStoredPut(request: StoreRequest, versions: Versions): boolean {
   if (request.type !== 'put') return false;
   const version = versions.index.find(toByteString(request.key), LATEST);

@@ -6,7 +6,7 @@ import { temporaryDirectory } from '../../../../../test/support/temporary-direct
 import { open } from '../../../../exports/coterie.ts';
 import { salvage } from './salvage.ts';
 
-test('a salvage copies the latest keys without their leases, and overwrites and changes nothing', async (t) => {
+test('a salvage copies the latest keys without their leases, and overwrites or modifies no existing file', async (t) => {
   const root = temporaryDirectory(t);
   const [source, target] = [join(root, 'source'), join(root, 'target')];
   const store = await open(source);

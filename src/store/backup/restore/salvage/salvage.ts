@@ -43,11 +43,14 @@ export interface Salvaged {
 
 /** The keys of one replica. */
 interface Part {
-  /** Null if damage has made the bounds unknown. The replica then supplies only keys that no other one owns. */
+  /**
+   * The replica's shard, or null if damage has made its bounds unknown. It then supplies only keys that no other
+   * replica owns.
+   */
   readonly shard: Shard | null;
   readonly versions: Versions;
   readonly revision: number;
-  /** Null if the replica is not damaged. */
+  /** Keys that may be outdated, deleted or missing, or null if the replica is not damaged. */
   readonly uncertain: ReadonlySet<string> | null;
 }
 
@@ -165,7 +168,7 @@ async function executeVotes({ node, core, name, environment }: HostedMember): Pr
   return parts.sort((one, other) => other.revision - one.revision);
 }
 
-/** If the replica's own sharding state is not known, its bounds come from `shards`. */
+/** Returns a replica's keys and bounds. If its own sharding state is unknown, the bounds come from `shards`. */
 function partOf(replica: CoreReplica | GroupReplica, isKnown: boolean, shards: readonly Shard[]): Part {
   const { splitState, versions } = replica.machine;
   const uncertain = dropDamagedRows(replica, isKnown);
