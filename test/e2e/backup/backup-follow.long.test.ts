@@ -75,7 +75,7 @@ async function assertRestores(to: string, store): Promise<void> {
   assert.deepEqual(await readAll(restored), await readAll(store));
 }
 
-/** Writes a history that has a replaced key, a deleted one, and one with a lease. */
+/** Writes a history with an overwritten key, a deleted key, and a key with a lease. */
 async function write(store, round: number): Promise<void> {
   await store.put('replaced', `value ${round}`);
   await store.put(`deleted ${round}`, 'value');
@@ -90,7 +90,7 @@ async function startCluster(t: TestContext, count: number): Promise<TestCluster>
 }
 
 for (const kind of sample(['sharded', 'single-group'], (_, index) => index === 0)) {
-  test(`a ${kind} server is followed across a restart of the command, with its users`, async (t) => {
+  test(`backup --follow resumes after its restart, and backs up the users of a ${kind} server`, async (t) => {
     const { endpoints, nodes } = await startCluster(t, 1);
     const [to, at, [port]] = [newPath(), ['--endpoints', endpoints.join()], await freePorts(1)];
     if (kind === 'sharded') await succeed('shards', 'grow', ...at);
@@ -104,7 +104,7 @@ for (const kind of sample(['sharded', 'single-group'], (_, index) => index === 0
     assert.equal((await runRecorded(['user', 'add', 'root', ...at], { input: async () => 'secret' })).code, 0);
     await succeed('user', 'grant', 'root', 'root', ...at);
     await succeed('auth', 'enable', ...at);
-    // After a restart, a sharded store is at a revision without changes, which only a progress request reaches.
+    // After a restart, a sharded store's revision has no events, so a watch reaches it only through a progress request.
     await nodes[0].stop();
     await nodes[0].start();
     await readAll(store);
@@ -117,7 +117,7 @@ for (const kind of sample(['sharded', 'single-group'], (_, index) => index === 0
   });
 }
 
-test('the uploader leaves a member that is cut off', async (t) => {
+test('the uploader fails over from a partitioned member', async (t) => {
   const cluster = await startCluster(t, 3);
   const [to, [cutOff, ...others]] = [newPath(), cluster.nodes];
   const uploader = await follow(t, to, '--endpoints', cluster.endpoints.join());
@@ -133,7 +133,7 @@ test('the uploader leaves a member that is cut off', async (t) => {
   await assertRestores(to, store);
 });
 
-test('a shared directory is refused at the backup of another store, until it takes that over', async (t) => {
+test("a shared directory cannot back up to another store's destination until it takes that over", async (t) => {
   const [directory, to] = [newPath(), newPath()];
   await (await open(newPath(), { backup: { to } })).close();
   await using store = await open(directory, { shared: true });
@@ -149,14 +149,14 @@ test('a shared directory is refused at the backup of another store, until it tak
   await assertRestores(to, store);
 });
 
-describe('etcd', { skip: isEtcdMissing }, () => {
+describe('backup --follow of etcd', { skip: isEtcdMissing }, () => {
   async function startEtcd(t: TestContext): Promise<string> {
     const etcd = await Etcd.start();
     t.after(() => etcd.stop());
     return etcd.address;
   }
 
-  test('is followed past an endpoint that is down, and a new user causes a full backup', async (t) => {
+  test('following etcd skips an endpoint that is down, and a new user triggers a full backup', async (t) => {
     const [address, to, [closed]] = [await startEtcd(t), newPath(), await freePorts(1)];
     await using store = connect(address);
     await write(store, 1);
@@ -174,7 +174,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     await etcdctl(address, 'user', 'grant-role', 'root', 'root');
   }
 
-  test('is not restored with authentication off, if it was enabled just before the uploader stopped', async (t) => {
+  test('a backup of etcd is not restored without authentication that was enabled just before the uploader stopped', async (t) => {
     const [address, to, directory] = [await startEtcd(t), newPath(), newPath()];
     await addRoot(address);
     const uploader = await follow(t, to, '--endpoints', address, ...ROOT);
@@ -186,7 +186,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     assert.equal(restored.member.auth.state.isEnabled, true);
   });
 
-  test('is restored with authentication on, after the uploader was given a user because of it', async (t) => {
+  test('a backup of etcd is restored with authentication on, once the uploader has been given a user', async (t) => {
     const [address, to] = [await startEtcd(t), newPath()];
     await addRoot(address);
     await (await follow(t, to, '--endpoints', address)).stop();
@@ -196,7 +196,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     assert.equal(await restoresAuthentication(to), true);
   });
 
-  test('is not restored with authentication off, if enabling it locked the uploader out', async (t) => {
+  test('a backup of etcd is not restored without authentication if enabling it locked the uploader out', async (t) => {
     const [address, to] = [await startEtcd(t), newPath()];
     await addRoot(address);
     const uploader = await follow(t, to, '--endpoints', address, '--interval', '1h');
@@ -212,7 +212,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     assert.equal(await restoresAuthentication(to), true);
   });
 
-  test('is not restored with a user who was deleted just before the uploader stopped', async (t) => {
+  test('a backup of etcd is not restored with a user deleted just before the uploader stopped', async (t) => {
     const [address, to, directory] = [await startEtcd(t), newPath(), newPath()];
     await etcdctl(address, 'user', 'add', 'leaver:secret');
     const uploader = await follow(t, to, '--endpoints', address);
@@ -224,7 +224,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
     assert.deepEqual([...restored.member.auth.state.users.keys()], []);
   });
 
-  test('is not watched from the revision at which it compacted, whose deletions it has dropped', async (t) => {
+  test('etcd is not watched from its compaction revision, whose delete events it has dropped', async (t) => {
     const address = await startEtcd(t);
     await using store = connect(address);
     await store.put('deleted', 'value');
@@ -240,7 +240,7 @@ describe('etcd', { skip: isEtcdMissing }, () => {
   });
 });
 
-test('flags that do not fit together are refused before anything is contacted', async () => {
+test('conflicting flags are refused before any connection is made', async () => {
   const to = newPath();
   for (const [words, expected] of [
     [['s3://shop/a'], /not a URL: got s3:\/\/…\. For a continuous backup .* add --follow/],
@@ -260,7 +260,7 @@ test('flags that do not fit together are refused before anything is contacted', 
   }
 });
 
-test('a start that fails because the destination is full prunes it, so that the next start succeeds', async (t) => {
+test('a start that fails on a full destination prunes it, so that the next start succeeds', async (t) => {
   const [directory, to] = [newPath(), newPath()];
   const clock = t.mock.method(Date, 'now');
   const nowMs = Date.now();

@@ -11,7 +11,7 @@ const root = temporaryDirectory();
 const path = (name: string) => join(root, name);
 
 for (const [kind, directory] of Object.entries({ disk: path('data'), memory: ':memory:' })) {
-  test(`a backup of a store in ${kind} holds one revision, although writes go on`, async () => {
+  test(`a backup of a store in ${kind} is consistent at one revision, despite concurrent writes`, async () => {
     await using store = await open(directory);
     const first = await store.put('count', '0');
     let isSaved = false;
@@ -26,7 +26,7 @@ for (const [kind, directory] of Object.entries({ disk: path('data'), memory: ':m
   });
 }
 
-test('concurrent backups with "keep" leave the newest one, and other files', async () => {
+test('concurrent backups with "keep" retain the newest backup and unrelated files', async () => {
   await using store = await open(':memory:');
   await mkdir(path('kept'));
   await writeFile(path('kept/mine.backup'), '');
@@ -46,7 +46,7 @@ test('closing the store during a backup leaves no partial file', async () => {
   await assert.rejects(store.backup(path('partial')), { code: 'closed' });
 });
 
-test('a backup that cannot be taken says what to do', async () => {
+test('the error for a failed backup gives the remedy', async () => {
   await using store = await open(':memory:');
   await assert.rejects(store.backup(''), { code: 'invalidArgument' });
   await assert.rejects(store.backup(root, { keep: 0 }), { code: 'invalidArgument' });

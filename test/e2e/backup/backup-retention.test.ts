@@ -33,7 +33,7 @@ function warningCodes(t) {
 const withMarkers = (names) => names.flatMap((name) => [name, `${name}.protected`]);
 const assertFiles = async (directory, names) => assert.deepEqual((await readdir(directory)).sort(), names.toSorted());
 
-test('a store that started empty leaves the earlier backups, even after it has passed their revisions', async (t) => {
+test('a store that started empty does not prune earlier backups, even after passing their revisions', async (t) => {
   const [directory, codes] = [await newDirectory(), warningCodes(t)];
   const good = await backUpAt([4, 5, 5], directory, { keep: 2 });
   assert.deepEqual(codes, []);
@@ -42,7 +42,7 @@ test('a store that started empty leaves the earlier backups, even after it has p
   assert.deepEqual(codes, ['backupsProtected']);
 });
 
-test('repeated empty starts keep the protected backups of the highest revisions', async (t) => {
+test('after repeated empty starts, the backups with the highest revisions stay protected from pruning', async (t) => {
   warningCodes(t);
   const directory = await newDirectory();
   const good = await backUpAt([7, 8, 9], directory);
@@ -52,7 +52,7 @@ test('repeated empty starts keep the protected backups of the highest revisions'
   }
 });
 
-test('the command protects backups and warns, also without --keep', async () => {
+test('the backup command marks earlier backups as protected and warns, even without --keep', async () => {
   const directory = await newDirectory();
   const good = await backUpAt([5], directory);
   await using empty = await serveMember();
@@ -61,7 +61,7 @@ test('the command protects backups and warns, also without --keep', async () => 
   await assertFiles(directory, [...withMarkers(good), ...(await backUpAt([6], directory, { keep: 1 }))]);
 });
 
-test('a backup that overtakes another is neither protected nor deleted by it', async () => {
+test('a slow backup neither protects nor deletes a concurrent backup that finished first', async () => {
   const directory = await newDirectory();
   await using served = await serveMember();
   const { removed, warnings } = await saveBackupAt(
@@ -76,7 +76,7 @@ test('a backup that overtakes another is neither protected nor deleted by it', a
   assert.deepEqual([removed, warnings], [[], []]);
 });
 
-test('a dated file that is no backup is pruned, and one that cannot be read is left', async (t) => {
+test('a dated file that is not a backup is pruned, but an unreadable file is kept', async (t) => {
   const [directory, codes] = [await newDirectory(), warningCodes(t)];
   const unreadable = 'coterie-20200101T000000.000Z.backup';
   await symlink(unreadable, join(directory, unreadable));

@@ -42,11 +42,11 @@ const STORES = {
 };
 
 for (const [kind, openStore] of Object.entries(STORES)) {
-  test(`a ${kind} store`, async (t) => {
+  test(`streaming backups of a ${kind} store`, async (t) => {
     await using store = await openStore();
     const { revision } = await store.put('key', 'x'.repeat(200_000));
 
-    await t.test('streams a backup to a Node stream and to a web stream', async () => {
+    await t.test('a backup can be written to a Node stream and to a web stream', async () => {
       const [gzip, web] = [createGzip(), new CompressionStream('gzip')];
       for (const { readable, writable } of [{ readable: gzip, writable: gzip }, web]) {
         const [packed, result] = await Promise.all([buffer(readable), store.backup(writable)]);
@@ -56,7 +56,7 @@ for (const [kind, openStore] of Object.entries(STORES)) {
       }
     });
 
-    await t.test('rejects with the error of the stream, and releases its snapshot', async () => {
+    await t.test('a stream error rejects the backup, and releases its snapshot', async () => {
       const error = new Error('the upload failed');
       for (let round = 0; round < 5; round++) {
         await assert.rejects(store.backup(new Writable({ write: (_chunk, _encoding, done) => done(error) })), error);
@@ -69,7 +69,7 @@ for (const [kind, openStore] of Object.entries(STORES)) {
       assert.equal((await failure).message, error.message);
     });
 
-    await t.test('takes other backups, aborts and closes while a reader stalls', async () => {
+    await t.test("other backups, abort and close() work while a backup's reader stalls", async () => {
       const controller = new AbortController();
       const [aborted, closed] = [await stall(store, { signal: controller.signal }), await stall(store)];
       await store.backup(path(`${kind}.backup`));
@@ -92,7 +92,7 @@ test('a backup fails when its stream has accepted nothing for a minute', async (
   assert.equal(stream.errored, await failure);
 });
 
-test('a backup that is refused fails its stream', async () => {
+test('a rejected backup call also errors its destination stream', async () => {
   await using store = await open(':memory:');
   await using client = connect(`127.0.0.1:${await freePorts(1)}`);
   for (const [backUp, expected] of [
@@ -108,7 +108,7 @@ test('a backup that is refused fails its stream', async () => {
   }
 });
 
-test('a truncated backup is neither passed on as complete nor restored', async () => {
+test('a truncated backup is neither streamed as complete nor restored', async () => {
   await using store = await open(':memory:');
   const bytes = await streamed(store);
   const verify = (given) => Array.fromAsync(verifyStream(Readable.from(Array.from(given, (byte) => Buffer.of(byte)))));

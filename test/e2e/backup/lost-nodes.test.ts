@@ -15,7 +15,7 @@ async function succeed(...words: string[]): Promise<void> {
   assert.equal(code, 0, stderr);
 }
 
-test('the nodes that a recovery has removed never serve again, and their last writes can be salvaged', async (t) => {
+test('nodes removed by a disaster recovery never serve again, and their last writes can be salvaged', async (t) => {
   const cluster = await TestCluster.start(3);
   t.after(() => cluster.close());
   const [survivor, lost] = [cluster.node('a'), [cluster.node('b'), cluster.node('c')]];
@@ -50,7 +50,7 @@ test('the nodes that a recovery has removed never serve again, and their last wr
   }
 });
 
-test('the instances that a forced cluster has left behind do not open', async (t) => {
+test('instances excluded by force-new-cluster fail to open', async (t) => {
   const root = temporaryDirectory(t);
   const ports = await freePorts(3);
   const cluster = Object.fromEntries([...'abc'].map((name, index) => [name, `127.0.0.1:${ports[index]}`]));

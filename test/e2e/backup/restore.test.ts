@@ -12,7 +12,7 @@ import { coterie } from '../../support/command.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { PATIENCE_MS, until } from '../../support/until.ts';
 
-test('after a backup, the loss of everything and a restore, clients go on, and keep nothing that was taken back', async (t) => {
+test('after total data loss and a restore, clients continue and discard the writes made since the backup', async (t) => {
   const cluster = await TestCluster.start();
   t.after(() => cluster.close());
   const data = dirname(cluster.node('a').directory);
@@ -63,7 +63,7 @@ test('after a backup, the loss of everything and a restore, clients go on, and k
   await assert.rejects(watching, { name: 'AbortError' });
 });
 
-/** A slow run prints its progress on stderr, so only the exit code counts. */
+/** Runs a command and checks only its exit code, because a slow run prints its progress on stderr. */
 async function succeed(...words: string[]): Promise<void> {
   const { code, stderr } = await coterie(words);
   assert.equal(code, 0, stderr);

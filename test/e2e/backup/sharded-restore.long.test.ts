@@ -37,7 +37,7 @@ test('a backup of 0.2 is restored into hash partitions, with its keys and users'
   await verifyUsers((login) => connect(cluster.endpoints, { ...OPTIONS, ...login }));
 });
 
-test('a restore that is killed leaves a store that serves nothing, and a second run spreads the keys', async (t) => {
+test('a killed restore leaves a store that serves nothing, and a rerun distributes the keys across shards', async (t) => {
   const file = join(await unpack(t, 'bb9b3f3', 'backup'), 'large.backup');
   await using source = await serveMember();
   await enableSharding([source], 2);

@@ -1,4 +1,4 @@
-/** In a browser, the console acts on what was chosen, and what it says is true. */
+/** Browser tests that the console's actions apply to the selected item, and that its messages are accurate. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -37,12 +37,12 @@ async function mount(t: TestContext, store: Store): Promise<string> {
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).first();
 const sees = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor();
 
-/** The second request shows that the page has handled the response to the first. */
+/** Waits for two update requests. The second proves that the page has handled the response to the first. */
 async function twoUpdates(page: Page): Promise<void> {
   for (let at = 0; at < 2; at += 1) await page.waitForRequest(page.url());
 }
 
-testBoth('rows hold still under the pointer, and a question and its notice name the job', async (opened) => {
+testBoth('rows do not move under the pointer, and the confirmation and notice name the job', async (opened) => {
   const { store, base, page } = opened;
   const queue = store.queue('mail');
   await queue.add(1, { id: 'chosen' });
@@ -60,7 +60,7 @@ testBoth('rows hold still under the pointer, and a question and its notice name 
   assert.equal((await queue.get('urgent'))?.state, 'waiting');
 });
 
-testBoth('a page under the pointer takes the updates that move nothing, and the others later', async (opened) => {
+testBoth('while the pointer is over a page, updates that would move rows are deferred', async (opened) => {
   const { store, base, page } = opened;
   await store.put('b', 'old');
   await page.goto(`${base}keys`);
@@ -88,7 +88,7 @@ test('a new button does not take the place of the one under the pointer', { skip
   await button(page, 'Drain').waitFor();
 });
 
-testBoth('the questions and notices of crons and queues name them', async ({ store, base, page }) => {
+testBoth('confirmations and notices for crons and queues include their names', async ({ store, base, page }) => {
   await (await store.cron('old $& report', NEVER, () => {})).close();
   await using _cron = await store.cron('backup', NEVER, () => {});
   await page.goto(`${base}crons`);
@@ -102,24 +102,27 @@ testBoth('the questions and notices of crons and queues name them', async ({ sto
   await sees(page, 'Removed 1 job from the queue mail.');
 });
 
-testBoth('a Discard button covers one code or port, and lists its messages', async ({ store, base, page }) => {
-  const errors = [
-    'ORA-00001: row 17',
-    'ORA-00001: row 18',
-    'ORA-12541: row 19',
-    'connect ECONNREFUSED 127.0.0.1:5432',
-    'connect ECONNREFUSED 127.0.0.1:6379',
-  ];
-  for (const [at, error] of errors.entries()) await failJob(store, 'sync', `j${at}`, at, error);
-  await page.goto(`${base}queue?name=sync`);
-  assert.deepEqual(await page.locator('.group > b').allTextContents(), ['2', '1', '1', '1']);
-  await page.getByText('2 different messages').click();
-  await sees(page, '1 × ORA-00001: row 17');
-  const question = await answer(button(page, 'Discard jobs with this error'), 'accept');
-  assert.match(question, /"ORA-00001: row #" in the queue "sync".*1 × ORA-00001: row 18\n1 × ORA-00001: row 17$/s);
-  await sees(page, 'Deleted 2 jobs from the queue sync.');
-  assert.equal((await store.queue('sync').counts()).failed, 3);
-});
+testBoth(
+  "failed jobs are grouped by error code or port, and each group's Discard button lists its messages",
+  async ({ store, base, page }) => {
+    const errors = [
+      'ORA-00001: row 17',
+      'ORA-00001: row 18',
+      'ORA-12541: row 19',
+      'connect ECONNREFUSED 127.0.0.1:5432',
+      'connect ECONNREFUSED 127.0.0.1:6379',
+    ];
+    for (const [at, error] of errors.entries()) await failJob(store, 'sync', `j${at}`, at, error);
+    await page.goto(`${base}queue?name=sync`);
+    assert.deepEqual(await page.locator('.group > b').allTextContents(), ['2', '1', '1', '1']);
+    await page.getByText('2 different messages').click();
+    await sees(page, '1 × ORA-00001: row 17');
+    const question = await answer(button(page, 'Discard jobs with this error'), 'accept');
+    assert.match(question, /"ORA-00001: row #" in the queue "sync".*1 × ORA-00001: row 18\n1 × ORA-00001: row 17$/s);
+    await sees(page, 'Deleted 2 jobs from the queue sync.');
+    assert.equal((await store.queue('sync').counts()).failed, 3);
+  },
+);
 
 test('a double click acts once, on a slow server and on a fast one', { skip }, async (t) => {
   await using store = await open(':memory:');
@@ -154,7 +157,8 @@ test('a double click acts once, on a slow server and on a fast one', { skip }, a
   await store.queue('mail').add(1);
   await page.goto(`${base}queue?name=mail`);
   await button(page, 'Pause').click();
-  // The second click lands on the next page. A driver cannot be relied on to count it as the second.
+  // The second click lands on the next page. Its `detail` is set by hand, because the browser driver may not count it
+  // as a double click.
   await button(page, 'Resume').dispatchEvent('click', { detail: 2 });
   await twoUpdates(page);
   assert.equal(await store.queue('mail').isPaused(), true);
@@ -171,7 +175,7 @@ test('an action is sent while another still waits for its response', { skip }, a
   const page = await newPage(t);
   await page.goto(`${base}queue?name=mail`);
   page.on('dialog', (dialog) => dialog.accept());
-  // A driver waits for a pending navigation, so the page clicks the buttons itself.
+  // The browser driver would wait for the pending navigation, so click the buttons from inside the page.
   await page.locator('.job button').evaluateAll(([first, second]: HTMLElement[]) => {
     first?.click();
     setTimeout(() => second?.click(), 500);
@@ -179,31 +183,34 @@ test('an action is sent while another still waits for its response', { skip }, a
   await sees(page, 'The job second was cancelled.');
 });
 
-testBoth('a deleted key has its history, and a revision can be copied from it', async ({ store, base, page }) => {
-  const writeOthers = (length: number) => Promise.all(Array.from({ length }, () => store.put('other', '')));
-  await writeOthers(1_000);
-  await store.put('gone', 'last words');
-  await store.delete('gone');
-  await writeOthers(3_000);
-  await page.goto(`${base}key?key=gone`);
-  const shown = await page.getByRole('row', { name: 'last words' }).getByRole('link').innerText();
-  assert.equal(shown, '1,002');
-  await store.compact(500);
-  for (const [typed, text] of [
-    [shown, 'As of revision 1,002.'],
-    ['9,999', 'Revision 9,999 does not exist yet: the store is at revision 4,003.'],
-    ['7', 'Revision 7 has been compacted.'],
-    ['1,2', 'must be a whole number'],
-  ] as const) {
-    await page.getByLabel('Revision').fill(typed);
-    await page.getByLabel('Revision').press('Enter');
-    await sees(page, text);
-    assert.equal(await page.getByRole('heading', { level: 1 }).innerText(), 'gone');
-    assert.equal(await page.getByLabel('Revision').inputValue(), typed);
-  }
-});
+testBoth(
+  "a deleted key's history is shown, and an old revision can be copied from it",
+  async ({ store, base, page }) => {
+    const writeOthers = (length: number) => Promise.all(Array.from({ length }, () => store.put('other', '')));
+    await writeOthers(1_000);
+    await store.put('gone', 'last words');
+    await store.delete('gone');
+    await writeOthers(3_000);
+    await page.goto(`${base}key?key=gone`);
+    const shown = await page.getByRole('row', { name: 'last words' }).getByRole('link').innerText();
+    assert.equal(shown, '1,002');
+    await store.compact(500);
+    for (const [typed, text] of [
+      [shown, 'As of revision 1,002.'],
+      ['9,999', 'Revision 9,999 does not exist yet: the store is at revision 4,003.'],
+      ['7', 'Revision 7 has been compacted.'],
+      ['1,2', 'must be a whole number'],
+    ] as const) {
+      await page.getByLabel('Revision').fill(typed);
+      await page.getByLabel('Revision').press('Enter');
+      await sees(page, text);
+      assert.equal(await page.getByRole('heading', { level: 1 }).innerText(), 'gone');
+      assert.equal(await page.getByLabel('Revision').inputValue(), typed);
+    }
+  },
+);
 
-testBoth('one lock among 700 leases is on the first page', async ({ store, base, page }) => {
+testBoth('a single lock among 700 leases is listed on the first page', async ({ store, base, page }) => {
   const leases = await Promise.all(Array.from({ length: 700 }, () => store.lease(600)));
   const last =
     BigUint64Array.from(leases, ({ id }) => id)
@@ -214,7 +221,7 @@ testBoth('one lock among 700 leases is on the first page', async ({ store, base,
   await page.getByRole('link', { name: 'nightly' }).waitFor();
 });
 
-testBoth('every search finds a name as the pages show it', async ({ store, base, page }) => {
+testBoth('every search field finds a name typed as the console displays it', async ({ store, base, page }) => {
   await store.put('C:\\temp/a', '{"found":1}');
   await store.put('D:\temp/b', 'has a tab');
   await store.queue('two\nlines').add(1);
@@ -239,7 +246,7 @@ testBoth('every search finds a name as the pages show it', async ({ store, base,
   await sees(page, 'has a backslash');
 });
 
-testBoth("a job's value may have several lines", async ({ store, base, page }) => {
+testBoth("a job's value may span several lines", async ({ store, base, page }) => {
   const id = await store.queue('mail').add({ to: 'ada' });
   await page.goto(`${base}job?name=mail&id=${id}`);
   await page.getByRole('link', { name: 'Key', exact: true }).click();
@@ -253,7 +260,7 @@ testBoth("a job's value may have several lines", async ({ store, base, page }) =
   }
 });
 
-testBoth('a refused form keeps its text', async ({ store, base, page }) => {
+testBoth('a rejected form keeps its input', async ({ store, base, page }) => {
   await store.put('key', 'old');
   await page.goto(`${base}edit?key=key`);
   const large = 'é'.repeat(600_000);
@@ -283,7 +290,7 @@ testBoth('a refused form keeps its text', async ({ store, base, page }) => {
   assert.equal(await page.getByLabel('Lease id').inputValue(), 'xyz');
 });
 
-testBoth('a notice goes when the page no longer agrees with it', async ({ store, base, page }) => {
+testBoth("a notice disappears once the page's state contradicts it", async ({ store, base, page }) => {
   const queue = store.queue('mail');
   await queue.add(1);
   await queue.pause();
@@ -299,7 +306,7 @@ testBoth('a notice goes when the page no longer agrees with it', async ({ store,
 });
 
 testBoth(
-  'every read-only page names the flag and the option that allow writes',
+  'every read-only page names the flag and the option that enable writes',
   async ({ base, page }) => {
     for (const path of ['', 'keys', 'edit?key=a', 'collections', 'queues', 'crons', 'locks', 'leases', 'namespaces']) {
       await page.goto(base + path);
@@ -309,7 +316,7 @@ testBoth(
   false,
 );
 
-test('the focus stays on a link of the cluster page, and a save without a quorum has one outcome', {
+test('a link on the cluster page keeps its focus, and a save without a quorum reports a single outcome', {
   skip,
 }, async (t) => {
   await using running = new AsyncDisposableStack();

@@ -11,7 +11,7 @@ const FIREFOX = process.env['TEST_FIREFOX'];
 
 export const skip: string | false = FIREFOX === undefined && skipWithoutChromium;
 
-/** The page has a phone's width. */
+/** Opens a browser page with a phone's width. */
 export async function newPage(t: TestContext): Promise<Page> {
   const browser = await (FIREFOX === undefined
     ? chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
@@ -34,7 +34,7 @@ export function leave(page: Page): Promise<void> {
   return page.mouse.move(1, 1);
 }
 
-/** Clicks a button, answers its question, and resolves with the question. */
+/** Clicks a button, accepts or dismisses its confirmation dialog, and resolves with the dialog's text. */
 export async function answer(button: Locator, choice: 'accept' | 'dismiss'): Promise<string> {
   const dialog = button.page().waitForEvent('dialog');
   const asked = dialog.then((each) => each[choice]().then(() => each.message()));

@@ -24,7 +24,7 @@ const MARKUP = `</pre></bdi>"'><img src=x onerror="document.title='ran'"><script
 const INDEX = new URL('../../../src/exports/coterie.ts', import.meta.url);
 
 for (const way of ['the option of open()', 'a mounted handler']) {
-  test(`through ${way}, a browser shows data as text, follows changes and retries a job`, { skip }, async (t) => {
+  test(`through ${way}, the console escapes data, shows live changes and retries a job`, { skip }, async (t) => {
     let base = '';
     const onListening = (url: string) => (base = url);
     await using store = await open(':memory:', { console: { port: 0, allowWrites: true, onListening } });
@@ -80,7 +80,7 @@ for (const way of ['the option of open()', 'a mounted handler']) {
   });
 }
 
-test('an operator looks up an entry, corrects it after a refusal, and deletes it', { skip }, async (t) => {
+test('an operator looks up an entry, corrects it after a validation error, and deletes it', { skip }, async (t) => {
   await using store = await open(':memory:');
   const users = usersOf(store.namespace('t1/'), 'users/');
   await users.put('ada', { email: 'ada@exmaple.com', [MARKUP]: MARKUP });
@@ -110,7 +110,9 @@ test('an operator looks up an entry, corrects it after a refusal, and deletes it
   assert.deepEqual(await rowsOf(store.namespace('t1/'), 'users/'), ['eve']);
 });
 
-test("a collection's table shows each entry on one line, and stays scrolled through an update", { skip }, async (t) => {
+test("a collection's table shows each entry on one line, and keeps its scroll position on updates", {
+  skip,
+}, async (t) => {
   await using store = await open(':memory:');
   const order = {
     email: 'ada.lovelace@analytical-engines.example.com',
@@ -187,7 +189,7 @@ test('an operator finds the errors of a queue, retries one group and discards th
   await page.getByText('"charged": 7').waitFor();
 });
 
-test("another origin's form changes nothing, and a page says when its store has closed", { skip }, async (t) => {
+test('a cross-origin form changes nothing, and a page reports when its store has closed', { skip }, async (t) => {
   let base = '';
   await using store = await open(':memory:', {
     console: { port: 0, allowWrites: true, onListening: (url) => (base = url) },
@@ -206,7 +208,7 @@ test("another origin's form changes nothing, and a page says when its store has 
   await page.getByText('The server is not responding').waitFor();
 });
 
-test('a browser follows a problem, edits values without losing a byte or its text, and revokes a lease', {
+test("an operator follows a problem's link, edits values without losing bytes or input, and revokes a lease", {
   skip,
 }, async (t) => {
   let base = '';
@@ -257,7 +259,7 @@ test('a browser follows a problem, edits values without losing a byte or its tex
   assert.equal(await store.count({ prefix: 'stuck/' }), 0);
 });
 
-test('a page says how old it is, and does not take a login page for an update', { skip }, async (t) => {
+test('a page shows the age of its data, and does not mistake a login page for an update', { skip }, async (t) => {
   await using store = await open(':memory:');
   const handler = consoleForAll(store);
   let isLoggedIn = true;
@@ -277,7 +279,7 @@ test('the console does not keep a process alive', async () => {
   await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { timeout: PATIENCE_MS });
 });
 
-test("an instance's options apply to the console's port, and its own port stays read-only", async (t) => {
+test("an instance's console options apply to the console port, while the cluster port stays read-only", async (t) => {
   const directory = temporaryDirectory(t);
   const own = `127.0.0.1:${(await freePorts(1))[0]}`;
   let base = '';
@@ -297,7 +299,7 @@ test("an instance's options apply to the console's port, and its own port stays 
   }
 });
 
-test('the handler works in a bundle', async (t) => {
+test("the console's request handler works in a bundle", async (t) => {
   const directory = temporaryDirectory(t);
   const contents = `import { createServer } from 'node:http';
     import { open } from './coterie.ts';

@@ -31,7 +31,7 @@ import { eventually, until } from '../../support/until.ts';
 import { Instances } from '../instances/instances.ts';
 
 const SUITES = [lockSuite, queueSuite, recipesSuite];
-/** The short tests run all suites on an embedded store in memory. */
+/** The suites to run on an embedded store here. The short tests already run all suites on an in-memory store. */
 const EMBEDDED_SUITES = sample(SUITES, (suite) => suite === lockSuite);
 
 for (const suite of EMBEDDED_SUITES) {
@@ -43,7 +43,7 @@ for (const suite of EMBEDDED_SUITES) {
 
 interface Served {
   readonly addresses: readonly string[];
-  /** Gives a store of their own; by default one that is connected to the addresses. */
+  /** Returns a new store for a test. Default: a client connected to the addresses. */
   readonly connect?: () => Store;
   stop(): Promise<void>;
 }
@@ -76,7 +76,10 @@ const SERVERS: readonly { readonly name: string; readonly skip: string | false; 
   },
 ];
 
-/** The servers with which the commands run. They use only the client, which the suites test with each server. */
+/**
+ * The servers against which the CLI commands run. A sample is enough: the commands use only the client, which the
+ * suites test against every server.
+ */
 const COMMAND_SERVERS = sample(
   SERVERS.map(({ name }) => name),
   (name) => name === 'three members',
@@ -104,7 +107,7 @@ for (const { name, skip, start } of SERVERS) {
     });
     if (name === 'a real etcd') storeSuite('a namespace', () => storeInNamespace(connectTo(), connectTo()));
 
-    it('serves locks to clients that have no recipe of their own', async () => {
+    it('the Lock service serves clients that have no lock recipe of their own', async () => {
       using client = new TestClient(address);
       const [first, second] = [await leaseOf(client), await leaseOf(client)];
       const { key } = await client.call(lockService.lock, LockRequest.of({ name: bytes('l'), lease: first }));
@@ -131,7 +134,7 @@ for (const { name, skip, start } of SERVERS) {
       await assert.rejects(unknown, { code: 2, details: 'etcdserver: requested lease not found' });
     });
 
-    it('serves elections to them', async () => {
+    it('the Election service serves clients that have no election recipe of their own', async () => {
       using client = new TestClient(address);
       const call = <Q, S>(method: Method<Q, S>, codec: Codec<Q>, request: Partial<Q>): Promise<S> =>
         client.call(method, codec.of(request));
@@ -178,7 +181,7 @@ for (const { name, skip, start } of SERVERS) {
 
     if (!COMMAND_SERVERS.includes(name)) return;
 
-    it('coterie lock runs a command while it holds the lock, and ends as it does', async () => {
+    it('coterie lock runs a command while it holds the lock, and exits with its exit code', async () => {
       const script = 'echo $COTERIE_LOCK_KEY; exit 7';
       const { code, stdout, stderr } = await coterie(lock('job', 'sh', '-c', script));
       assert.deepEqual({ code, stderr }, { code: 7, stderr: '' });
@@ -194,7 +197,7 @@ for (const { name, skip, start } of SERVERS) {
       assert.equal((await coterie(lock('other', '/no/such/program'))).code, 1);
     });
 
-    it('coterie lock ends the command when the lock is lost', async () => {
+    it('coterie lock terminates the command when the lock is lost', async () => {
       await using store = connect(served.addresses);
       const command = ['sh', '-c', 'echo up; exec sleep 60'];
       await using running = new Subprocess('running').spawn(process.execPath, [
@@ -213,7 +216,7 @@ for (const { name, skip, start } of SERVERS) {
       assert.equal(await running.ended, 143);
     });
 
-    it('coterie queue work runs a command for each job, and again if it fails', async () => {
+    it('coterie queue work runs a command for each job, and retries it on failure', async () => {
       const at = ['--endpoints', address];
       const script = 'echo "$COTERIE_JOB_ID $COTERIE_JOB_ATTEMPT $(cat)"; [ $COTERIE_JOB_ATTEMPT = 2 ]';
       await coterie(['queue', 'add', 'mail', '{"to":"ada"}', '--id', 'a', ...at]);
@@ -279,7 +282,7 @@ for (const { name, skip, start } of SERVERS) {
       assert.equal(await listening.end('SIGINT'), 0);
     });
 
-    it('etcdctl lock and ours exclude each other', { skip: isEtcdMissing }, async () => {
+    it("etcdctl lock and Coterie's lock exclude each other", { skip: isEtcdMissing }, async () => {
       await using store = connect(served.addresses);
       await using theirs = new Subprocess('theirs').spawn('etcdctl', ['lock', 'shared', '--endpoints', address]);
       await theirs.printed(/^shared\/[0-9a-f]+\n\n$/);

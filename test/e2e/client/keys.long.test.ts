@@ -29,7 +29,7 @@ test('keys on a member with authentication', async (t) => {
   await using native = connect(endpoints, AS_ANN);
   await using grpc = new BackedStore(connectBackend(endpoints, AS_ANN));
 
-  await t.test('both protocols increment, within the safe integers and the permissions', async () => {
+  await t.test('increment respects safe integers and permissions, over gRPC and the native protocol', async () => {
     const calls = [native, grpc, native, grpc].map((store) => store.increment('shop/n', 1, TTL));
     assert.deepEqual((await Promise.all(calls)).sort(), [1, 2, 3, 4]);
     for (const store of [native, grpc]) {
@@ -40,7 +40,7 @@ test('keys on a member with authentication', async (t) => {
     assert.ok(kv?.valueText === '4' && kv.lease !== 0n);
   });
 
-  await t.test('both protocols add within the permissions', async () => {
+  await t.test('tx.add respects permissions, over gRPC and the native protocol', async () => {
     for (const store of [native, grpc]) {
       await store.transact((tx) => tx.add('shop/sold', 1, TTL));
       await assert.rejects(
@@ -72,7 +72,7 @@ test('keys on a member with authentication', async (t) => {
     assert.equal(results.filter(({ allowed }) => allowed).length, 5);
   });
 
-  await t.test('a transaction notices a delete among thousands of keys', async () => {
+  await t.test('a transaction detects a concurrent delete among thousands of keys', async () => {
     for (let batch = 0; batch < 20; batch += 1)
       await native.commit({ success: Array.from({ length: 100 }, (_, n) => op.put(`shop/r/${batch}/${n}`, '')) });
     const count = await native.transact(async (tx) => {
@@ -84,7 +84,7 @@ test('keys on a member with authentication', async (t) => {
     assert.equal(count, 1_999);
   });
 
-  await t.test('the command line has incr, --ttl and --if-absent', async () => {
+  await t.test('the command line supports incr, --ttl and --if-absent', async () => {
     assert.equal(await operator('incr visits --by=-3'), '-3\n');
     await operator('put shop/code 1 --ttl 1h --if-absent');
     const typed = ['put', 'shop/code', '2', '--if-absent', `--endpoints=${endpoints}`, '--user=ann:ann-password'];

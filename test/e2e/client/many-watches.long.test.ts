@@ -26,7 +26,7 @@ function watchKeys(store: Store, count: number): () => Promise<void> {
   };
 }
 
-test('one client holds 30,000 watches through a restart of the member, and its worker works', async (t) => {
+test('one client keeps 30,000 watches across a member restart, and its worker keeps running', async (t) => {
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
   const member = cluster.node('a');
@@ -41,7 +41,7 @@ test('one client holds 30,000 watches through a restart of the member, and its w
   assert.equal(await queue.result(await queue.add(1)), 'done');
 });
 
-test('a process that shares a directory with a long path holds more watches than one channel takes', async (t) => {
+test('a process that shares a directory with a long path holds more watches than one connection allows', async (t) => {
   const directory = join(temporaryDirectory(t), 'long'.repeat(40));
   await mkdir(directory);
   await using _owner = await open(directory, { shared: true });
@@ -60,7 +60,7 @@ test('beyond the limit, a watch, a lock and a worker with its own dispatcher rep
   }));
   const tenant = store.namespace('tenant/');
   const watches = Array.from({ length: WATCHES_MAX }, () => tenant.watch('k', { revision: 1 })[Symbol.asyncIterator]());
-  for (const watch of watches) void watch.next().catch(() => {}); // it ends with the store
+  for (const watch of watches) void watch.next().catch(() => {}); // the watch ends when the store closes
   await setTimeout(0);
 
   const refusal = { code: 'tooManyWatches', message: /limit of 50,000 watches/ };

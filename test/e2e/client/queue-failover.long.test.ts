@@ -1,4 +1,4 @@
-/** Workers leave the member that runs their dispatcher when it fails, and no job runs twice. */
+/** Workers fail over when the member that runs their dispatcher fails, and no job runs twice. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';

@@ -17,14 +17,17 @@ const tooLarge = (limit: string) => ({
   message: new RegExp(`the limit is ${limit} MiB.*maxRequestBytes.*--max-request-bytes`),
 });
 
-/** On a busy machine, each member may need longer for a large value than the client gives it. */
+/**
+ * Returns the size of a key's value, with retries: on a busy machine, reading a large value may time out at each
+ * member.
+ */
 async function sizeOf(store: Store, key: string): Promise<number | undefined> {
   const unlessUnavailable = (error) => error.code !== 'unavailable' && Promise.reject(error);
   const [kv] = await eventually(() => store.getMany([key]).catch(unlessUnavailable));
   return kv?.value.length;
 }
 
-/** For a store with a limit of 8 MiB. */
+/** Checks the request size limits of a store that is configured for 8 MiB. */
 async function useLimits(store: Store): Promise<void> {
   await store.put('large', LARGE);
   assert.equal(await sizeOf(store, 'large'), LARGE.length);
@@ -39,7 +42,7 @@ async function useLimits(store: Store): Promise<void> {
   assert.deepEqual(await Promise.all(counts), [20_000, 0]);
 }
 
-test('a shared store takes large requests, and opens with a lower limit, but cannot update them then', async (t) => {
+test('a shared store reopened with a lower request limit can read and delete large values, but not write them', async (t) => {
   const data = join(temporaryDirectory(t), 'data');
   {
     await using _owner = await open(data, { shared: true, maxRequestBytes: '8MiB' });
@@ -52,7 +55,7 @@ test('a shared store takes large requests, and opens with a lower limit, but can
   assert.equal((await store.delete('large')).deleted, 1);
 });
 
-test('a cluster takes large requests, and refuses them while one member has a lower limit', async (t) => {
+test('a cluster accepts large requests, but refuses them while one member has a lower limit', async (t) => {
   const cluster = await TestCluster.start(3, ['--max-request-bytes', '8MiB']);
   t.after(() => cluster.close());
   await using store = connect(cluster.endpoints, PATIENT);
@@ -94,7 +97,7 @@ test('a large entry is restored into a directory, and into a running store only 
   }
 });
 
-test('entries can be listed although a few of them are more than one response may hold', async () => {
+test('entries can be listed even if a few of them together exceed the response size limit', async () => {
   await using store = await open(':memory:', { memory: '64MiB', maxRequestBytes: '8MiB', ...PATIENT });
   const chats = store.collection('chats/', ANY_JSON, { indexes: { user: { fields: ['user'] } } });
   const keys = ['a', 'b', 'c', 'd', 'e'];
@@ -107,7 +110,7 @@ test('entries can be listed although a few of them are more than one response ma
   assert.equal(await chats.deleteMany({ filter: (_, key) => key !== 'c' }), 4);
 });
 
-test('the setting must be a size within its bounds', async () => {
+test('the request size limit must be a valid size within its bounds', async () => {
   for (const maxRequestBytes of [16, '17MiB', 'large', 1.5, true, null])
     await assert.rejects(open(':memory:', { maxRequestBytes }), {
       code: 'invalidArgument',

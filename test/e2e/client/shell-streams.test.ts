@@ -29,7 +29,7 @@ function shell(line: string) {
   return execute('sh', ['-c', script], { cwd, env: { ...env, NODE: process.execPath, MAIN } });
 }
 
-/** Returns the exit code and stderr of a command whose reader has gone before the first write. */
+/** Returns the exit code and stderr of a command whose stdout pipe is closed before its first write. */
 async function withClosedPipe(...words: string[]) {
   const options = { cwd, env: { ...process.env, ...env }, timeout: PATIENCE_MS, killSignal: 'SIGKILL' } as const;
   const child = spawn(process.execPath, [MAIN, ...words], options);
@@ -38,7 +38,7 @@ async function withClosedPipe(...words: string[]) {
   return [code, stderr];
 }
 
-test('put --stdin takes a pipe or a file, and only those make a dash suspect', async () => {
+test('put --stdin reads a pipe or a file, and put warns about a "-" value only with such input', async () => {
   const bytes = randomBytes(300_000);
   writeFileSync(join(cwd, 'value'), bytes);
   await shell('cat value | coterie put piped --stdin && coterie put redirected --stdin < value');
@@ -55,7 +55,7 @@ test('a directory as stdin is an error, and not empty input', async () => {
   }
 });
 
-test('a closed pipe changes no verdict', async () => {
+test('a closed stdout pipe does not change the exit code of check or lab test', async () => {
   await runRecorded(['lab', 'new', 'rpc', join(cwd, 'rpc')]);
   assert.deepEqual(await withClosedPipe('lab', 'test', 'rpc', '--fail-fast'), [1, '']);
   assert.deepEqual(await withClosedPipe('check', 'transport/mistake'), [1, '']);
@@ -68,7 +68,7 @@ test('a closed pipe ends a command that would run until Ctrl-C', async () => {
   assert.deepEqual(await withClosedPipe('run', 'bully'), [0, '']);
 });
 
-test('a full device is an error of one line', { skip: !existsSync('/dev/full') }, async () => {
+test('a full output device gives a one-line error', { skip: !existsSync('/dev/full') }, async () => {
   await store.put('full', '1');
   for (const line of ['get full', 'put full 2', 'collection export f', '--help', 'etcd --version']) {
     const { code, stderr } = await shell(`coterie ${line} > /dev/full`);
@@ -77,7 +77,7 @@ test('a full device is an error of one line', { skip: !existsSync('/dev/full') }
   }
 });
 
-test('a file that takes only a part of the last write is an error', async () => {
+test('a short write at the end of an output file is an error', async () => {
   await store.put('large', 'x'.repeat(100_000));
   const { code, stderr } = await shell('ulimit -f 8; NODE_DISABLE_COMPILE_CACHE=1 coterie get large > part');
   assert.match(stderr, /cannot write to standard output: EFBIG/);

@@ -6,9 +6,9 @@ import { TestCluster } from '../../support/servers/cluster.ts';
 import { Load } from '../../support/servers/load.ts';
 import { eventually, until } from '../../support/until.ts';
 
-/** Leases last about a second: after this, whatever a paused leader held has run out. */
+/** Longer than any leader lease (about a second), so a paused leader's lease has expired after this time. */
 const LONGER_THAN_LEASE_MS = 2_500;
-/** Long enough to answer what it may answer. */
+/** Time for which the old leader stays isolated, long enough for it to answer any request that it would answer. */
 const ALONE_MS = 500;
 
 describe('a cluster of three under load', () => {
@@ -26,7 +26,7 @@ describe('a cluster of three under load', () => {
 
   after(() => cluster.close());
 
-  it('keeps every acknowledged write when all are killed at once, and again', async () => {
+  it('no acknowledged write is lost when all members are killed at once, repeatedly', async () => {
     await using load = new Load(cluster.endpoints);
     for (const writes of [500, 100]) {
       await load.progress(writes);
@@ -38,7 +38,7 @@ describe('a cluster of three under load', () => {
     await load.verify(cluster.endpoints);
   });
 
-  it('goes on while each member is stopped in order and started again', async () => {
+  it('the cluster keeps serving while each member is stopped gracefully and restarted', async () => {
     await using load = new Load(cluster.endpoints);
     for (const node of cluster.nodes) {
       await load.progress(100);
@@ -51,7 +51,7 @@ describe('a cluster of three under load', () => {
     await load.verify(cluster.endpoints);
   });
 
-  it('watches miss nothing, and see nothing twice, while members are killed and cut off', async () => {
+  it('watches miss and repeat no event while members are killed and partitioned', async () => {
     await cluster.startAll();
     await using store = connect(cluster.endpoints);
     const seen: number[] = [];
@@ -74,7 +74,7 @@ describe('a cluster of three under load', () => {
         await insist(() => store.put('watched', `${next}`));
       }
     };
-    // The first is the one that it watches at, and the second the one that it goes to.
+    // The watch starts at the first of these members, and fails over to the second.
     for (const node of cluster.nodes.slice(0, 2)) {
       await writeSome();
       await node.kill();
@@ -86,12 +86,12 @@ describe('a cluster of three under load', () => {
     }
     await insist(() => store.put('watched', 'end'));
     await watched;
-    // A write whose outcome was unknown was made again, and may have been made twice.
+    // A write with an unknown outcome was retried, so it may have been applied twice.
     assert.deepEqual([...new Set(seen)], written);
     assert(seen.length < written.length + 20, `${seen.length} changes of ${written.length} writes`);
   });
 
-  it('reads nothing stale from a leader that was paused for longer than its lease, and loses no write to it', async () => {
+  it('a leader paused for longer than its lease serves no stale read and loses no write', async () => {
     for (let round = 1; round <= 2; round += 1) {
       const paused = await cluster.leader();
       await using around = connect(cluster.endpoints.filter((endpoint) => endpoint !== paused.client));
@@ -100,7 +100,7 @@ describe('a cluster of three under load', () => {
 
       await paused.pause();
       try {
-        // When it goes on, it does not hear of its successor at once, as the network is still slow then.
+        // Isolate the paused leader, so that it does not learn of its successor as soon as it resumes.
         cluster.isolate(paused);
         await setTimeout(LONGER_THAN_LEASE_MS);
         assert.notEqual(await cluster.leader([paused]), paused);
@@ -126,7 +126,7 @@ describe('a cluster of three under load', () => {
     }
   });
 
-  it('reads nothing stale from a leader that the others do not hear any more, and loses no write to it', async () => {
+  it('a leader whose messages no longer reach the others serves no stale read and loses no write', async () => {
     const alone = await cluster.leader();
     await using around = connect(cluster.endpoints.filter((endpoint) => endpoint !== alone.client));
     await using through = connect(alone.client, { discover: false });

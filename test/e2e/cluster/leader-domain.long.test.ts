@@ -19,7 +19,7 @@ async function serve(t, options) {
 }
 
 describe('the leader domain', { concurrency: true }, () => {
-  it('takes leadership from the instance that has founded the cluster', async () => {
+  it('leadership moves from the founding instance to the leader domain', async () => {
     using directory = mkdtempDisposableSync(join(tmpdir(), 'coterie-domains-'));
     await using stores = new AsyncDisposableStack();
     const ports = await freePorts(NAMES.length);
@@ -32,7 +32,7 @@ describe('the leader domain', { concurrency: true }, () => {
     await eventually(async () => (await store.status()).leader === 'c', 'c to lead');
   });
 
-  it('yields to move-leader, and is declined by a follower that closes', async (t) => {
+  it('move-leader overrides the leader domain, and a closing follower declines leadership', async (t) => {
     const [a, , c] = await serve(t, { leaderDomain: 'c' });
     await eventually(() => c.member.core.isLeader && c.member.catchUp(), 'c to lead');
     const backend = connectBackend([c.address], LONG_TIMEOUT);
@@ -49,7 +49,7 @@ describe('the leader domain', { concurrency: true }, () => {
     await eventually(() => c.member.core.preference.isDeclining, 'c to decline');
   });
 
-  it('is reported if no member is in it', async (t) => {
+  it('a leader domain without members is reported', async (t) => {
     const lines = [];
     const onLog = (line, fields) => fields?.event === 'leaderDomainAbsent' && lines.push(line);
     await serve(t, { domain: 'east', leaderDomain: 'aest', onLog });

@@ -5,7 +5,7 @@ import { type EtcdServer, serveEtcd } from '../../../src/store/server/etcd.ts';
 import { FakeMember } from '../../../src/store/server/member/fake-member.fixture.ts';
 import { Load } from '../../support/servers/load.ts';
 
-describe('the load, held against a store', () => {
+describe("the load generator's verification of a store", () => {
   let server: EtcdServer;
   let store: Store;
   let load: Load;
@@ -22,27 +22,27 @@ describe('the load, held against a store', () => {
     await server.close();
   });
 
-  it('finds nothing wrong with a store that keeps everything', async () => {
+  it('verification passes on a store that loses nothing', async () => {
     await load.verify([server.address]);
     assert(load.acknowledged >= 100);
   });
 
-  it('notices a lost write', async () => {
+  it('verification detects a lost write', async () => {
     await store.delete(`${load.prefix}w1/0`);
     await assert.rejects(load.verify([server.address]), /acknowledged writes that were lost/);
   });
 
-  it('notices a write that was executed twice', async () => {
+  it('verification detects a write that was executed twice', async () => {
     await store.put(`${load.prefix}w1/0`, '0');
     await assert.rejects(load.verify([server.address]), /writes that were executed more than once/);
   });
 
-  it('notices a write that nobody made', async () => {
+  it('verification detects a write that no client made', async () => {
     await store.put(`${load.prefix}w1/999999`, '0');
     await assert.rejects(load.verify([server.address]), /writes that were reported as not executed, and were/);
   });
 
-  it('notices a lost increment, and one too many', async () => {
+  it('verification detects a lost increment, and a duplicated one', async () => {
     const counted = Number((await store.get(load.counter))?.valueText);
     for (const wrong of [counted - 1, counted + 1]) {
       await store.put(load.counter, String(wrong));

@@ -14,7 +14,7 @@ import { until } from '../../support/until.ts';
 const BYTES_MAX = 4 * 2 ** 20;
 const SECRET = 'nobody else may read this';
 
-test('members that are killed under load have recorded all up to then, within the bound, and it repeats, also without values', async (t) => {
+test('recordings of members killed under load are complete, respect the size limit, and replay even without values', async (t) => {
   const cluster = await TestCluster.start(3, ['--record', '--record-bytes', '4MiB']);
   t.after(() => cluster.close());
   await using store = connect(cluster.endpoints);

@@ -11,7 +11,7 @@ TestNode.servesCalls = true;
 
 const run = promisify(execFile);
 
-test('a rolling restart under load fails no request, of ours or of etcdctl', async (t) => {
+test("a rolling restart under load fails no request from Coterie's client or etcdctl", async (t) => {
   const cluster = await TestCluster.start(3);
   t.after(() => cluster.close());
   await using store = connect(cluster.endpoints);
@@ -31,9 +31,9 @@ test('a rolling restart under load fails no request, of ours or of etcdctl', asy
     until((number) => etcdctl('put', 'by etcdctl', String(number))),
     until(() => etcdctl('get', 'by etcdctl')),
   ]);
-  callers.catch(() => {}); // told at the end
+  callers.catch(() => {}); // a failure is reported at the end of the test
   const restarted = new Set<string>();
-  // The leader goes first, so that each handover counts.
+  // Restart the leader first, so that each restart involves a leadership transfer.
   while (restarted.size < cluster.nodes.length) {
     const leader = await cluster.leader();
     const node = restarted.has(leader.name) ? cluster.nodes.find(({ name }) => !restarted.has(name)) : leader;

@@ -18,14 +18,14 @@ import { until } from '../../support/until.ts';
 const env = { ETCDCTL_API: '3' };
 const skip = skipWithout('etcdctl');
 
-describe('four nodes under load, whose groups split and move', { skip }, () => {
+describe('four nodes under load, with shards that split and move', { skip }, () => {
   let directory: string;
   let nodes: TestNode[];
   let load: Load;
   let watch: ChildProcess;
   let watched = '';
   let watchErrors = '';
-  /** The watch has to print this, and nothing else. */
+  /** The exact output expected from the watch. */
   let changes = '';
   let lease: string;
   let round = 0;
@@ -35,7 +35,7 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
   const complaints = () => nodes.map((one) => one.complaints).join('');
   const flags = (at: readonly string[]) => [`--endpoints=${at}`, '--dial-timeout=60s', '--command-timeout=60s'];
 
-  /** An operator's commands may be repeated, as on a machine that is too busy to answer in time. */
+  /** Runs an admin command, and retries it because a busy machine may not respond in time. */
   function coterie(line: string, isEnough = (_stdout: string) => true): Promise<string> {
     let last = '';
     const look = async () => {
@@ -50,7 +50,7 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
     return JSON.parse(await coterie('shards --json', (stdout) => holds(JSON.parse(stdout))));
   }
 
-  /** etcdctl gets no second try. It is not sent to the node that is drained. */
+  /** Runs etcdctl without retries, against all nodes but the one that is drained. */
   async function etcdctl(line: string, input = ''): Promise<string> {
     const at = endpoints().filter((client) => client !== node('b').client);
     const { code, stdout, stderr } = await execute('etcdctl', [...flags(at), ...line.split(' ')], { input, env });
@@ -109,13 +109,13 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
     await rm(directory, { recursive: true });
   });
 
-  it('grow, and split by size', async () => {
+  it('the store is sharded, and its shards split by size', async () => {
     await during(coterie('shards grow --at e/m --split-size 16KiB'));
     await during(starting(shards(({ groups }) => groups.filter(({ shard }) => shard !== null).length >= 3)));
     await coterie('shards set --split-size 1GiB');
   });
 
-  it("finish a split though the core's leader is killed, and heal without it", async () => {
+  it("a split finishes although the core's leader is killed, and that node's replicas are replaced", async () => {
     const { nodes: views } = await shards(() => true);
     const killed = node(views.find(({ core }) => core === 'leader')?.node ?? '');
     await coterie('shards set --dead-after 1s');
@@ -131,7 +131,7 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
     await killed.start();
   });
 
-  it('take in a fifth, and drain one', async () => {
+  it('a fifth node joins, and another node is drained', async () => {
     await node('e').start();
     await during(starting(coterie('drain b')));
     await node('b').complaint(/is drained: its replicas have moved/);
@@ -142,7 +142,7 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
     assert.match(await coterie('shards'), /on 4 nodes.*\ne +annex/s);
   });
 
-  it('have lost nothing after all were killed at once, and the watch has delivered every change once', async () => {
+  it('killing all nodes at once loses no write, and the watch delivers every change once', async () => {
     await load.progress(50);
     const left = nodes.filter(({ isRunning }) => isRunning);
     // etcdctl gives up if it reconnects to a member that has no leader yet, so it waits until all have one.

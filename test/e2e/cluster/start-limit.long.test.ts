@@ -61,7 +61,7 @@ async function assertStored(store: Store, keys: readonly string[]): Promise<void
   for (const key of keys) assert.equal((await store.get(key))?.valueText, key);
 }
 
-test('a member with too many starts is refused, and its replacement stores every put', async (t) => {
+test('a member over the restart limit refuses to start, and its replacement stores every put', async (t) => {
   const nodes = await startCluster(t, 'abc');
   const [a, b] = nodes;
   await run('shards', 'grow', '--at', 'm', '--endpoints', a.client);
@@ -84,7 +84,7 @@ test('a member with too many starts is refused, and its replacement stores every
   await assertStored(store, keys);
 });
 
-test('the only member is refused after a kill, and a backup and a restore keep its keys and leases', async (t) => {
+test('a sole member over the restart limit refuses to start, and backup and restore keep its keys and leases', async (t) => {
   const [node] = await startCluster(t, 'a');
   await restartAs(node, STARTS_MAX);
   await run('shards', 'grow', '--at', 'm', '--endpoints', node.client);
@@ -114,7 +114,7 @@ test('the only member is refused after a kill, and a backup and a restore keep i
   assert.notEqual((await store.get('a/expires'))?.lease, 0n);
 });
 
-test('a store without shards runs on, but no member lets it be sharded', async (t) => {
+test('an unsharded store keeps running with a member over the restart limit, but cannot be sharded', async (t) => {
   const [a, b] = await startCluster(t, 'abc');
   await restartAs(b, STARTS_MAX + 1);
   const keys = await putThrough(b, 'before');

@@ -1,4 +1,7 @@
-/** Real members have quorum reads by default, and take an election timeout. A slow machine can hide a fault here, but cannot cause one. */
+/**
+ * Checks that real members default to quorum reads, and accept a configured election timeout. A slow machine can hide a
+ * bug here, but cannot cause a failure.
+ */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -42,7 +45,7 @@ async function call({ client }: Addresses, path: string, body: object = {}) {
 }
 
 for (const [command, flagsOf] of everyNth(2, Object.entries(COMMANDS))) {
-  test(`coterie ${command} keeps a stalled leader, and answers no read without a majority`, async (t) => {
+  test(`coterie ${command} tolerates a leader stall within its election timeout, and serves no read without a majority`, async (t) => {
     const root = mkdtempSync(join(tmpdir(), 'coterie-timing-'));
     t.after(async () => {
       await Program.killAll();
@@ -82,7 +85,7 @@ for (const [command, flagsOf] of everyNth(2, Object.entries(COMMANDS))) {
   });
 }
 
-test('invalid settings stop the start', async () => {
+test('invalid timing settings prevent start-up', async () => {
   for (const [words, message] of [
     ['etcd --election-timeout=50001', /--election-timeout must be .* to 50000: got 50001/],
     ['etcd --heartbeat-interval=0', /--heartbeat-interval must be .* from 1 /],

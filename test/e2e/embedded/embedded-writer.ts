@@ -1,6 +1,6 @@
 /**
- * Run by embedded.test.ts as a process of its own: opens the store in a directory, and puts numbered keys for ever,
- * many at a time. Prints the number of each put that was acknowledged, a line each.
+ * Child process of embedded.test.ts. Opens the store in a directory, and puts numbered keys concurrently until it is
+ * killed. Prints the number of each acknowledged put on its own line.
  */
 import { open } from '../../../src/exports/coterie.ts';
 

@@ -10,7 +10,7 @@ const WRITER = fileURLToPath(new URL('./embedded-writer.ts', import.meta.url));
 describe('a store embedded in a process', () => {
   const directory = temporaryDirectory();
 
-  it('keeps every acknowledged write when the process is killed, and reports its holder to other processes until then', async () => {
+  it('other processes are told which process holds the store, and killing it loses no acknowledged write', async () => {
     const acknowledged: string[] = [];
     for (let life = 0; life < 3; life += 1) {
       await using writer = new Subprocess('the writer').spawn(process.execPath, [WRITER, directory]);

@@ -5,7 +5,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { trackTimers } from './timers.ts';
 
-test('a store with the default retention has no timer below its 10,000 revisions', async (t) => {
+test('with the default retention, an idle store with fewer than 10,000 revisions runs no timer', async (t) => {
   const untilIdle = trackTimers(t);
   await using store = await open(temporaryDirectory(t));
   for (const value of 'abc') await store.put('key', value);

@@ -9,7 +9,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 const parent = temporaryDirectory();
 const [a = '', b = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
 
-it('a member that still waits for its cluster is not opened twice, and says how to keep it across reloads', async () => {
+it('reopening a member that still waits for its cluster fails, with advice for hot reloads', async () => {
   const [directory, waiting] = [join(parent, 'waiting'), new AbortController()];
   const options = { name: 'a', cluster: { a, b }, signal: waiting.signal };
   const started = once(process, 'worker');
@@ -32,7 +32,7 @@ it('a timeout beyond 2^31 ms does not expire at once', async (t) => {
   assert.deepEqual(warn.mock.calls, []);
 });
 
-it('a member whose thread has failed gives the cause in every later error', async () => {
+it("after a member's thread fails, every later error includes the cause", async () => {
   const started = once(process, 'worker');
   await using store = await open(join(parent, 'failing'), { name: 'a', cluster: { a } });
   const [thread] = await started;

@@ -37,7 +37,7 @@ let [started, acknowledged, isWriting] = [0, 0, true];
 const writers = Array.from({ length: WRITERS }, async () => {
   while (isWriting) {
     const key = nameOfWrite(`host${plan.round}`, started++);
-    // Whatever the closed time, a key with a TTL of a day must stay.
+    // A key with a TTL of a day must survive, however long the store counts as closed.
     await store.put(key, contentOf(key), started % 10 === 0 ? { ttlMs: 86_400_000 } : {});
     print(`acknowledged ${key}`);
     acknowledged += 1;
@@ -82,7 +82,7 @@ const MISBEHAVIORS = {
       isNamed ||= code === 'outOfDescriptors';
     });
     const descriptors = [];
-    // The store closes files meanwhile, so take those too.
+    // The store closes files meanwhile, so exhaust the freed file descriptors too.
     const takeAll = (): boolean => {
       assert.throws(() => {
         for (;;) descriptors.push(fs.openSync('/dev/null', 'r'));
@@ -112,7 +112,7 @@ const ENDINGS = {
   uncaughtError: () => assert.fail('a bug of the application'),
   SIGTERM: () => process.kill(process.pid, 'SIGTERM'),
   SIGKILL: () => process.kill(process.pid, 'SIGKILL'),
-  /** Puts another store in the place of this one, whose last flush may still be running. */
+  /** Replaces this store's directory with another store's, while the last flush may still be running. */
   async replaceDirectory() {
     await stopWriting();
     fs.cpSync(decoy, `${data}.new`, { recursive: true });
@@ -136,7 +136,7 @@ const ENDINGS = {
   },
 };
 
-// The test may first open the store too.
+// Wait until stdin closes, so that the test can open the store first.
 await once(process.stdin.resume(), 'end');
 for (const name of plan.misbehaviors) await MISBEHAVIORS[name]();
 await moreWrites(plan.lastWrites);

@@ -1,7 +1,7 @@
 // Guard: every round of CI includes this file.
 /**
- * Runs a program on one data directory again and again. Each run misbehaves in random ways under a load of writes, and
- * has a random ending. The next run must find every write that was acknowledged.
+ * Runs a program repeatedly on one data directory. Each run misbehaves in random ways under a write load, and
+ * terminates in a random way. The next run must find every acknowledged write.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -19,7 +19,7 @@ import { contentOf, listFiles, nameOfWrite, type Plan } from './misbehaving-host
 
 const PROGRAM = join(import.meta.dirname, 'misbehaving-host.fixture.ts');
 const MISBEHAVIORS = ['changeDirectory', 'replaceLink', 'fillThreadPool', 'useAllDescriptors', 'deleteLockFiles'];
-/** The exit code of each ending. */
+/** Expected exit code for each way in which the program terminates. */
 const ENDINGS = {
   close: 0,
   naturalEnd: 0,
@@ -31,7 +31,10 @@ const ENDINGS = {
 };
 const SHORT_TTL_MS = 1_000;
 
-/** Prepares a release, a link to it, and a decoy: a store under the same relative names, which nothing may touch. */
+/**
+ * Creates a release directory, a symlink to it, and a decoy store under the same relative names, which must stay
+ * untouched.
+ */
 async function prepare(root: string): Promise<void> {
   await using decoy = await open(join(root, 'decoy', '.data'));
   await decoy.put('decoy', '');
@@ -41,7 +44,10 @@ async function prepare(root: string): Promise<void> {
   execFileSync('mkfifo', [join(root, 'fifo')]);
 }
 
-/** Writes through a second opener, which must take over when the program ends. Returns the acknowledged keys. */
+/**
+ * Writes through a second process that shares the directory, which must take over when the program exits. Returns the
+ * acknowledged keys.
+ */
 async function shareUntilEnd(directory: string, host: Subprocess, round: number): Promise<string[]> {
   await using store = await open(directory, { shared: true, timeoutMs: 600_000 });
   host.child.stdin.end();
@@ -82,7 +88,7 @@ for (let seed = 1; seed <= seedCount(1, 20); seed += 1) {
     const [random, root] = [new Random(seed), temporaryDirectory(t)];
     await prepare(root);
     const decoyFiles = listFiles(join(root, 'decoy', '.data'));
-    // Every ending occurs, and every misbehavior with a plain and with a shared store.
+    // Cover every kind of termination, and every misbehavior with both a plain and a shared store.
     const endings = random.shuffle(Object.keys(ENDINGS));
     const unused = [random.shuffle([...MISBEHAVIORS]), random.shuffle([...MISBEHAVIORS])];
     const acknowledged = [];
@@ -98,7 +104,7 @@ for (let seed = 1; seed <= seedCount(1, 20); seed += 1) {
         ending,
         shortTtlMs: SHORT_TTL_MS,
       };
-      // A client would keep writing to the other store, or keep this one open.
+      // A second client would keep writing to the replacement store, or keep the closed store open.
       const hasClient = plan.isShared && ending !== 'replaceDirectory' && ending !== 'close';
       const outcome = await run(root, plan, hasClient).catch((cause) => {
         throw new Error(`${JSON.stringify(plan)}: ${cause.message}`, { cause });

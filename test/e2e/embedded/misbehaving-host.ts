@@ -1,4 +1,4 @@
-/** What the test of a misbehaving program shares with that program. */
+/** Types and helpers shared by the misbehaving program and its test. */
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ export interface Plan {
   /** Whether it changes its working directory before `open()` has returned. */
   readonly startsElsewhere: boolean;
   readonly misbehaviors: readonly string[];
-  /** Varies the moment of the ending within a flush. */
+  /** Number of final writes, which varies the point in a flush at which the program terminates. */
   readonly lastWrites: number;
   readonly ending: string;
   readonly shortTtlMs: number;

@@ -38,13 +38,14 @@ test('open() refuses to create a store at a URL, a garbled path or inside .next,
   assert.deepEqual(readdirSync('.'), []);
 });
 
-test('so does every command that creates a store', async () => {
+test('every command that creates a store refuses the same paths as open()', async () => {
   await createStore('old');
   await runRecorded(['backup', 'file', '--from', 'old']);
   const [port] = await freePorts(1);
   // The command line refuses U+FFFD in any argument.
   for (const path of REFUSED_PATHS.filter((each) => !each.includes('\ufffd'))) {
-    // Each server has a later mistake too, or is interrupted, so that none runs if the check is missing.
+    // Each server command also has a later error, or is interrupted, so that no server runs if the path check is
+    // missing.
     for (const words of [
       ['serve', '--data', path, '--client', 'nowhere'],
       ['etcd', '--data-dir', path, '--initial-cluster-state', 'neither'],
@@ -88,7 +89,7 @@ test('ordinary paths are accepted, also below a working directory with a quote',
     await createStore(path);
 });
 
-test('a build folder with another name is found, and a link that leads out of it is safe', async () => {
+test('a renamed Next.js build folder is refused, but a symlink that leads out of it is accepted', async () => {
   for (const folder of ['build', 'outside']) mkdirSync(folder);
   writeFileSync('build/required-server-files.json', '{}');
   symlinkSync(resolve('outside'), 'build/linked', 'junction');

@@ -41,7 +41,7 @@ async function opener(directory, source = KEEP_RUNNING) {
 
 const identityOf = (directory) => JSON.parse(readFileSync(join(directory, 'identity.json'), 'utf8'));
 
-test('four shops lose no order and pay none twice, while their owner is closed or killed', async (t) => {
+test("four shop processes lose no order and pay none twice while the directory's owner is closed or killed", async (t) => {
   const STOCK = 1_000_000;
   const parent = temporaryDirectory(t);
   const [directory, acknowledgedFile] = [join(parent, 'data'), join(parent, 'acknowledged')];
@@ -93,7 +93,7 @@ test('four shops lose no order and pay none twice, while their owner is closed o
   t.diagnostic(`${orders.size} orders`);
 });
 
-test('a busy owner serves the others, and a stopped one keeps the lock and is named', async (t) => {
+test('a busy owner still serves other processes, and a suspended owner keeps the lock and is named in errors', async (t) => {
   const directory = temporaryDirectory(t);
   const owner = await opener(directory, 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);');
   await using store = await open(directory, SHARED);
@@ -144,7 +144,7 @@ test('calls wait for a takeover that outlasts their usual timeout, unless their 
   assert.equal(await client.line(/^result/), 'result 1 a');
 });
 
-test('an owner and a client both end by themselves, with a lease and an unread watch', async (t) => {
+test('an owner and a client both exit by themselves, despite an open lease and an unread watch', async (t) => {
   const directory = temporaryDirectory(t);
   const source = `await store.lease(600);
     await store.increment('count');
@@ -207,7 +207,9 @@ test('an owner whose member keeps failing says why, and backs off further each t
   await owner.kill();
 });
 
-test('another user is refused, and writes nothing', { skip: process.getuid() !== 0 && 'needs root' }, async (t) => {
+test('a process of another OS user is refused, and writes nothing', {
+  skip: process.getuid() !== 0 && 'needs root',
+}, async (t) => {
   const directory = temporaryDirectory(t);
   chmodSync(directory, 0o777);
   await using _owner = await open(directory, SHARED);
@@ -228,7 +230,7 @@ test('another user is refused, and writes nothing', { skip: process.getuid() !==
 });
 
 for (const commit of sample(['d408555', 'bb9b3f3', '39c9ff22', '136f8113', '67963e5b'], (_, index) => index < 2)) {
-  test(`a command raises the format of ${commit}, and a program joins it and takes over`, async (t) => {
+  test(`a command upgrades the format of a directory from ${commit}, and a program joins it and takes over`, async (t) => {
     const directory = join(await unpack(t, commit, 'one-member'), 'a');
     const command = await openForCommand(directory, { needsOwner: false });
     assert.equal(identityOf(directory).format, BASE_FORMAT);
@@ -239,7 +241,7 @@ for (const commit of sample(['d408555', 'bb9b3f3', '39c9ff22', '136f8113', '6796
   });
 }
 
-test('openers that start together migrate a directory of release 0.1', async (t) => {
+test('processes that open a directory of release 0.1 concurrently migrate it correctly', async (t) => {
   const parent = temporaryDirectory(t);
   execFileSync('tar', ['-xzf', join(ROOT, 'src/store/migrations/format-2/directories.fixture.tgz'), '-C', parent]);
   const directory = join(parent, 'killed');
@@ -252,5 +254,5 @@ test('openers that start together migrate a directory of release 0.1', async (t)
 test("a cluster member's directory is not shared", async (t) => {
   const directory = join(await unpack(t, '822f9756', 'three-members'), 'a');
   await assert.rejects(open(directory, SHARED), { code: 'directoryForeign', message: /member of a cluster/ });
-  assert.equal(identityOf(directory).format, BASE_FORMAT); // so its release can still start it
+  assert.equal(identityOf(directory).format, BASE_FORMAT); // so that the release that wrote it can still start it
 });

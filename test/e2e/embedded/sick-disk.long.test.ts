@@ -21,7 +21,7 @@ const PROGRAM = `
 
 for (const isShared of [false, true]) {
   const store = isShared ? 'a shared store' : 'an embedded store';
-  test(`${store} names its hanging disk, and close() waits for it`, NEEDS_HANGING_DISK, async (t) => {
+  test(`${store} reports its hanging disk, and close() waits for the disk`, NEEDS_HANGING_DISK, async (t) => {
     const [disk, directory] = [new HangingDisk(t), temporaryDirectory(t)];
     const words = ['--input-type=module', '--eval', PROGRAM, directory, `${isShared}`];
     await using program = new Subprocess('program').spawn(process.execPath, words, { stdio: 'pipe' });

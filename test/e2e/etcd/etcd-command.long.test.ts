@@ -39,11 +39,11 @@ async function flagsOf(name, { clientScheme = 'http', peerScheme = 'http' } = {}
 }
 
 describe('coterie etcd', () => {
-  it("prints etcd's version line", async () => {
+  it("coterie etcd prints a version line in etcd's format", async () => {
     assert.match((await runRecorded(['etcd', '-version'])).stdout, /^etcd Version: 3\.7\.\d+\n/);
   });
 
-  it("accepts a program's name before the flags in deploy/etcd, as etcd's image does", () => {
+  it("the deploy/etcd wrapper accepts a program name before the flags, as etcd's image does", () => {
     const bin = join(root, 'bin');
     mkdirSync(bin);
     for (const name of ['coterie', 'etcdctl'])
@@ -56,7 +56,7 @@ describe('coterie etcd', () => {
     assert.equal(run('etcdctl', 'version'), 'etcdctl version\n');
   });
 
-  it('grows from one member, shows names and URLs as given, and rejects a member that lost its data', async (t) => {
+  it('a cluster grows from one member, lists names and URLs as given, and rejects a member that lost its data', async (t) => {
     const [first, second] = [await flagsOf('infra 1'), await flagsOf('infra2')];
     const url = first['listen-client-urls'];
     const [extraClient, extraPeer] = await freePorts(2);
@@ -89,7 +89,7 @@ describe('coterie etcd', () => {
     await start(t, { ...joining, 'initial-cluster': 'ignored' });
   });
 
-  it("is found by Coterie's commands under either name, unless that is ambiguous", async (t) => {
+  it("Coterie's commands find a member by its etcd name or its internal name, unless that is ambiguous", async (t) => {
     const [first, second] = [await flagsOf('first'), await flagsOf('b')];
     const url = first['listen-client-urls'];
     const add = (peer) => call(url, 'cluster/member/add', { peerURLs: [peer], isLearner: true });
@@ -104,7 +104,7 @@ describe('coterie etcd', () => {
     assert.equal((await member('remove', 'b')).stdout, 'a: removed\n');
   });
 
-  it('waits for a quorum before it is ready, and can be stopped meanwhile', async (t) => {
+  it('a member is not ready until it has a quorum, and can be stopped meanwhile', async (t) => {
     const flags = await flagsOf('a');
     const { log, stop } = launch(t, { ...flags, 'initial-cluster': clusterOf(flags, await flagsOf('b')) });
     const probe = async (path) => (await fetch(flags['listen-client-urls'] + path).catch(() => null))?.status;
@@ -117,7 +117,7 @@ describe('coterie etcd', () => {
     assert.doesNotMatch(log.join('\n'), /ready to serve/);
   });
 
-  it('refuses an initial cluster that does not describe this member', async () => {
+  it('an --initial-cluster that does not match this member is refused', async () => {
     const flags = await flagsOf('a');
     for (const [more, message] of [
       [{ 'initial-cluster': `b=${at(1)}` }, /must include this member, 'a'/],
@@ -130,7 +130,7 @@ describe('coterie etcd', () => {
       assert.match((await refusal({ ...flags, ...more })).stderr, message);
   });
 
-  it('applies the limits on requests, the quota and the host whitelist', async (t) => {
+  it('the flags for request limits, the quota and the host whitelist are applied', async (t) => {
     const flags = await flagsOf('a');
     const url = flags['listen-client-urls'];
     const limits = { 'max-request-bytes': 3_000_000, 'max-txn-ops': 200, 'quota-backend-bytes': 4_000_000 };
@@ -149,7 +149,7 @@ describe('coterie etcd', () => {
     assert.deepEqual([await statusFor('db.example'), await statusFor('other.example')], [200, 403]);
   });
 
-  it('warns if its data is that of a single member, although its flags list several', async (t) => {
+  it('a member warns if its data is from a single-member cluster, but its flags list several members', async (t) => {
     const flags = await flagsOf('a');
     await (await start(t, flags)).stop();
     const { log } = await start(t, { ...flags, 'initial-cluster': clusterOf(flags, await flagsOf('b')) });
@@ -159,7 +159,7 @@ describe('coterie etcd', () => {
     );
   });
 
-  it("advertises its name once an earlier release's data has been upgraded", async (t) => {
+  it("a member advertises its name once an earlier release's data has been upgraded", async (t) => {
     const flags = await flagsOf('renamed');
     const data = await unpack(t, 'd408555', 'one-member');
     const { stop } = await start(t, { ...flags, 'data-dir': join(data, 'a') });
@@ -171,7 +171,7 @@ describe('coterie etcd', () => {
     assert.equal((await stop()).code, 0);
   });
 
-  it('turns the JSON gateway off', async (t) => {
+  it('the JSON gateway can be turned off', async (t) => {
     const flags = await flagsOf('a');
     await start(t, { ...flags, 'enable-grpc-gateway': false });
     const response = await fetch(`${flags['listen-client-urls']}/v3/kv/range`, {
@@ -181,7 +181,7 @@ describe('coterie etcd', () => {
     assert.equal(response.ok, false);
   });
 
-  it("refuses etcd's data without changing it, as serve does", async () => {
+  it('coterie etcd and serve refuse an etcd data directory without changing it', async () => {
     const flags = await flagsOf('a');
     const [data, wal] = [flags['data-dir'], join(root, 'wal')];
     mkdirSync(wal);
@@ -197,7 +197,9 @@ describe('coterie etcd', () => {
     assert.deepEqual(readdirSync(data, { recursive: true }).sort(), ['member', 'member/snap', 'member/snap/db']);
   });
 
-  it('keeps etcd from starting empty on its data', { skip: skipWithout('etcd') }, async (t) => {
+  it('real etcd refuses a Coterie data directory instead of starting empty', {
+    skip: skipWithout('etcd'),
+  }, async (t) => {
     const flags = await flagsOf('a');
     await (await start(t, flags)).stop();
     assert.match(readFileSync(join(flags['data-dir'], 'member'), 'utf8'), /snapshot save/);
@@ -206,7 +208,7 @@ describe('coterie etcd', () => {
     await start(t, flags);
   });
 
-  it('grants the lease ids of deadlines, even after other commands have opened its directory', async (t) => {
+  it('lease ids reserved for key deadlines can be granted, even after other commands have opened the directory', async (t) => {
     const flags = await flagsOf('a');
     const [url, directory] = [flags['listen-client-urls'], flags['data-dir']];
     const commands = [
@@ -226,7 +228,7 @@ describe('coterie etcd', () => {
     }
   });
 
-  it('asks for an empty directory if a joining member first tried to found a cluster', async (t) => {
+  it('a joining member that first tried to bootstrap a cluster is told to use an empty directory', async (t) => {
     const [first, second] = [await flagsOf('first'), await flagsOf('second')];
     await start(t, first);
     await call(first['listen-client-urls'], 'cluster/member/add', { peerURLs: [second['listen-peer-urls']] });
@@ -236,7 +238,7 @@ describe('coterie etcd', () => {
     assert.match((await refusal(joining)).stderr, /Joining a cluster needs an empty data directory/);
   });
 
-  it('says to change the data directory where it was set, because a flag cannot override that', async () => {
+  it('migration advice names the variable or config file that set the data directory', async () => {
     const { 'data-dir': data, ...flags } = await flagsOf('a');
     mkdirSync(join(data, 'member', 'wal'), { recursive: true });
     const byVariable = await runRecorded(['etcd', ...wordsOf(flags)], { env: { ETCD_DATA_DIR: data } });
@@ -247,7 +249,7 @@ describe('coterie etcd', () => {
     assert(byFile.stderr.includes(`3. Set data-dir in "${file}" to ${data}.coterie,`), byFile.stderr);
   });
 
-  it('does not start empty in the parent of its restored directory', async (t) => {
+  it('a member does not start empty in the parent of a restored data directory', async (t) => {
     const flags = await flagsOf('a');
     const parent = flags['data-dir'];
     await (await start(t, { ...flags, 'data-dir': join(parent, 'a') })).stop();
@@ -256,7 +258,7 @@ describe('coterie etcd', () => {
     assert.deepEqual(readdirSync(parent), ['a']);
   });
 
-  it('tells a restored member to keep its data if its peers have started empty', async (t) => {
+  it('a restored member is told to keep its data if its peers have started empty', async (t) => {
     const [restored, ...empty] = [await flagsOf('a'), await flagsOf('b'), await flagsOf('c')];
     const initial = { 'initial-cluster': clusterOf(restored, ...empty) };
     const snapshot = join(root, 'etcd.db');
@@ -268,7 +270,7 @@ describe('coterie etcd', () => {
     assert.match(stderr, /another cluster\. If ".*" was restored, keep it: .*same file/);
   });
 
-  it('tells systemd that it is ready, from its main process', { skip: skipWithout('python3') }, async (t) => {
+  it('readiness is reported to systemd from the main process', { skip: skipWithout('python3') }, async (t) => {
     t.after(() => Program.killAll());
     // Like systemd, this starts the service and reads the sender's process id from the datagram's credentials.
     const manager = `
@@ -319,7 +321,7 @@ describe('coterie etcd with TLS', () => {
     });
   }
 
-  it('enforces the CA, revocations, host names, versions and cipher suites', async (t) => {
+  it('TLS enforces the CA, revocations, host names, versions and cipher suites', async (t) => {
     const flags = await flagsOf('a', { clientScheme: 'https' });
     const url = flags['listen-client-urls'];
     const suite = 'TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256';
@@ -338,7 +340,7 @@ describe('coterie etcd with TLS', () => {
     assert.equal(await handshake(url, 'app', { ciphers: 'ECDHE-ECDSA-AES128-GCM-SHA256' }), null);
   });
 
-  it('serves metrics over TLS to a client that negotiates HTTP/2', async (t) => {
+  it('metrics are served over TLS to a client that negotiates HTTP/2', async (t) => {
     const url = at((await freePorts(1))[0], 'https');
     const { 'trusted-ca-file': ca, ...identity } = serverFlags;
     await start(t, { ...(await flagsOf('a')), ...identity, 'listen-metrics-urls': url });
@@ -350,7 +352,7 @@ describe('coterie etcd with TLS', () => {
     session.close();
   });
 
-  it('takes the user from a certificate only with --client-cert-auth', async (t) => {
+  it('a client certificate identifies the user only with --client-cert-auth', async (t) => {
     const flags = { ...(await flagsOf('a', { clientScheme: 'https' })), ...serverFlags };
     const secure = flags['listen-client-urls'];
     const plain = at((await freePorts(1))[0]);
@@ -371,7 +373,7 @@ describe('coterie etcd with TLS', () => {
     assert.equal((await put()).stderr, '');
   });
 
-  it('connects peers with their own CA and allowed names, beside a listener without TLS', async (t) => {
+  it('peers connect with their own CA and allowed names, while a client listener has no TLS', async (t) => {
     const [a, b] = [await flagsOf('a', { peerScheme: 'https' }), await flagsOf('b', { peerScheme: 'https' })];
     const common = { 'initial-cluster': clusterOf(a, b), 'peer-cert-allowed-cn': 'a,b' };
     const plain = at((await freePorts(1))[0]);

@@ -46,7 +46,7 @@ function statusOverTls(url, files) {
 }
 
 describe('coterie etcd', () => {
-  it('listens on port 0, advertises the port that it got, and says once that it issues no JWT', async (t) => {
+  it('a member on port 0 advertises its assigned port, and logs once that it issues no JWTs', async (t) => {
     const flags = { ...flagsOf('a'), 'listen-metrics-urls': at(0), 'auth-token': 'jwt,ttl=10m', 'log-level': 'INFO' };
     for (const revision of ['2', '3']) {
       const member = await start(t, flags);
@@ -60,7 +60,7 @@ describe('coterie etcd', () => {
     }
   });
 
-  it('raises a lease to one and a half election timeouts, so that it outlasts a tolerated stall', async (t) => {
+  it("a lease's TTL is raised to 1.5 election timeouts, so that it survives a tolerated stall", async (t) => {
     const url = urlOf(await start(t, { ...flagsOf('a'), 'election-timeout': 5_000 }));
     const granted = await Promise.all([0, 3, 9].map((TTL) => call(url, 'lease/grant', { TTL })));
     assert.deepEqual(
@@ -92,7 +92,7 @@ describe('coterie etcd', () => {
     });
   }
 
-  it('keeps the certificate of --auto-tls until it has expired', async (t) => {
+  it('the --auto-tls certificate is reused until it expires', async (t) => {
     const flags = { ...flagsOf('a', at(0, 'https')), 'auto-tls': true, 'self-signed-cert-validity': 2 };
     const [cert, key] = ['cert.pem', 'key.pem'].map((name) => join(flags['data-dir'], 'fixtures', 'client', name));
     const serve = async () => {
@@ -109,7 +109,7 @@ describe('coterie etcd', () => {
     await serve();
   });
 
-  it('serves clients without a certificate if it trusts no CA, as etcd does', async (t) => {
+  it('without a trusted CA, clients need no certificate, as in etcd', async (t) => {
     const authority = await CertificateAuthority.open(join(root, 'no-ca'));
     const { cert, key } = await authority.issue('server', ['127.0.0.1'], 1);
     for (const tls of [{ 'cert-file': cert, 'key-file': key }, { 'auto-tls': true }]) {
@@ -122,7 +122,7 @@ describe('coterie etcd', () => {
     }
   });
 
-  it('lists peer URLs with their own scheme before any member has published its URLs', async (t) => {
+  it('peer URLs are listed with their own scheme before any member has published its URLs', async (t) => {
     const [client, ...peers] = await freePorts(3);
     const [a, b] = peers.map((port, index) => flagsOf(`m${index}`, at(client), at(port, 'https')));
     launch(t, { ...a, 'peer-auto-tls': true, 'initial-cluster': clusterOf(a, b) }); // no quorum without b
@@ -133,7 +133,7 @@ describe('coterie etcd', () => {
     );
   });
 
-  it('shows a member that is added as a voter as etcd does, and lets it join with --peer-auto-tls', async (t) => {
+  it('a member added as a voter is listed as in etcd, and can join with --peer-auto-tls', async (t) => {
     const [a, b] = (await freePorts(2)).map((port, index) => ({
       ...flagsOf(`m${index}`, at(0), at(port, 'https')),
       'peer-auto-tls': true,
@@ -147,7 +147,7 @@ describe('coterie etcd', () => {
 
     const joined = launch(t, { ...b, 'initial-cluster': clusterOf(a, b), 'initial-cluster-state': 'existing' });
     await joined.ready();
-    // Coterie's own command shows a learner as it is.
+    // Coterie's own command shows that the member is really a learner.
     const { stdout } = await runRecorded(['member', 'list', '--json', '--endpoints', urlOf(joined)]);
     assert.deepEqual(
       stdout.match(/"learner": ?\w+/g)?.map((field) => field.endsWith('true')),
@@ -182,7 +182,7 @@ describe('a revocation list', async () => {
     return join(root, name);
   }
 
-  it('stays in use after it has expired, under coterie etcd', async (t) => {
+  it('under coterie etcd, an expired revocation list stays in use', async (t) => {
     const member = await start(t, {
       ...flagsOf('a', at(0, 'https')),
       ...{ 'cert-file': server.cert, 'key-file': server.key, 'trusted-ca-file': ca },
@@ -196,7 +196,7 @@ describe('a revocation list', async () => {
     assert.equal(await (await fetch(`${metrics}/readyz/revocation_list`)).text(), 'ok\n');
   });
 
-  it('elsewhere causes a warning, and fails the readiness probe from its expiry until it is replaced', async (t) => {
+  it('outside coterie etcd, an expired revocation list causes a warning and fails readiness until it is replaced', async (t) => {
     const log = [];
     const crl = await writeList('serve.crl', 5.5);
     await using served = await serveMember({

@@ -10,7 +10,7 @@ import { Etcd, isEtcdMissing } from '../../support/servers/etcd.ts';
 
 const OLD_REVISION = 'etcdserver: revision of auth store is old';
 
-/** Serves some methods of etcd, to send errors as versions after Debian's 3.4 do. */
+/** Starts a mock etcd that returns errors as versions newer than Debian's 3.4 do. */
 async function mockEtcd(t: TestContext, ...handlers): Promise<string> {
   const server = new Server();
   for (const [{ path, request, response, streams }, handler] of handlers) {
@@ -40,7 +40,7 @@ test("a write above etcd's limit, or above gRPC's, is refused, also in job.done(
   assert.deepEqual(await codes.promise, ['requestTooLarge', 'requestTooLarge', 'requestTooLarge']);
 });
 
-test('a member that did not execute a write is skipped, also with a short timeout', async (t) => {
+test('a write that one member did not execute is retried at another, even with a short timeout', async (t) => {
   let error = {};
   const first = await mockEtcd(t, [kvService.put, (_, reply) => reply(error)]);
   const voter = await mockEtcd(t, [kvService.put, (_, reply) => reply(null, { revision: 7 })]);
@@ -66,7 +66,7 @@ for (const [who, options] of [
   ['with a password', { user: 'ann', password: 'secret' }],
   ['without a password', {}],
 ]) {
-  test(`a watch ${who} survives a learner and a change of users`, async (t) => {
+  test(`a watch ${who} survives reaching a learner, and a change of users`, async (t) => {
     const refusal = { code: status.FAILED_PRECONDITION, details: 'etcdserver: rpc not supported for learner' };
     const learner = await mockEtcd(
       t,

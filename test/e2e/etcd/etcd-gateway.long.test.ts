@@ -70,7 +70,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     return async () => assertSame(await Promise.all(calls.map((call) => call.next())), route);
   }
 
-  it('KV', async () => {
+  it('the KV routes respond as in etcd', async () => {
     await same('kv/range', { key: a });
     await same('kv/put', { key: a, value: one });
     await same('kv/put', { key: a, value: two, prev_kv: true });
@@ -103,7 +103,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     await same('kv/range', `{"key":"${a}"} whatever follows`);
   });
 
-  it('errors', async () => {
+  it("error responses match etcd's", async () => {
     await same('kv/put', {});
     await same('kv/range', '');
     await same('kv/range', { key: a, revision: 2 });
@@ -121,7 +121,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     await same('kv/put', { key: a, value: base64('x'.repeat(2_200_000)) });
   });
 
-  it('a large range has its fields in the same order', async () => {
+  it("a large range response has its fields in the same order as etcd's", async () => {
     const range = { key: base64('large/'), range_end: base64('large0') };
     const value = base64('x'.repeat(600_000));
     for (const name of 'abcd') await same('kv/put', { key: base64(`large/${name}`), value });
@@ -130,7 +130,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     await same('kv/deleterange', range);
   });
 
-  it('Watch', async (t) => {
+  it('the Watch route responds as in etcd', async (t) => {
     const next = streams(t, 'watch', JSON.stringify({ create_request: { key: a, range_end: z, prev_kv: true } }));
     await next();
     await same('kv/put', { key: a, value: one });
@@ -150,7 +150,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     await compacted();
   });
 
-  it('Lease', async () => {
+  it('the Lease routes respond as in etcd', async () => {
     const ID = '9007199254740993';
     await same('lease/grant', `{"TTL":600,"ID":${ID}}`);
     await same('lease/grant', { TTL: '600' }, ['ID']).then((granted) => same('lease/revoke', (at) => granted[at]));
@@ -166,7 +166,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     await same('lease/revoke', { ID });
   });
 
-  it('Lock and Election', async (t) => {
+  it('the Lock and Election routes respond as in etcd', async (t) => {
     await same('lease/grant', { TTL: 600, ID: 1 });
     const [{ key }] = await same('lock/lock', { name: a, lease: 1 });
     await same('lock/unlock', { key });
@@ -181,7 +181,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     await same('election/resign', { leader });
   });
 
-  it('Maintenance', async () => {
+  it('the Maintenance routes respond as in etcd', async () => {
     const [ours, theirs] = (await both('maintenance/status', {})).map(({ body }) => body);
     const { storageVersion, dbSizeQuota: _quota, downgradeInfo: _downgrade, ...older } = ours;
     assert.equal(storageVersion, '3.6.0');
@@ -203,7 +203,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     }
   });
 
-  it('Cluster', async () => {
+  it('the Cluster routes respond as in etcd', async () => {
     const [first, second] = (await freePorts(2)).map((port) => [`http://127.0.0.1:${port}`]);
     const varying = ['ID', 'name', '0']; // '0' is the first URL of a list
     await same('cluster/member/list', {}, varying);
@@ -216,7 +216,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     await same('cluster/member/remove', { ID: '18446744073709551615' });
   });
 
-  it('Auth', async () => {
+  it('the Auth routes respond as in etcd', async () => {
     const logIn = async (name, password) => {
       tokens = [];
       tokens = (await same('auth/authenticate', { name, password })).map(({ token }) => token);
@@ -265,7 +265,7 @@ describe("the JSON gateway answers as etcd's does", { skip: isEtcdMissing }, () 
     assert.notEqual(downgrade.body.message, 'Not Found');
   });
 
-  it('every other route was compared', () => {
+  it('the tests above have compared every remaining gateway route with etcd', () => {
     const missed = ROUTES.map(([route]) => route).filter((route) => !compared.has(route));
     assert.deepEqual(missed.sort(), NEWER_ROUTES.toSorted());
   });

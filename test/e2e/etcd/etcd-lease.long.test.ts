@@ -8,8 +8,8 @@ import { startMember } from '../../../src/store/server/member/start-member.ts';
 import { Etcd, isEtcdMissing, runEtcdctl } from '../../support/servers/etcd.ts';
 import { until } from '../../support/until.ts';
 
-/** `etcdctl lease …` prints the same of both. */
-describe('leases, beside a real etcd', { skip: isEtcdMissing }, () => {
+/** `etcdctl lease …` must print the same output for Coterie and for etcd. */
+describe('leases, compared with a real etcd', { skip: isEtcdMissing }, () => {
   let etcd: Etcd;
   let ours: EtcdServer;
   let stop: () => Promise<void>;
@@ -37,7 +37,7 @@ describe('leases, beside a real etcd', { skip: isEtcdMissing }, () => {
     return theirs;
   }
 
-  it('grants, attaches keys, reports the TTL, keeps alive, lists and revokes', async () => {
+  it('lease grant, attach, TTL, keep-alive, list and revoke match etcd', async () => {
     const story = await agree(async (ctl) => {
       const granted = await ctl('lease', 'grant', '100');
       const [, id = ''] = granted.split(' ');
@@ -53,7 +53,7 @@ describe('leases, beside a real etcd', { skip: isEtcdMissing }, () => {
     assert.match(story, /lease ID granted with TTL\(100s\), remaining\(.*s\), attached keys\(\[b\]\)/);
   });
 
-  it('refuses and corrects times', async () => {
+  it('TTLs that are too short are raised, and TTLs that are too long are refused, as in etcd', async () => {
     await agree(async (ctl) => {
       const said = [];
       for (const seconds of ['1', '0', '9000000000', '9000000001']) said.push(await ctl('lease', 'grant', seconds));
@@ -61,7 +61,7 @@ describe('leases, beside a real etcd', { skip: isEtcdMissing }, () => {
     });
   });
 
-  it('deletes the keys of a lease that nobody keeps alive: after its time, and not before', async () => {
+  it('the keys of an unrenewed lease are deleted after its TTL, and not before', async () => {
     await Promise.all(
       [etcd.address, ours.address].map(async (address) => {
         const ctl = etcdctl(address);
@@ -81,7 +81,10 @@ describe('leases, beside a real etcd', { skip: isEtcdMissing }, () => {
 
 type Etcdctl = (...words: string[]) => Promise<string>;
 
-/** Gives what is printed, and of an error the text. Which second it is in is nobody's promise. */
+/**
+ * Returns an etcdctl runner that yields the output or the error text. The exact remaining seconds are not compared,
+ * because they depend on timing.
+ */
 function etcdctl(address: string): Etcdctl {
   return async (...words) => {
     const { stdout, stderr } = await runEtcdctl(address, words);

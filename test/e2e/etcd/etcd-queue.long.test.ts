@@ -5,7 +5,7 @@ import { connect } from '../../../src/exports/coterie.ts';
 import { Etcd, isEtcdMissing } from '../../support/servers/etcd.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
-test('a group keeps the order within a transaction, although the sort of etcd is not stable', {
+test("a job group keeps the order of jobs added in one transaction, although etcd's sort is not stable", {
   skip: isEtcdMissing,
 }, async (t) => {
   const etcd = await Etcd.start();
@@ -22,7 +22,7 @@ test('a group keeps the order within a transaction, although the sort of etcd is
   assert.deepEqual(seen, ids.flat());
 });
 
-test('a lock that is lost in a pause of etcd uses up no attempt', { skip: isEtcdMissing }, async (t) => {
+test('a job whose lock is lost while etcd is paused does not use up an attempt', { skip: isEtcdMissing }, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   await using store = connect(etcd.address, { timeoutMs: PATIENCE_MS });

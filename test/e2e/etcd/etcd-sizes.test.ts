@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { at, call, start } from './etcd-command.ts';
 
 const QUOTA_BYTES = 1_000_000;
-/** etcd-defrag's default. It disarms only if `dbSize` is at most this part of the quota. */
+/** etcd-defrag's default. It disarms the alarm only if `dbSize` is at most this fraction of the quota. */
 const DISARM_THRESHOLD = 0.9;
 const directory = temporaryDirectory();
 

@@ -12,7 +12,10 @@ import { FakeMember } from '../../../src/store/server/member/fake-member.fixture
 import { TestClient } from '../../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { Etcd, isEtcdMissing } from '../../support/servers/etcd.ts';
 
-/** etcd looks ten times a second for watches that begin in the past. On a busy machine, a silence may be a stall. */
+/**
+ * Increasing waits for further responses. etcd syncs watches that start in the past every 100 ms, and a busy machine
+ * may stall for longer.
+ */
 const SILENCES_MS = [500, 4_000, 30_000];
 const METHODS = { ...kvService, delete: kvService.deleteRange };
 
@@ -29,8 +32,8 @@ const HISTORY: readonly StoreRequest[] = [
   put(bytes('a/1'), bytes('last')),
 ];
 
-/** Both are asked the same, and must say the same. */
-describe('watches, beside a real etcd', { skip: isEtcdMissing }, () => {
+/** Coterie and etcd get the same requests, and must give the same responses. */
+describe('watches, compared with a real etcd', { skip: isEtcdMissing }, () => {
   let etcd: Etcd;
   let ours: EtcdServer;
   before(async () => {
@@ -64,7 +67,7 @@ describe('watches, beside a real etcd', { skip: isEtcdMissing }, () => {
     }
   }
 
-  it('returns the same results at past and current revisions', async () => {
+  it('watches from past and current revisions return the same results as in etcd', async () => {
     const all = { key: bytes('\0'), end: bytes('\0') };
     const creates: Partial<WatchCreate>[] = [
       { ...all, startRevision: 2 },
@@ -78,10 +81,10 @@ describe('watches, beside a real etcd', { skip: isEtcdMissing }, () => {
       { startRevision: 2 },
       { key: bytes('none'), startRevision: 100 },
     ];
-    await agreeOn(creates.map(WatchCreate.of), 9); // eight watches, and refusals
+    await agreeOn(creates.map(WatchCreate.of), 9); // eight watches, plus the rejected requests
   });
 
-  it('returns the same responses for cancelled watches', async () => {
+  it('cancelled watches get the same responses as in etcd', async () => {
     const key = bytes('a/1');
     const create = WatchCreate.of({ key });
     await agreeOn([create, { type: 'cancel', watchId: 5n }, { type: 'cancel', watchId: 0n }, create], 2);
@@ -94,17 +97,17 @@ describe('watches, beside a real etcd', { skip: isEtcdMissing }, () => {
     ['', '--prefix', '--rev=1', '--prev-kv'],
   ];
   for (const typed of watches) {
-    it(`etcdctl watch ${typed.join(' ')} prints the same`, async () => {
+    it(`etcdctl watch ${typed.join(' ')} prints the same as with etcd`, async () => {
       const printed = await agree((address) => etcdctlWatch(address, typed, 'last'));
       assert.match(String(printed), /uno/);
     });
   }
 
-  it('etcdctl watch reports the same progress', async () => {
+  it('etcdctl watch reports the same progress as with etcd', async () => {
     await agree((address) => etcdctlWatch(address, ['-i'], 'progress notify: 7', 'watch a/1\nprogress\n'));
   });
 
-  it('returns the same responses for compacted revisions', async () => {
+  it('watches from compacted revisions get the same responses as in etcd', async () => {
     for (const { address } of [etcd, ours]) {
       using client = new TestClient(address);
       await client.call(kvService.compact, compact(5));
@@ -127,7 +130,8 @@ async function converse(address: string, requests: readonly WatchRequest[], sile
   call.on('data', (answer: WatchResponse) => {
     silence.refresh();
     const { clusterId: _cluster, memberId: _member, round: _round, revision, ...rest } = answer;
-    // With events, etcd's revision is the store's when it found them; ours, how far the watch is.
+    // In a response with events, etcd's header has the store's revision and Coterie's has the watch's progress, so do
+    // not compare it.
     const said = rest.events.length > 0 ? rest : { ...rest, revision };
     told.set(rest.watchId, [...(told.get(rest.watchId) ?? []), said]);
   });
@@ -136,7 +140,9 @@ async function converse(address: string, requests: readonly WatchRequest[], sile
   return told;
 }
 
-/** Returns what etcdctl prints up to this. What comes behind may be a write of its own, and not be there yet. */
+/**
+ * Returns etcdctl's output up to the text `last`. Later output is dropped, because it may arrive in a separate write.
+ */
 async function etcdctlWatch(address: string, typed: readonly string[], last: string, input = ''): Promise<string> {
   const env = { ...process.env, ETCDCTL_API: '3' };
   const child = spawn('etcdctl', ['--endpoints', address, 'watch', ...typed], { env, stdio: 'pipe' });

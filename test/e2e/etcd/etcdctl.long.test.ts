@@ -22,7 +22,7 @@ describe('etcdctl, through a follower of a cluster of three', { skip: skipWithou
     return stdout;
   }
 
-  it('puts and gets, also old values and ranges', async () => {
+  it('etcdctl puts and gets keys, including old revisions and ranges', async () => {
     assert.equal(await etcdctl(['put', 'greeting', 'hello']), 'OK\n');
     assert.equal(await etcdctl(['get', 'greeting']), 'greeting\nhello\n');
     assert.equal(await etcdctl(['put', '--prev-kv', 'greeting', 'again']), 'OK\ngreeting\nhello\n');
@@ -35,7 +35,7 @@ describe('etcdctl, through a follower of a cluster of three', { skip: skipWithou
     assert.equal(await etcdctl(['get', 'n/1', 'n/3', '--consistency=s']), 'n/1\n1\nn/2\n2\n');
   });
 
-  it('deletes', async () => {
+  it('etcdctl deletes keys', async () => {
     for (const key of ['d/1', 'd/2', 'd/3']) await etcdctl(['put', key, 'x']);
     assert.equal(await etcdctl(['del', 'd/1']), '1\n');
     assert.equal(await etcdctl(['del', 'd/', '--prefix']), '2\n');
@@ -43,7 +43,7 @@ describe('etcdctl, through a follower of a cluster of three', { skip: skipWithou
     assert.equal(await etcdctl(['get', 'd/', '--prefix']), '');
   });
 
-  it('commits transactions', async () => {
+  it('etcdctl commits transactions', async () => {
     const take = 'version("lock") = "0"\n\nput lock me\nget lock\n\nget lock\n\n';
     assert.equal(await etcdctl(['txn'], take), 'SUCCESS\n\nOK\n\nlock\nme\n');
     assert.equal(await etcdctl(['txn'], take), 'FAILURE\n\nlock\nme\n');
@@ -51,7 +51,7 @@ describe('etcdctl, through a follower of a cluster of three', { skip: skipWithou
     assert.equal(await etcdctl(['txn'], swap), 'SUCCESS\n\nOK\n');
   });
 
-  it('compacts, and is refused what is gone', async () => {
+  it('etcdctl compacts, and reads of compacted revisions are then refused', async () => {
     await etcdctl(['put', 'c', 'one']);
     await etcdctl(['put', 'c', 'two']);
     const [answer] = JSON.parse(`[${await etcdctl(['get', 'c', '-w', 'json'])}]`) as {
@@ -67,7 +67,7 @@ describe('etcdctl, through a follower of a cluster of three', { skip: skipWithou
     assert.equal(await etcdctl(['get', 'c', '--print-value-only']), 'two\n');
   });
 
-  it('reports status and members', async () => {
+  it('etcdctl reports the endpoint status and the members', async () => {
     const members = await etcdctl(['member', 'list']);
     assert.equal(members.trimEnd().split('\n').length, 3, members);
     for (const address of cluster.endpoints) assert(members.includes(address), `${members} names ${address}`);
@@ -78,7 +78,7 @@ describe('etcdctl, through a follower of a cluster of three', { skip: skipWithou
     assert(leading[0]?.startsWith(leader.client), status);
   });
 
-  it('reclaims space, and transfers leadership to the requested member', async () => {
+  it('etcdctl defragments, and transfers leadership to the requested member', async () => {
     const everyone = ['--endpoints', cluster.endpoints.map((address) => `http://${address}`).join(',')];
     const given = await etcdctl([...everyone, 'defrag']);
     for (const address of cluster.endpoints)

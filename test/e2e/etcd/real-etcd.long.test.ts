@@ -19,14 +19,16 @@ import { FakeMember } from '../../../src/store/server/member/fake-member.fixture
 import { TestClient } from '../../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { Etcd, isEtcdMissing } from '../../support/servers/etcd.ts';
 
-/** Each has 20 requests. */
+/** Number of batches, each with 20 requests. */
 const BATCHES = 50;
 
 function operationsIn(request: EtcdRequest): EtcdRequest[] {
   return request.type === 'txn' ? [...request.success, ...request.failure].flatMap(operationsIn) : [request];
 }
 
-/** A put that keeps the value or the lease of a key that its transaction has deleted ends etcd's process. */
+/**
+ * Returns whether a transaction would crash etcd: it deletes a key, and then puts it while keeping its value or lease.
+ */
 function crashesEtcd(operations: readonly EtcdRequest[]): boolean {
   return (
     operations.some((operation) => operation.type === 'delete' && operation.end[0] === 0) &&
@@ -50,7 +52,7 @@ describe('a real etcd', { skip: isEtcdMissing }, () => {
   });
   after(() => etcd.stop());
 
-  /** An answer without who gave it; or the refusal. */
+  /** Returns the response without the fields that identify the server, or the error. */
   async function outcome(client: TestClient, request: EtcdRequest): Promise<unknown> {
     const method = methodFor(request) as Method<EtcdRequest, ResponseHeader>;
     try {
@@ -62,14 +64,14 @@ describe('a real etcd', { skip: isEtcdMissing }, () => {
     }
   }
 
-  it('answers every range, and every history of requests, as we do', async (t) => {
+  it('etcd and Coterie give the same responses to every range and every sequence of requests', async (t) => {
     const server = await serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: 0 });
     using theirs = new TestClient(etcd.address);
     using ours = new TestClient(server.address);
     t.after(() => server.close());
     const agree = async (request: EtcdRequest, origin: string): Promise<void> => {
       const [expected, answer] = await Promise.all([theirs, ours].map((client) => outcome(client, request)));
-      // Which operation of a transaction is refused first differs between versions of etcd.
+      // Versions of etcd differ in which invalid operation of a transaction they report first.
       if (request.type === 'txn' && typeof expected === 'string' && typeof answer === 'string') return;
       assert.deepEqual(answer, expected, `${origin}: ${inspect(request, { depth: 12, breakLength: 200 })}`);
     };

@@ -46,14 +46,18 @@ test('the format of a snapshot depends on the client', async (t) => {
     assert.equal((await checkEtcdSnapshot(await saveWithGrpcJs(address), options)).revision, revision);
   });
 
-  await t.test("etcdctl reads and restores that program's snapshot", { skip: skipWithout('etcdctl') }, async () => {
-    const file = await saveWithGrpcJs(address);
-    const status = await execute(tool('etcdctl'), ['snapshot', 'status', file, '--write-out=json']);
-    assert.equal(status.code, 0, status.stderr);
-    assert.equal(JSON.parse(status.stdout).revision, revision);
-    const restore = await execute(tool('etcdctl'), ['snapshot', 'restore', file, '--data-dir', newPath()]);
-    assert.equal(restore.code, 0, restore.stderr);
-  });
+  await t.test(
+    'etcdctl reads and restores a snapshot saved by a grpc-js program',
+    { skip: skipWithout('etcdctl') },
+    async () => {
+      const file = await saveWithGrpcJs(address);
+      const status = await execute(tool('etcdctl'), ['snapshot', 'status', file, '--write-out=json']);
+      assert.equal(status.code, 0, status.stderr);
+      assert.equal(JSON.parse(status.stdout).revision, revision);
+      const restore = await execute(tool('etcdctl'), ['snapshot', 'restore', file, '--data-dir', newPath()]);
+      assert.equal(restore.code, 0, restore.stderr);
+    },
+  );
 
   await t.test("coterie backup gets Coterie's format", async () => {
     const file = newPath();

@@ -9,7 +9,7 @@ import { until } from '../../support/until.ts';
 
 const SERVE = join(import.meta.dirname, '../../../examples/feature-flags/serve.ts');
 
-test('a feature-flag service goes on when one of its processes is killed, and takes it back without its disk', async (t) => {
+test('the feature-flag service survives the kill of one process, which rejoins with an empty disk', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'coterie-flags-'));
   const ports = await freePorts(6);
   const names = ['a', 'b', 'c'];

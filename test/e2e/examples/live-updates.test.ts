@@ -27,7 +27,7 @@ async function readEvents(url: string, count: number, lastId?: string) {
   return text.split('\n\n', count).map((event) => Object.fromEntries(fieldsOf(event)));
 }
 
-test('the example of live updates resumes from Last-Event-ID, and resets a browser if it cannot', async () => {
+test('the live-updates example resumes from Last-Event-ID, and sends a reset if it cannot', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-live-'));
   await using first = await serve(directory.path);
   assert.match(await (await fetch(first.url)).text(), /new EventSource/);

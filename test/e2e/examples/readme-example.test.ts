@@ -8,9 +8,9 @@ import { ROOT } from '../../support/paths.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { readmeExample } from './readme-example.ts';
 
-test("the program of the README runs in a checkout as it stands, with the README's command", async (t) => {
+test("the README's program runs unmodified in a checkout, with the README's command", async (t) => {
   const { program, shown, file, inCheckout } = await readmeExample();
-  // A stand-in for this checkout, in which a reader may have saved the same file, and have a store.
+  // Use a stand-in for this checkout, because the real one may already have a reader's copy of the file and its store.
   const cwd = temporaryDirectory(t);
   for (const path of ['package.json', 'scripts/ensure-installed.js', 'bin/check-node.cjs'])
     cpSync(join(ROOT, path), join(cwd, path));

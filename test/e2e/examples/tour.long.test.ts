@@ -26,7 +26,7 @@ describe('the tour', () => {
     await rm(directory, { recursive: true });
   });
 
-  it('npm start runs a durable store, and what it says to type next works when pasted', async () => {
+  it('npm start runs a durable store, and the commands that it suggests work when pasted', async () => {
     const [port] = await freePorts(1);
     const flags = ['--', '--client', `127.0.0.1:${port}`, '--data', join(directory, 'start')];
     let started = new Program('npm', ['start', '--silent', ...flags]);
@@ -48,11 +48,11 @@ describe('the tour', () => {
     started = new Program('npm', ['start', '--silent', ...flags]);
     const again = await started.pidOf('a');
     assert.deepEqual(await shell(get), { code: 0, stdout: 'hello\n', stderr: '' });
-    await started.end('SIGTERM'); // npm alone is told, as a supervisor does it
+    await started.end('SIGTERM'); // signal only npm, as a supervisor does
     await gone(again);
   });
 
-  it('the examples run', async () => {
+  it('the example programs run', async () => {
     const example = (name: string, ...typed: string[]) =>
       execute(process.execPath, ['--conditions=coterie-source', join(ROOT, 'examples', name), ...typed]);
     const embedded = join(directory, 'embedded');
@@ -114,7 +114,7 @@ describe('the tour', () => {
     assert.match(nobody.stderr, /^not now: not executed/);
   });
 
-  it('coterie up runs a cluster that ends with it, and goes on where it was', async () => {
+  it('coterie up stops its cluster when it exits, and resumes with the same data', async () => {
     const port = await portForUp();
     const typed = [MAIN, 'up', '--client-port', String(port), '--data', join(directory, 'up')];
     const second = `127.0.0.1:${port + 10_000}`;
@@ -157,7 +157,7 @@ describe('the tour', () => {
     assert.deepEqual(called, { code: 0, stdout: 'v\n', stderr: '' });
     const [typedPut, typedGet] = [await up.line(/put greeting/), await up.line(/coterie get greeting/)];
     assert.match((await shell(typedPut)).stdout, /^revision \d+\n$/);
-    // This is the first member, whether it leads or not: what was printed names the others too.
+    // Kill the first member, whether or not it leads. The printed endpoints include the other members too.
     process.kill(await up.pidOf('a'), 'SIGKILL');
     await up.line(/^a: pid \d+ exited on SIGKILL; to restart it:$/);
     assert.match(
@@ -171,7 +171,7 @@ describe('the tour', () => {
     await gone(await up.pidOf('b'));
   });
 
-  it('coterie up ends with its last member, and says how to start the same cluster again', async () => {
+  it('coterie up exits with its last member, and prints how to restart the same cluster', async () => {
     const data = join(directory, 'two words');
     const port = String(await portForUp());
     const up = new Program(process.execPath, [MAIN, 'up', '--nodes', '2', '--client-port', port, '--data', data]);
@@ -186,7 +186,7 @@ describe('the tour', () => {
     );
   });
 
-  it('coterie up ends in one line if a member can not start', async () => {
+  it('coterie up exits with a one-line error if a member cannot start', async () => {
     const port = await portForUp();
     const server = createServer();
     await listen(server, port + 10_000);
@@ -208,7 +208,7 @@ function shell(line: string | undefined): ReturnType<typeof execute> {
   return execute('sh', ['-c', `cd '${ROOT}' && ${pasted(line)}`]);
 }
 
-/** Resolves when a process that is not our child is gone. */
+/** Resolves when a process that is not a child of this one has exited. */
 async function gone(pid: number): Promise<void> {
   await until(
     () => !isAlive(pid) || undefined,

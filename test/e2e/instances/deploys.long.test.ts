@@ -24,7 +24,7 @@ async function votersBecome(service: Awaited<ReturnType<typeof hosts>>, disk: st
   );
 }
 
-test('each new host starts before the old one closes, and each step is first rolled back', async (t) => {
+test('a deploy that starts each new host before the old one closes can be rolled back at each step', async (t) => {
   const service = await hosts(t);
   const [cluster, failed, next] = [await newAddresses(), await newAddresses(), await newAddresses()];
   await service.start(cluster, ...NAMES);
@@ -61,7 +61,7 @@ test('each new host starts before the old one closes, and each step is first rol
   assert.deepEqual(await service.keys('b-new'), ['a', 'a-failed', 'b', 'b-failed', 'c', 'c-failed', 'last']);
 });
 
-test('each old host closes before the new one starts, in a store that began in one process', async (t) => {
+test('a deploy closes each old host before the new one starts, in a store that began in one process', async (t) => {
   const service = await hosts(t);
   const [cluster, next] = [await newAddresses(), await newAddresses()];
   await service.startWith('b', { name: undefined }); // so instance b runs member a
@@ -79,7 +79,7 @@ test('each old host closes before the new one starts, in a store that began in o
   assert.deepEqual(await service.keys('b-rolled-back'), replaced);
 });
 
-test('each old host is killed as soon as the new one has opened', async (t) => {
+test('a deploy works if each old host is killed as soon as the new one has opened', async (t) => {
   const service = await hosts(t);
   const [cluster, next] = [await newAddresses(), await newAddresses()];
   const old = NAMES.map((name) =>
@@ -106,7 +106,7 @@ test('each old host is killed as soon as the new one has opened', async (t) => {
 });
 
 for (const isSharded of sample([false, true], (each) => each)) {
-  test(`all new hosts start, and then all old ones close together${isSharded ? ', with shards' : ''}`, async (t) => {
+  test(`a deploy starts all new hosts, and then closes all old ones together${isSharded ? ', with shards' : ''}`, async (t) => {
     const service = await hosts(t);
     const [cluster, next] = [await newAddresses(), await newAddresses()];
     await service.startWith('b', { name: undefined }); // so instance b runs member a
@@ -127,7 +127,7 @@ for (const isSharded of sample([false, true], (each) => each)) {
   });
 }
 
-test('member remove moves the vote, even if the quorum needs it', async (t) => {
+test('member remove passes the vote to the successor, even if the quorum needs that vote', async (t) => {
   const service = await hosts(t);
   const [cluster, next] = [await newAddresses(), await newAddresses()];
   await service.start(cluster, ...NAMES);
@@ -150,7 +150,7 @@ test('member remove moves the vote, even if the quorum needs it', async (t) => {
   assert.deepEqual(await service.voters('b-new'), ['a', 'b.2', 'c.2']);
 });
 
-test('a single instance gets a new host, which knows the old one under a spare name', async (t) => {
+test('a single instance moves to a new host, whose cluster option lists the old host under another name', async (t) => {
   const service = await hosts(t);
   const { a: old, b: next } = await newAddresses();
   await service.start({ a: old }, 'a');

@@ -36,7 +36,7 @@ test('a host is replaced twice, and the deploy is rolled back', async (t) => {
   assert.deepEqual(await service.keys('c-emptied'), ['1', '2', '3']);
 });
 
-test('with TLS, all instances move to new addresses and back, and a copy is refused', async (t) => {
+test('with TLS, all instances move to new addresses and back, and a copy of a disk is refused', async (t) => {
   const service = await hosts(t, (name) => ({
     ca: service.path('tls/ca.pem'),
     cert: service.path(`tls/${name}.pem`),
@@ -109,7 +109,7 @@ test('an instance restarts at the old address of a member that has not moved yet
   assert.deepEqual(await service.keys('a'), ['key']);
 });
 
-test('the copy of a paused member does not join the live cluster, but a silent port does not stop a move', async (t) => {
+test('a copy of a paused member cannot join the live cluster, but an unresponsive old port does not block a move', async (t) => {
   const service = await hosts(t);
   const [live, other] = [await newAddresses(), await newAddresses()];
   await service.start(live, 'a', 'b', 'c');

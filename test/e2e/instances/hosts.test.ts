@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hosts, newAddresses } from './hosts.ts';
 
-test('copies of all disks do not start beside the live cluster, which then replaces a host', async (t) => {
+test('copies of all disks refuse to start while the live cluster runs, which can still replace a host', async (t) => {
   const service = await hosts(t);
   const [live, other] = [await newAddresses(), await newAddresses()];
   await service.start(live, 'a', 'b', 'c');
   await service.write('a', 'before');
-  // The cluster is idle, so these copies lack nothing that a peer has seen.
+  // The cluster is idle, so these copies are up to date, and no peer can detect them as stale.
   for (const disk of 'abc') await service.copy(disk);
   for (const [disk, address] of Object.entries(live)) {
     await assert.rejects(service.start(other, `${disk}-copy`), {

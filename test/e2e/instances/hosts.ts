@@ -10,7 +10,7 @@ import { until } from '../../support/until.ts';
 
 type Cluster = Readonly<Record<string, string>>;
 
-/** Leaves out the lock's socket, and temporary files that have gone. */
+/** Filter for copying a disk. Excludes the lock's socket, and temporary files that no longer exist. */
 const isData = (path: string) =>
   lstat(path).then(
     (found) => !found.isSocket(),

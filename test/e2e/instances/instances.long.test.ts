@@ -17,7 +17,7 @@ import { Instances } from './instances.ts';
 const WRITE_EVERY_MS = 10;
 const PROGRAM = fileURLToPath(new URL('../../support/servers/instance.ts', import.meta.url));
 
-/** A process of a service, started again as often as a test likes. */
+/** One process of a service, which a test can restart any number of times. */
 class Instance extends Subprocess {
   readonly directory: string;
   readonly #cluster: Readonly<Record<string, string>>;
@@ -32,7 +32,7 @@ class Instance extends Subprocess {
     return this.#cluster[this.name] ?? '';
   }
 
-  /** Starts it; resolves when its store is open. */
+  /** Starts the process, and resolves when its store is open. */
   async start(): Promise<void> {
     const options = JSON.stringify({ name: this.name, cluster: this.#cluster });
     await this.fork(PROGRAM, [this.directory, options]).ready();
@@ -50,13 +50,13 @@ class Instance extends Subprocess {
     this.child.send(message);
   }
 
-  /** Has it close its store and end by itself. */
+  /** Makes the process close its store and exit by itself. */
   override stop(): Promise<number | null> {
     this.tell({});
     return this.ended;
   }
 
-  /** Takes its data away, as in a new container. */
+  /** Deletes the process's data, as in a new container. */
   empty(): Promise<void> {
     return rm(this.directory, { recursive: true });
   }
@@ -72,7 +72,7 @@ describe('the instances of a service', () => {
     await Promise.all(instances.map((instance) => instance.kill()));
   });
 
-  /** The instances a, b and c, none of them started; and a client of theirs. */
+  /** Creates the instances a, b and c without starting them, and a client for them. */
   async function service(name: string): Promise<readonly [Instance, Instance, Instance]> {
     const [a, b, c] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
     const cluster = { a: a ?? '', b: b ?? '', c: c ?? '' };
@@ -83,7 +83,10 @@ describe('the instances of a service', () => {
     return made;
   }
 
-  /** Waits for these members, with `?` after a learner, because the member that answers may lag. */
+  /**
+   * Waits until the member list equals `expected`, in which `?` marks a learner. It polls because the responding member
+   * may lag.
+   */
   async function untilMembers(expected: string): Promise<void> {
     let found = '';
     const look = async () => {
@@ -95,7 +98,7 @@ describe('the instances of a service', () => {
     await until(look, () => `the members are ${found}, and not ${expected}`);
   }
 
-  it('a long computation does not cost an instance the lead', async () => {
+  it('blocking the main thread does not cost an instance its leadership', async () => {
     const all = await service('busy');
     await Promise.all(all.map((instance) => instance.start()));
     const keepsLead = async () => {
@@ -118,7 +121,7 @@ describe('the instances of a service', () => {
     await until(keepsLead, () => 'every computation is followed by an election');
   });
 
-  it('a deploy replaces them one by one, with empty disks, while clients write', async (t) => {
+  it('a deploy replaces the instances one by one, with empty disks, while clients write', async (t) => {
     const all = await service('deploy');
     await Promise.all(all.map((instance) => instance.start()));
     let isDone = false;
@@ -129,7 +132,7 @@ describe('the instances of a service', () => {
         const value = String(written);
         await store.put(key, value).then(
           () => acknowledged.set(key, value),
-          () => acknowledged.delete(key), // nobody knows
+          () => acknowledged.delete(key), // the write's outcome is unknown
         );
         await setTimeout(WRITE_EVERY_MS);
       }
@@ -145,7 +148,7 @@ describe('the instances of a service', () => {
     for (const [key, value] of acknowledged) assert.equal((await store.get(key))?.valueText, value);
   });
 
-  it('two that lose their disks at once wait for the data, and never begin without them', async () => {
+  it('two instances that lose their disks at once wait for the data, and never start empty', async () => {
     const [a, b, c] = await service('two');
     await Promise.all([a.start(), b.start(), c.start()]);
     await store.put('key', 'value');
@@ -172,7 +175,7 @@ describe('the instances of a service', () => {
     await untilMembers('a.2 b c');
   });
 
-  it('the store of one process becomes the first member, wherever it is', async () => {
+  it('an existing single-process store becomes the first member, whichever instance has it', async () => {
     const [a, b, c] = await service('grown');
     {
       await using alone = await open(b.directory);
@@ -185,7 +188,7 @@ describe('the instances of a service', () => {
     await untilMembers('a a.2 c'); // b keeps the default name "a" of its data, so a joins as "a.2"
   });
 
-  it('says what to do when an instance can not be a member', async () => {
+  it('an instance that cannot become a member reports the remedy', async () => {
     const [a, b, c] = await service('wrong');
     const cluster = { a: a.address, b: b.address, c: c.address };
     for (const { directory: own } of [a, b]) await (await open(own)).close();
@@ -216,7 +219,7 @@ describe('the instances of a service', () => {
   });
 });
 
-it('an instance whose member was removed says so, and what to do', async (t) => {
+it('an instance whose member was removed reports that, and the remedy', async (t) => {
   const instances = await Instances.start();
   t.after(() => instances.stop());
   await using store = instances.connect();
@@ -231,7 +234,7 @@ it('an instance whose member was removed says so, and what to do', async (t) => 
   await assert.rejects(store.get('k'), { code: 'unavailable', message: /was replaced or removed/ });
 });
 
-it('a server takes over from the instances, with their data', async (t) => {
+it('a standalone server replaces the instances, and keeps their data', async (t) => {
   const instances = await Instances.start();
   const directory = await mkdtemp(join(tmpdir(), 'coterie-server-'));
   const [client, peer, calls = 0] = await freePorts(3);
@@ -250,7 +253,7 @@ it('a server takes over from the instances, with their data', async (t) => {
   await until(
     async () => {
       const others = (await store.status()).members.filter(({ name }) => name !== 's');
-      // They go one after the other, and none before those who stay are enough.
+      // Remove the instances one at a time. A removal is refused until the remaining members form a quorum.
       for (const { id } of others) await members.change('memberRemove', id).catch(() => {});
       return others.length === 0 || undefined;
     },

@@ -9,7 +9,7 @@ import { BackedStore } from '../../../src/store/facade/backed-store.ts';
 import { outliving } from '../../../src/store/recipes/embedded.fixture.ts';
 import { freePorts } from '../../support/ports.ts';
 
-/** Runs three instances of a service as their users have them, but all in this process. */
+/** Runs three instances of a service, configured as users would, but all in this process. */
 export class Instances {
   readonly addresses: readonly string[];
   readonly #backends: readonly Backend[];
@@ -37,7 +37,7 @@ export class Instances {
     );
   }
 
-  /** Gives a store at the last instance, which outlives it. */
+  /** Returns a client of the last instance. The client stays open when that instance closes. */
   connect(): Store {
     const [last] = this.#backends.slice(-1);
     if (last === undefined) throw new Error('there are three instances');

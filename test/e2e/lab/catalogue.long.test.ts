@@ -38,7 +38,7 @@ interface Told {
   readonly change?: string;
 }
 
-/** Runs a protocol on real machines, until the caller has seen enough. */
+/** Runs a protocol on real nodes, and yields their events until the caller stops iterating. */
 async function* told(t: TestContext, name: string): AsyncGenerator<Told> {
   const run = new Subprocess(name);
   run.spawn(process.execPath, [MAIN, 'run', name, '--json'], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -46,7 +46,10 @@ async function* told(t: TestContext, name: string): AsyncGenerator<Told> {
   for await (const line of createInterface({ input: run.child.stdout })) yield JSON.parse(line);
 }
 
-/** Shows the processes themselves, between two of their events: their nodes are in this process. */
+/**
+ * A `World` that exposes the live processes between their events. This works because their nodes run in the test's
+ * process.
+ */
 class LiveWorld extends World {
   readonly #nodes = new Map<NodeId, ReadonlyMap<string, AnyProcess>>();
 
@@ -72,14 +75,14 @@ class LiveWorld extends World {
   }
 }
 
-/** Sleeps by `performance.now()`, so that inputs keep their timing when that clock leaves out stalls. */
+/** Sleeps according to `performance.now()`, so that inputs keep their timing when that clock excludes stalls. */
 async function sleepOnClock(delayMs: number, signal: AbortSignal): Promise<void> {
   const endMs = performance.now() + delayMs;
   do await sleep(endMs - performance.now(), signal);
   while (performance.now() < endMs);
 }
 
-/** Opens every node of a protocol on its own port and disk, and gives them what comes from outside. */
+/** Starts every node of a protocol with its own port and disk, and delivers the protocol's external inputs. */
 async function opened(t: TestContext, protocol: Protocol<Spec>): Promise<LiveWorld> {
   const { nodes, name } = protocol;
   const directory = await mkdtemp(join(tmpdir(), 'coterie-catalogue-'));
@@ -114,7 +117,7 @@ async function opened(t: TestContext, protocol: Protocol<Spec>): Promise<LiveWor
 }
 
 const protocols = await Promise.all((await entries()).map(({ name }) => protocolNamed(name)));
-/** All are found at once, so that none is found twice. */
+/** Free ports for all protocols. They are allocated in one call, so that no port is returned twice. */
 const ports = (await freePorts(protocols.reduce((sum, { nodes }) => sum + nodes.size, 0))).values();
 
 describe('on real sockets and disks', { concurrency: 6 }, () => {
@@ -126,9 +129,9 @@ describe('on real sockets and disks', { concurrency: 6 }, () => {
   after(() => restoreClock());
 
   for (const protocol of everyNth(16, protocols)) {
-    test(`${protocol.name} reaches what it is for`, async (t) => {
+    test(`${protocol.name} reaches its goal on real sockets and disks`, async (t) => {
       const world = await opened(t, protocol);
-      // Some goals take a failure, and none happens here. What must come in the end does, or else the first goal.
+      // Some goals need a failure, and none is injected here. So check the liveness properties, or else the first goal.
       const { goals = {}, eventually = {} } = protocol.spec;
       const last = Object.entries(eventually);
       const wanted = last.length > 0 ? last : Object.entries(goals).slice(0, 1);
@@ -143,7 +146,7 @@ describe('on real sockets and disks', { concurrency: 6 }, () => {
   }
 });
 
-test('the others elect another when the highest is killed, and it leads again when it returns', async (t) => {
+test('in bully, the others elect a new leader when the highest node is killed, and it leads again on return', async (t) => {
   const leaders: string[] = [];
   let highest = 0;
   for await (const { node, event, pid = 0, change = '', goal } of told(t, 'bully')) {
@@ -156,7 +159,7 @@ test('the others elect another when the highest is killed, and it leads again wh
   assert.fail(`they followed ${leaders}`);
 });
 
-test('run prints a goal once, although it is also a liveness property under another name', async () => {
+test('coterie run prints a goal once, even if it is also a liveness property under another name', async () => {
   const reached = Promise.withResolvers<void>();
   let printed = '';
   await runRecorded(['run', 'map-reduce'], {

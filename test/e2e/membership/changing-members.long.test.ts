@@ -22,8 +22,8 @@ import { until } from '../../support/until.ts';
 import { untilVoters } from './voters.ts';
 
 /**
- * Starts a, b and c as operators do: without links between, so that addresses are what they are.
- * @param started  the members that keep running. The others only help to found the cluster, and serve no clients
+ * Starts a, b and c as operators do, without test proxies between them, so that their addresses are the real ones.
+ * @param started  the members that keep running. The others only help to bootstrap the cluster, and serve no clients
  */
 async function threeMembers(
   t: TestContext,
@@ -71,11 +71,11 @@ test('a member that lost its disk prints the command that replaces it', async (t
   assert.ok(existsSync(`${join(directory, 'b')}-2`));
 
   await coterie(['member', 'remove', 'b.2', '--endpoints', a.client]);
-  await replacement.kill(); // it has b's ports until it has ended
+  await replacement.kill(); // the replacement holds b's ports until it has exited
   await assert.rejects(b.start(), / member "b" has stopped: it was removed from its cluster/);
 });
 
-test('a member that never said where it serves clients is replaced at its address', async (t) => {
+test('a member that never published its client address is replaced at the same address', async (t) => {
   const { nodes, directory, peers } = await threeMembers(t, 'ac');
   const [a, b] = nodes;
   assert(a !== undefined && b !== undefined);
@@ -87,7 +87,7 @@ test('a member that never said where it serves clients is replaced at its addres
   await untilVoters(a.client, 'acd');
 });
 
-test('a member starts again with its --join, though the member that it names is gone', async (t) => {
+test('a member restarts with its --join flag, although the member that the flag names is gone', async (t) => {
   const { nodes, directory, peers } = await threeMembers(t, 'ac');
   const [a, b, c] = nodes;
   assert(a !== undefined && b !== undefined && c !== undefined);
@@ -103,7 +103,7 @@ test('a member starts again with its --join, though the member that it names is 
   await store.put('key', 'value');
 });
 
-test('the one member that is left goes on with all that it had, and no member of the old cluster comes back', async (t) => {
+test('the last surviving member continues with all its data, and no member of the old cluster can rejoin', async (t) => {
   const { nodes, directory } = await threeMembers(t);
   const [a, b, c] = nodes;
   assert(a !== undefined && b !== undefined && c !== undefined);
@@ -115,7 +115,7 @@ test('the one member that is left goes on with all that it had, and no member of
   await c.start();
   await load.progress(100);
   await load.stop();
-  await load.verify([b.client]); // so b has all of it
+  await load.verify([b.client]); // ensures that b has every write
   await until(
     async () => {
       const [one, other] = [await b.status(), await c.status()];
@@ -157,7 +157,7 @@ test('messages from non-members on the peer port crash no member and are ignored
       const noise = Buffer.from(Array.from({ length: 200 }, () => random.integer(256)));
       for (const bytes of [[frameOf(encodeGreeting(hello)), accept], [accept], [noise], [frameOf(noise)]]) {
         const socket = createConnection({ host: '127.0.0.1', port: Number(at.split(':')[1]) });
-        socket.on('error', () => {}); // refused, as it should be
+        socket.on('error', () => {}); // the connection is expected to be refused
         await once(socket, 'connect');
         socket.end(Buffer.concat(bytes));
         socket.resume();

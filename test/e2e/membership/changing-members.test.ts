@@ -10,7 +10,7 @@ import { TestNode } from '../../support/servers/cluster.ts';
 import { Load } from '../../support/servers/load.ts';
 import { untilVoters } from './voters.ts';
 
-test('a store of one process grows to three members, five, and three others, and loses no write', async () => {
+test('a single-process store grows to three and five members, moves to three new ones, and loses no write', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-members-'));
   const ports = await freePorts(3 * 6);
   const nodes: TestNode[] = [];
@@ -40,7 +40,7 @@ test('a store of one process grows to three members, five, and three others, and
     await untilVoters(c.client, 'abcde');
     await load.progress(100);
 
-    // One that is gone for good is replaced, and the others of the first three are removed while they run.
+    // Replace a permanently lost member, and remove the other two original members while they run.
     await b.kill();
     const f = await start('f', ['--join', c.client, '--replace', 'b']);
     await untilVoters(f.client, 'acdef');

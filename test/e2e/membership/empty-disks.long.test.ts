@@ -6,7 +6,7 @@ import { coterie } from '../../support/command.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
 
-test('two members with empty disks serve nothing while the third is down, and say whom they wait for', async (t) => {
+test('two members with empty disks serve nothing while the third is down, and log that they wait for it', async (t) => {
   const cluster = await TestCluster.start(3);
   t.after(() => cluster.close());
   const [a, b, c] = [cluster.node('a'), cluster.node('b'), cluster.node('c')];

@@ -1,4 +1,4 @@
-/** The command line, with a resolver in which the name `seed.test` no longer exists. It asks no name server for it. */
+/** Runs the CLI with a resolver in which `seed.test` no longer exists. No name server is queried for that name. */
 import dns from 'node:dns';
 import { syncBuiltinESMExports } from 'node:module';
 

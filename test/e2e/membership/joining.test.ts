@@ -8,7 +8,9 @@ import { join } from '../../../src/store/embedded/member/join.ts';
 import { serveEtcd } from '../../../src/store/server/etcd.ts';
 import { FakeMember } from '../../../src/store/server/member/fake-member.fixture.ts';
 
-/** A cluster has its id when its first command is chosen, which may be the one that takes somebody in. */
+/**
+ * A member of a new cluster. A cluster gets its id when its first command is chosen, and that command may be the join.
+ */
 class Beginning extends FakeMember {
   override standing: Partial<MemberStatus> = { clusterId: 0n };
 
@@ -19,7 +21,7 @@ class Beginning extends FakeMember {
   }
 }
 
-test('who joins a cluster that has just begun belongs to it', async (t) => {
+test('a member that joins a cluster before its id is chosen gets that id', async (t) => {
   const server = await serveEtcd({ member: new Beginning(), host: '127.0.0.1', port: 0 });
   const directory = await mkdtemp(pathOf(tmpdir(), 'coterie-joining-'));
   t.after(async () => {

@@ -20,7 +20,7 @@ describe('the members of a cluster', () => {
   const clusterOf = (names: string): string =>
     [...names].map((name) => `${name}=${at('abcd'.indexOf(name))}`).join(',');
 
-  /** Makes a member on its own data, or on those of another cluster's member of its name. */
+  /** Creates a member with its own data, or with the data of another cluster's member of the same name. */
   function member(name: string, cluster: string, data = 'first'): TestNode {
     const index = 'abcd'.indexOf(name);
     const place = { name, client: at(4 + index), calls: ports[8 + index] ?? 0 };
@@ -40,7 +40,7 @@ describe('the members of a cluster', () => {
     }
   }
 
-  /** A write is acknowledged before the last member has noted the id of its cluster. */
+  /** Waits until every member has recorded its cluster id, which can happen after a write is acknowledged. */
   async function identified(members: readonly TestNode[]): Promise<void> {
     for (const one of members) {
       await until(
@@ -50,7 +50,7 @@ describe('the members of a cluster', () => {
     }
   }
 
-  it('start again with a longer --cluster than before, and have an id and addresses that stay', async () => {
+  it('members restart with more entries in --cluster, and keep their cluster id and addresses', async () => {
     const members = [...'abc'].map((name) => member(name, 'abc'));
     const known = await during(members, async (store) => {
       await store.put('key', 'value');
@@ -75,13 +75,14 @@ describe('the members of a cluster', () => {
     });
   });
 
-  it('refuse a member that runs on the data of another cluster, though all names are the same', async () => {
+  it("members refuse a peer that has another cluster's data, although all names match", async () => {
     const others = [...'abc'].map((name) => member(name, 'abc', 'second'));
     await during(others, (store) => store.put('key', 'other').then(() => identified(others)));
     const stranger = member('c', 'abc', 'second');
     const { clusterId } = (await ownerOf(stranger.directory)) ?? assert.fail('the stranger has data');
     const own = [...'abc'].map((name) => member(name, 'abc'));
-    await during(own, (store) => store.put('key', 'own').then(() => identified(own))); // new if this test runs alone
+    // creates the cluster if this test runs alone
+    await during(own, (store) => store.put('key', 'own').then(() => identified(own)));
     await during(own.slice(0, 2), async (store) => {
       await assert.rejects(
         stranger.start(),

@@ -1,7 +1,7 @@
 import { connect } from '../../../src/exports/coterie.ts';
 import { until } from '../../support/until.ts';
 
-/** Returns the members that vote, as one member knows them. */
+/** Returns the voters, as reported by the member at the address `at`. */
 async function voters(at: string): Promise<string> {
   await using store = connect(at, { timeoutMs: 2_000 });
   const status = await store.status().catch(() => null);

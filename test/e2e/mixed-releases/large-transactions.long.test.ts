@@ -1,4 +1,4 @@
-/** A sharded store takes format 12, and with it large transactions, once no member of 0.10 is left. */
+/** A sharded store upgrades to format 12, which allows large transactions, once no member of 0.10 is left. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -16,7 +16,7 @@ import { OPTIONS, RELEASE_0_10 } from '../upgrades/released-data.ts';
 const previous = await unpackRelease(RELEASE_0_10.commit);
 const UNFINISHED = { code: 'tooManyOperations', message: /only 4096 .* finish the upgrade/ };
 
-/** Adds 1 to this many keys, which lie in both shards. */
+/** Increments `count` keys across both shards in one transaction. */
 function addToAll(store: Store, count: number): Promise<void> {
   return store.transact((tx) => {
     for (let at = 0; at < count; at += 1) tx.add(`${'az'[at % 2]}/${at}`, 1);
@@ -34,7 +34,7 @@ async function grow(endpoints: readonly string[]): Promise<void> {
   assert.equal(code, 0, stderr);
 }
 
-test('a sharded cluster keeps its limit beside a member of 0.10, and refuses 0.10 once it has lifted it', async (t) => {
+test('a sharded cluster keeps its transaction size limit while a member runs 0.10, and refuses 0.10 after lifting it', async (t) => {
   const cluster = await TestCluster.start(3, [], previous.main);
   t.after(() => cluster.close());
   const [a, b, c] = cluster.nodes;
@@ -65,7 +65,7 @@ test('a sharded cluster keeps its limit beside a member of 0.10, and refuses 0.1
   await addToAll(atOldMember, 5_000);
 });
 
-test('a sharded store refuses a joiner of 0.10 with the reason, and admits it once it is upgraded', async (t) => {
+test('a sharded store refuses a joining member of 0.10 with the reason, and admits it once it is upgraded', async (t) => {
   const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
   const nodes: TestNode[] = [];
   t.after(() => Promise.all(nodes.map((node) => node.kill())));
@@ -89,7 +89,8 @@ test('a sharded store refuses a joiner of 0.10 with the reason, and admits it on
 });
 
 test('a large transaction commits during and right after `shards grow`', async (t) => {
-  const cluster = await TestCluster.start(3, [], previous.main); // a new cluster of this version has format 12 at once
+  // start with 0.10, because a new cluster of this version already has format 12
+  const cluster = await TestCluster.start(3, [], previous.main);
   t.after(() => cluster.close());
   for (const node of cluster.nodes) await restart(node, MAIN);
   await using store = connect((await cluster.follower()).client, OPTIONS);

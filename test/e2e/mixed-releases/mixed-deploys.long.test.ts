@@ -1,8 +1,8 @@
 /**
- * Deploys and rolls back real processes beside the previous release, under load.
+ * Deploys and rolls back real processes in a cluster with the previous release, under load.
  *
- * Member a runs the release, and b this version. Member c goes to this version and back, and then the deploy is
- * finished. A chosen member leads at the start of each step. The hunt runs every combination.
+ * Member a runs the previous release, and b this version. Member c is upgraded and rolled back, and then the deploy is
+ * finished. A chosen member leads at the start of each step. With SEEDS=wide, every combination runs.
  */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -16,7 +16,7 @@ import { Load } from '../../support/servers/load.ts';
 import { type Machine, threeMachines, untilOnlyVoters } from '../../support/servers/machines.ts';
 import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 
-/** The leader's position in the cluster. */
+/** Index of the member that leads, for each variant. */
 const LEADERS = { 'the release': 0, 'this version': 1, 'the outgoing member': 2 };
 const DEPLOYS = [
   { kind: 'instances', order: 'in place' },
@@ -30,7 +30,7 @@ const CASES = [...DEPLOYS, { ...DEPLOYS[2], isSharded: true }].flatMap((deploy) 
   Object.keys(LEADERS).map((leader) => ({ leader, ...deploy })),
 );
 
-/** Together these have each kind, order and leader. */
+/** The default combinations, which together cover each kind, order and leader. */
 const USUAL = [
   'instances, old host stops first, led by this version',
   'servers, in place, led by the outgoing member',

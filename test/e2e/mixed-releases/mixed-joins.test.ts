@@ -17,7 +17,7 @@ import { BEFORE_0_2, OPTIONS, RELEASE_0_10 } from '../upgrades/released-data.ts'
 
 const { main: PREVIOUS } = await unpackRelease(RELEASE_0_10.commit);
 
-/** Returns a, which founds a cluster, and b, which joins it. Neither has started. */
+/** Returns a, which bootstraps a cluster, and b, which joins it. Neither has started. */
 async function founderAndJoiner(t: TestContext): Promise<TestNode[]> {
   const nodes: TestNode[] = [];
   t.after(() => Promise.all(nodes.map((node) => node.kill())));
@@ -68,7 +68,7 @@ test('this version joins a cluster of 0.10 whose log begins in an earlier format
   await writeThrough(b);
 });
 
-test('0.10 joins a cluster that was upgraded to this version, which is then sharded and goes back to 0.10', async (t) => {
+test('0.10 joins a cluster upgraded to this version, which is then sharded and rolled back to 0.10', async (t) => {
   const [a, b] = await founderAndJoiner(t);
   await run(a, PREVIOUS);
   await untilLoggedFormat(a, RELEASE_0_10.format);
@@ -82,7 +82,7 @@ test('0.10 joins a cluster that was upgraded to this version, which is then shar
   await writeThrough(a);
 });
 
-test('0.10 is told why it cannot join a store that this version has founded, and joins once it is upgraded', async (t) => {
+test('0.10 is told why it cannot join a store that this version created, and joins once it is upgraded', async (t) => {
   const [a, b] = await founderAndJoiner(t);
   await run(a, MAIN);
   await run(b, PREVIOUS);

@@ -12,8 +12,8 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 
 /**
- * Increments a counter for each line on its input, and prints the line with the result. The increment uses the native
- * protocol, and the status uses gRPC. It closes the store at the end of its input.
+ * Source of a program that increments a counter for each input line, and prints the line with the result. The increment
+ * uses the native protocol, and the status uses gRPC. It closes the store at the end of its input.
  */
 const COUNTER = `
   import { createInterface } from 'node:readline';
@@ -28,7 +28,7 @@ const COUNTER = `
 test(`${RELEASE_0_10.version} and this version serve each other, and take over from each other after a kill or a close`, async (t) => {
   const { checkout: released, open } = await unpackRelease(RELEASE_0_10.commit);
   const directory = temporaryDirectory(t);
-  await (await open(directory)).close(); // the release could not take over a store that this version has founded
+  await (await open(directory)).close(); // the previous release could not take over a store that this version created
   const start = (name: string, checkout: string): Subprocess => {
     const library = pathToFileURL(join(checkout, 'src/exports/coterie.ts')).href;
     const words = ['--input-type=module', '-e', COUNTER, library, directory];

@@ -24,14 +24,14 @@ async function restart(node: TestNode, program: string): Promise<void> {
   await node.start();
 }
 
-/** Reads the member's own replica, once that has caught up. */
+/** Asserts that the member's own replica has the key, once it has caught up. */
 async function assertHas({ client }: TestNode, key: string): Promise<void> {
   await using store = connect(client, AS_ROOT);
   await store.get(key);
   assert.notEqual(await store.get(key, { consistency: 'stale' }), null, key);
 }
 
-/** `refusing` may log the refusal of an incoming connection or of one that it has dialed. */
+/** Asserts that both members log the reason. `refusing` may log it for an incoming or an outgoing connection. */
 async function assertBothLog(refused: TestNode, refusing: TestNode, reason: string): Promise<void> {
   await refusing.complaint(new RegExp(`(refused a connection|no connection to node "${refused.name}"): ${reason}`));
   await refused.complaint(new RegExp(`no connection to node "${refusing.name}": it refused: ${reason}`));
@@ -68,7 +68,7 @@ test('a running member of 0.6 is refused by the others once they are upgraded', 
   }
 });
 
-test('a member that was started with this version too early returns to its cluster of 0.6 with 0.10', async (t) => {
+test('a member upgraded too early can rejoin its cluster of 0.6 by running 0.10', async (t) => {
   const old = await unpackRelease(RELEASE_0_6.commit);
   const cluster = await TestCluster.start(3, [], old.main);
   t.after(() => cluster.close());
@@ -81,7 +81,10 @@ test('a member that was started with this version too early returns to its clust
   await store.put('after', '');
 });
 
-/** Members a and b of a cluster of 0.5 run 0.10, and have written a key. Member c is down, so the format cannot rise. */
+/**
+ * Sets up a cluster of 0.5 whose members a and b run 0.10, and have written a key. Member c is down, so the format
+ * cannot be raised.
+ */
 async function unfinishedUpgrade(t: TestContext, fixture: string) {
   const data = await unpack(t, RELEASE_0_5.commit, fixture);
   const cluster = await TestCluster.prepare(3, [], previous.main, data);
@@ -123,7 +126,7 @@ test('in an unfinished upgrade, this version refuses members of 0.10 until a maj
 });
 
 for (const fixture of ['three-members', 'merged']) {
-  test(`a restart with this version ends an unfinished upgrade without the absent member: ${fixture}`, async (t) => {
+  test(`a restart with this version completes an unfinished upgrade without the absent member: ${fixture}`, async (t) => {
     const { cluster, data } = await unfinishedUpgrade(t, fixture);
     const [a, b, c] = cluster.nodes;
     await cluster.killAll();

@@ -1,4 +1,4 @@
-/** A group's pause beside the workers and producers of 0.10, which do not know it. */
+/** Pausing a job group while workers and producers of 0.10 run, which do not support that feature. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../../src/exports/coterie.ts';
@@ -9,14 +9,14 @@ import { PATIENCE_MS, until } from '../../support/until.ts';
 const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 const group = 'a/ü:1';
 
-test('paused groups beside a client of 0.10', async (t) => {
+test('paused job groups with a client of 0.10', async (t) => {
   const release = await unpackRelease('822f9756');
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
   await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
   await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
 
-  await t.test('a pause is refused while an old worker is registered', async () => {
+  await t.test('pausing a group is refused while a worker of 0.10 is registered', async () => {
     const queue = store.queue('refused');
     const worker = old.queue('refused').work(() => {});
     await queue.result(await queue.add(1));

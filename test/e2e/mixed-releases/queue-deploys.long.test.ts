@@ -22,12 +22,12 @@ type Version = keyof typeof CHECKOUTS;
 /** The number of jobs that one command adds to each queue. */
 const BATCH = 6;
 const GROUPS = 3;
-/** For an hour, so for the whole test. */
+/** Number of jobs that the rate limit allows per hour, and so in the whole test. */
 const RATE_LIMIT = 30;
 
 /**
- * Works on the three queues, and prints each line of its input once it has carried it out. Each attempt writes a key
- * while it holds its job. The first attempt of every fourth job fails.
+ * Source of a service that works on the three queues, and echoes each input command once it has executed it. Each
+ * attempt writes a key while it holds its job. The first attempt of every fourth job fails.
  */
 const SERVICE = `
   import { createInterface } from 'node:readline';
@@ -81,7 +81,7 @@ class Services implements AsyncDisposable {
     this.#words = [method, target];
   }
 
-  /** Resolves when the service has completed a job. */
+  /** Starts a service, and resolves when it has completed a job. */
   async start(version: Version): Promise<Subprocess> {
     const library = pathToFileURL(join(CHECKOUTS[version], 'src/exports/coterie.ts')).href;
     const words = ['--input-type=module', '-e', SERVICE, library, ...this.#words];
@@ -91,7 +91,7 @@ class Services implements AsyncDisposable {
     return service;
   }
 
-  /** Has each service add jobs. */
+  /** Makes each service add jobs. */
   async add(): Promise<void> {
     for (const service of this.#all.filter(({ isRunning }) => isRunning)) {
       await this.#tell(service, `add ${this.#added}`);
@@ -113,12 +113,12 @@ class Services implements AsyncDisposable {
     assert.equal(await service.ended, 0, service.complaints);
   }
 
-  /** Waits until only jobs with the rate limit are left. */
+  /** Waits until only rate-limited jobs are left. */
   async finish(service: Subprocess): Promise<void> {
     await this.#tell(service, `finish ${this.#added}`);
   }
 
-  /** Call it once no service is running. */
+  /** Verifies the results of all jobs. No service may be running. */
   async verify(store: Store): Promise<void> {
     const values = Array.from({ length: this.#added }, (_, value) => value);
     const attemptsIn = async (name: string): Promise<number[]> => {
@@ -189,11 +189,12 @@ async function deployAndRollBack(services: Services, afterEachStart?: () => Prom
   await last.kill();
 }
 
-test('both versions share queues while the members are upgraded and rolled back', async (t) => {
+test('0.10 and this version share queues while the members are upgraded and rolled back', async (t) => {
   const cluster = await TestCluster.start(3, [], release.main);
   t.after(() => cluster.close());
   await using services = new Services('connect', cluster.endpoints.join());
-  // One member stays at 0.10, so the format does. A worker that starts later than the first upgrade uses a stream.
+  // One member stays at 0.10, so the format is not raised. A worker that starts after the first upgrade uses a
+  // dispatcher stream.
   const [a, b] = cluster.nodes;
   const deploys = [
     { node: a, program: MAIN, end: () => a.stop() },
@@ -214,7 +215,7 @@ test('both versions share queues while the members are upgraded and rolled back'
   await services.verify(store);
 });
 
-test('both versions share queues on etcd', { skip: isEtcdMissing }, async (t) => {
+test('0.10 and this version share queues on etcd', { skip: isEtcdMissing }, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   await using services = new Services('connect', etcd.address);
@@ -223,7 +224,7 @@ test('both versions share queues on etcd', { skip: isEtcdMissing }, async (t) =>
   await services.verify(store);
 });
 
-test('both versions share queues in one directory', async (t) => {
+test('0.10 and this version share queues in one directory', async (t) => {
   const directory = temporaryDirectory(t);
   await using services = new Services('open', directory);
   await deployAndRollBack(services);

@@ -8,7 +8,7 @@ import { connectTo, runJob } from '../../../src/store/server/queues/queue-host.f
 import { serveMember } from '../../../src/store/server/served.fixture.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 
-test('a worker runs its own dispatcher beside a member of 0.10', async (t) => {
+test('a worker runs its own dispatcher when connected to a member of 0.10', async (t) => {
   const { checkout } = await unpackRelease('822f9756');
   const inRelease = (path: string) => import(pathToFileURL(join(checkout, 'src/store/server', path)).href);
   const release = { ...(await inRelease('start.ts')), ...(await inRelease('etcd.ts')) };

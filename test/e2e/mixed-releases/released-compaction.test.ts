@@ -40,7 +40,9 @@ const released = {
 const LEASE = 7n;
 const KEYS = numbersBelow(40).map((number) => bytes(`key ${number}`));
 
-/** A replica of 0.7 and one of today. After each step they must have the same rows, including those of the index. */
+/**
+ * A replica of 0.7 and a replica of this version. After each step they must have the same rows, including index rows.
+ */
 class Replicas {
   readonly today;
   readonly old;
@@ -107,7 +109,7 @@ function someWrite(random) {
   const key = random.pick(KEYS);
   const value = new Uint8Array(random.pick([0, 10, 300]));
   const create = put(key, value);
-  // The last three write one key several times in a revision.
+  // The last three choices write one key several times in a revision.
   return random.pick([
     ...numbersBelow(6).map(() => create),
     ...numbersBelow(3).map(() => remove(key)),
@@ -181,7 +183,7 @@ test('the history in a snapshot of etcd is compacted as in 0.7', async (t) => {
   replicas.compactAll();
 });
 
-test("a key's first version removes an older one, as in 0.7, if a commit has written its tombstone behind the sweep", () => {
+test("as in 0.7, a key's first version removes an older version if a commit wrote its tombstone behind the compaction sweep", () => {
   for (const reloads of [false, true]) {
     const replicas = new Replicas({ sweepRowsPerCommand: 0 });
     const [key, value] = [bytes('x'), bytes('')];
@@ -197,7 +199,7 @@ test("a key's first version removes an older one, as in 0.7, if a commit has wri
     noteOutOfOrderChange(replicas.today.versions, 1);
     released.noteOutOfOrderChange(replicas.old.versions, 1);
     replicas.step((machine) => machine.beginCompaction(revision + 2));
-    // The range is deleted by a command of its own, with which the sweep gets into the transaction's revision.
+    // A separate command deletes the range, which advances the sweep into the transaction's revision.
     commit([place(1), remove(bytes('key'), { end: bytes('kez') })]);
     if (reloads) replicas.reload();
     commit([place(0), remove(key), place(5), put(key, value)]);
@@ -227,7 +229,7 @@ function simulateSweeps(t, trial, seed, release) {
   return { steps, reached };
 }
 
-test('shards that split, merge and prepare transactions take the same steps as with the compaction of 0.7', (t) => {
+test('compaction takes the same steps as in 0.7 on shards that split, merge and prepare transactions', (t) => {
   const scenario = scenarioOf('shards');
   const trial = storeTrial({
     ...scenario,

@@ -1,4 +1,4 @@
-/** Queues of today's client beside those of the previous release, as during a deploy. */
+/** This version's queue client running alongside the previous release's, as during a deploy. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
@@ -13,7 +13,7 @@ const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 const HOUR_MS = 3_600_000;
 const QUIET = { ttlSeconds: 60, onError: () => {} };
 
-test('queues beside a client of 0.10', async (t) => {
+test('queues shared with a client of 0.10', async (t) => {
   const release = await unpackRelease('822f9756');
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
@@ -23,7 +23,7 @@ test('queues beside a client of 0.10', async (t) => {
   await using store = open('new');
   const stores = { old, new: store };
 
-  await t.test("a long drain rejects the old client's waiting call", async () => {
+  await t.test("draining a long queue rejects the old client's pending wait for a result", async () => {
     const [ours, theirs] = [store.queue('drained'), old.queue('drained')];
     await ours.addMany(Array.from({ length: 1_150 }, (_, value) => ({ value })));
     const waiter = assert.rejects(theirs.result(await theirs.add('last', { priority: -1 })), { code: 'jobCancelled' });
@@ -147,7 +147,7 @@ test('queues beside a client of 0.10', async (t) => {
     assert.deepEqual([await queues[1].counts(), oldWorker.signal.aborted], [EMPTY, false]);
   });
 
-  await t.test('the old worker does not count an attempt that the new one has excused', async () => {
+  await t.test('the old worker does not count an attempt that the new worker lost to an outage', async () => {
     const [theirs, ours] = [old, store].map((each) => each.queue('excused', { attempts: 2, backoffMs: 1 }));
     const id = await ours.add(null);
     const worker = ours.work(() => {
@@ -173,29 +173,32 @@ test('queues beside a client of 0.10', async (t) => {
     assert.deepEqual(seen.filter(isGrouped), values.filter(isGrouped));
   });
 
-  await t.test('the old worker runs debounced values one at a time and the latest last, and no key stays', async () => {
-    const queue = store.queue('debounced');
-    const add = (value) => queue.add(value, { debounceKey: 'k' });
-    const theirs = old.queue('debounced', { attempts: 1, groupConcurrency: 4 });
-    await Promise.all([add(1), add(2)]);
-    await using worker = steppedWorker(theirs);
-    const first = await worker.next();
-    const second = await add(3);
-    assert.equal(await add(4), second);
-    // A worker that starts looks for groups that it may have to repair.
-    await theirs.work(() => assert.fail('the successor has started early'), QUIET).close();
-    await queue.add('plain');
-    (await worker.next()).finish();
-    assert.deepEqual([worker.seen, (await theirs.get(first.job.id)).state], [[2, 'plain'], 'active']);
-    first.finish();
-    const failing = await worker.next();
-    const third = await add(5);
-    failing.fail(new Error('no'));
-    (await worker.next()).finish();
-    assert.deepEqual([await theirs.result(first.job.id), await queue.result(third)], [2, 5]);
-    assert.deepEqual([await queue.retry(second), worker.seen], [0, [2, 'plain', 4, 5]]);
-    await eventually(async () => (await leftovers(store, 'debounced')).length === 0, 'the keys to be deleted');
-  });
+  await t.test(
+    'the old worker runs debounced jobs one at a time, ends with the latest value, and leaves no key',
+    async () => {
+      const queue = store.queue('debounced');
+      const add = (value) => queue.add(value, { debounceKey: 'k' });
+      const theirs = old.queue('debounced', { attempts: 1, groupConcurrency: 4 });
+      await Promise.all([add(1), add(2)]);
+      await using worker = steppedWorker(theirs);
+      const first = await worker.next();
+      const second = await add(3);
+      assert.equal(await add(4), second);
+      // A starting worker scans for groups that need repair.
+      await theirs.work(() => assert.fail('the successor has started early'), QUIET).close();
+      await queue.add('plain');
+      (await worker.next()).finish();
+      assert.deepEqual([worker.seen, (await theirs.get(first.job.id)).state], [[2, 'plain'], 'active']);
+      first.finish();
+      const failing = await worker.next();
+      const third = await add(5);
+      failing.fail(new Error('no'));
+      (await worker.next()).finish();
+      assert.deepEqual([await theirs.result(first.job.id), await queue.result(third)], [2, 5]);
+      assert.deepEqual([await queue.retry(second), worker.seen], [0, [2, 'plain', 4, 5]]);
+      await eventually(async () => (await leftovers(store, 'debounced')).length === 0, 'the keys to be deleted');
+    },
+  );
 
   await t.test('changeDelay wakes a sleeping old worker', async () => {
     const queue = store.queue('moved');

@@ -11,7 +11,7 @@ import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 const { checkout } = await unpackRelease(RELEASE_0_10.commit);
 const released: typeof current = await import(pathToFileURL(join(checkout, 'src/exports/rpc.ts')).href);
 const SESSION = 7;
-/** Needs several datagrams. */
+/** A payload that needs several datagrams. */
 const LARGE = randomBytes(5_000);
 
 function serve(rpc: typeof current, key?: Uint8Array): Promise<current.RpcServer> {
@@ -41,7 +41,7 @@ for (const [title, ofClient, ofServer] of [
 ] as const) {
   describe(title, () => {
     for (const key of [undefined, randomBytes(32)]) {
-      test(`exchange large messages and errors ${key ? 'with' : 'without'} a key`, async () => {
+      test(`both releases exchange large messages and errors ${key ? 'with' : 'without'} a key`, async () => {
         await using server = await serve(ofServer, key);
         await using client = await ofClient.RpcClient.open({ server: server.endpoint('udp'), ...(key && { key }) });
         const store = ofClient.createClient(ofClient.KeyValue, client);
@@ -54,7 +54,7 @@ for (const [title, ofClient, ofServer] of [
       });
     }
 
-    test('find each other by name', async () => {
+    test('a client of one release finds a server of the other by name', async () => {
       await using server = await serve(ofServer);
       const at = server.endpoint('udp');
       await using caller = await ofClient.RpcClient.open({ server: at });

@@ -4,9 +4,10 @@ import type { TestContext } from 'node:test';
 const ATTEMPTS_MAX = 4;
 
 /**
- * Repeats a scenario that a stall of the machine can spoil, because a stall looks like a silent peer. A fault in the
- * timeouts spoils every attempt.
- * @param attempt  returns the symptoms that a stall could explain. It throws for all else, which fails the test at once
+ * Retries a scenario that a machine stall can make fail, because a stall looks like an unresponsive peer. A real bug in
+ * the timeouts fails every attempt.
+ * @param attempt  returns the symptoms that a stall could explain. It throws for any other failure, which fails the
+ * test at once
  */
 export async function assertOneCleanAttempt(t: TestContext, attempt: () => Promise<readonly string[]>): Promise<void> {
   for (let number = 1; number <= ATTEMPTS_MAX; number += 1) {

@@ -55,12 +55,12 @@ async function survivesCutOff(t: TestContext, { recoveryMs, connectTo }, cutOff:
 for (const way of PROTOCOLS) {
   const { protocol, connectTo } = way;
   for (const role of ['follower', 'leader']) {
-    test(`over ${protocol}, a client leaves a ${role} that is cut off, and keeps its lock`, async (t) => {
+    test(`over ${protocol}, a client fails over from a partitioned ${role}, and keeps its lock`, async (t) => {
       await survivesCutOff(t, way, await cluster[role]());
     });
   }
 
-  test(`over ${protocol}, fifty clients make few connections and lookups without a majority`, async (t) => {
+  test(`over ${protocol}, fifty clients make few connections and DNS lookups while the quorum is lost`, async (t) => {
     const [CLIENTS, OUTAGE_MS] = [50, 30_000];
     const names = new NameServer(t);
     let turn = 0;
@@ -98,7 +98,7 @@ for (const way of PROTOCOLS) {
   });
 }
 
-test('a watch leaves a member that is cut off, although the native connection is to another', async (t) => {
+test('a watch fails over from a partitioned member, although the native connection is to another member', async (t) => {
   const [leader, cutOff] = [await cluster.leader(), await cluster.follower()];
   let target = leader;
   await using balancer = await Link.open(() => portOf(target));
@@ -112,7 +112,7 @@ test('a watch leaves a member that is cut off, although the native connection is
   await service.assertRecovers(t, 10_000);
 });
 
-test('a client with a password leaves a member that is cut off, and keeps its lock', async (t) => {
+test('a client with a password fails over from a partitioned member, and keeps its lock', async (t) => {
   const login = { user: 'root', password: 'secret' };
   const endpoints = ['--endpoints', cluster.endpoints.join()];
   for (const command of ['user add root', 'user grant root root', 'auth enable']) {

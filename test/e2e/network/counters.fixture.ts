@@ -10,8 +10,8 @@ const COUNTERS = 20;
 const INCREMENTS_BETWEEN_FAULTS = 1_000;
 
 /**
- * Increments counters through a proxy, one call at a time for each, while members are killed and stopped. Each counter
- * must then have all increments that succeeded, and beyond those only some with an unknown outcome.
+ * Increments counters through a proxy, with one call in flight per counter, while members are killed and stopped. Each
+ * counter must then include every successful increment, plus at most those with an unknown outcome.
  */
 export async function assertCountsThroughKills(t: TestContext, cluster: TestCluster, store: Store): Promise<void> {
   const counters = Array.from({ length: COUNTERS }, () => ({

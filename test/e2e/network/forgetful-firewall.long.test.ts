@@ -38,7 +38,7 @@ async function startCluster(t: TestContext, released?: string) {
       const status = await node.status();
       return status?.leader && status.members.every(({ reachability }) => reachability === 'reachable');
     });
-  /** Returns a function that finds a pattern in what the members have logged since. */
+  /** Marks the current end of the members' logs. Returns a function that searches the later lines for a pattern. */
   const markLogs = () => {
     const lengths = nodes.map(({ complaints }) => complaints.length);
     return (pattern: string): string[] =>
@@ -51,7 +51,7 @@ const PEER_LOST = 'no connection to node.*';
 
 for (const released of [undefined, 'a', 'c']) {
   const members = released === undefined ? '' : `, while ${released} runs 0.10`;
-  test(`a default lock survives when firewalls forget all connections${members}`, async (t) => {
+  test(`a lock with the default TTL survives when firewalls silently drop all connections${members}`, async (t) => {
     const { firewalls, endpoints, markLogs } = await startCluster(t, released);
     await using store = connect(endpoints, { timeoutMs: PATIENCE_MS });
     await using load = new Load(endpoints, 4);
@@ -63,7 +63,8 @@ for (const released of [undefined, 'a', 'c']) {
       const startMs = performance.now();
       await store.put('key', 'value');
       t.diagnostic(`writes stopped for ${Math.round(performance.now() - startMs)} ms`);
-      await setTimeout(11_000 - Math.min(11_000, performance.now() - startMs)); // beyond the TTL, and the timeout of a connection
+      // longer than the lock's TTL and the connection timeout
+      await setTimeout(11_000 - Math.min(11_000, performance.now() - startMs));
       return [...(lock.signal.aborted ? ['the lock was lost'] : []), ...logged(PEER_LOST)];
     });
     await load.stop();
@@ -90,7 +91,7 @@ test('a member that pauses for five seconds loses no peer and no write, and does
   await load.verify(endpoints);
 });
 
-test('an idle sharded store dials nothing, and replaces forgotten connections before the next request', async (t) => {
+test('an idle sharded store opens no connections, and replaces dropped ones before the next request', async (t) => {
   const { firewalls, endpoints, markLogs } = await startCluster(t);
   const grown = await runRecorded(['shards', 'grow', '--partitions', '4', `--endpoints=${endpoints}`]);
   assert.equal(grown.code, 0, grown.stderr);

@@ -65,7 +65,7 @@ describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') 
     await rm(directory, { recursive: true });
   });
 
-  it('serves etcdctl through HAProxy', async () => {
+  it('etcdctl works through HAProxy', async () => {
     const flags = ['--endpoints', proxy.h2, '--dial-timeout=60s', '--command-timeout=60s'];
     const etcdctl = (typed: string[], input = '') => execute('etcdctl', [...flags, ...typed], { input });
     const value = 'v'.repeat(500_000);
@@ -74,7 +74,7 @@ describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') 
     assert.match((await etcdctl(['get', 'large', '--rev=99'])).stderr, /required revision is a future revision/);
   });
 
-  it("serves our client's calls and watches through HAProxy", async () => {
+  it("the Coterie client's calls and watches work through HAProxy", async () => {
     await using store = connect(proxy.h2, { discover: false, timeoutMs: PATIENCE_MS });
     const { revision } = await store.put('key', 'first');
     const changes = store.watch('key', { revision })[Symbol.asyncIterator]();
@@ -83,13 +83,13 @@ describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') 
     assert.equal((await changes.next()).value?.revision, second.revision);
   });
 
-  it('serves probes and the JSON gateway to an HTTP/1.1 client through HAProxy', async () => {
+  it('an HTTP/1.1 client reaches the probes and the JSON gateway through HAProxy', async () => {
     assert.match((await curl(`http://${proxy.http1}/health`)).stdout, /"health":"true"/);
     const put = JSON.stringify({ key: btoa('json'), value: btoa('value') });
     assert.match((await curl('-d', put, `http://${proxy.http1}/v3/kv/put`)).stdout, /"revision":"\d+"/);
   });
 
-  it('chooses h2 if a client offers both, and still serves HTTP/1.1', async () => {
+  it('a member chooses h2 if a client offers both protocols, and still serves HTTP/1.1', async () => {
     const versionWith = async (...flags: string[]) =>
       (await curl(...flags, '-w', ' %{http_version}', `https://${member.client}/livez`)).stdout;
     assert.deepEqual(

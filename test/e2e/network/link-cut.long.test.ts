@@ -34,7 +34,8 @@ test('a sharded store serves every key while a link is a black hole, also after 
   await other.kill();
   await other.start();
   await useEveryMember('restarted');
-  await other.complaint(/messages to it go through/); // a node that has not begun to relay would never stop
+  // wait for relaying to start, or the node would never log that it has stopped
+  await other.complaint(/messages to it go through/);
   cluster.rejoin(other);
   await other.complaint(/stopped relaying/);
   await useEveryMember('healed');

@@ -1,5 +1,5 @@
 // Needs its own process: it replaces `dns.lookup`.
-/** Clients whose connections to three healthy members are lost to a name server, a new address or a NAT. */
+/** Clients that lose their connections to three healthy members because of DNS, an address change or a NAT. */
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
@@ -32,7 +32,7 @@ async function relaysAt(t: TestContext, ports: number[], host = '127.0.0.1'): Pr
 const namesOf = (ports: number[]) => ports.map((port, at) => `member-${at}.test:${port}`);
 
 for (const { protocol, recoveryMs, connectTo } of PROTOCOLS) {
-  test(`over ${protocol}, a client connects and reconnects with slow lookups`, async (t) => {
+  test(`over ${protocol}, a client connects and reconnects with slow DNS lookups`, async (t) => {
     const [names, ports] = [new NameServer(t), await freePorts(3)];
     const relays = await relaysAt(t, ports);
     names.delayMs = SLOW_LOOKUP_MS;
@@ -48,7 +48,7 @@ for (const { protocol, recoveryMs, connectTo } of PROTOCOLS) {
     ['refuses connections', (relay: Link) => relay.close()],
     ['is silent', (relay: Link) => relay.cut()],
   ] as const) {
-    test(`over ${protocol}, a client follows members whose old address ${oldAddress}`, async (t) => {
+    test(`over ${protocol}, a client reaches members at their new address if the old one ${oldAddress}`, async (t) => {
       const [names, ports] = [new NameServer(t), await freePorts(3)];
       const relays = await relaysAt(t, ports);
       await relaysAt(t, ports, '127.0.0.2');
@@ -62,7 +62,7 @@ for (const { protocol, recoveryMs, connectTo } of PROTOCOLS) {
   }
 
   for (const count of [1, 3]) {
-    test(`over ${protocol}, a client of ${count} of the members recovers after a NAT has forgotten it`, async (t) => {
+    test(`over ${protocol}, a client of ${count} of the members recovers after a NAT drops its connections`, async (t) => {
       const relays = await relaysAt(t, await freePorts(count));
       await using store = connectTo(relays.map(({ address }) => address));
       const service = await Service.start(store, direct);
@@ -72,7 +72,7 @@ for (const { protocol, recoveryMs, connectTo } of PROTOCOLS) {
   }
 }
 
-test('a large get succeeds after a NAT has forgotten all connections, or only the idle one of gRPC', async (t) => {
+test('a large get succeeds after a NAT drops all connections, or only the idle gRPC connection', async (t) => {
   for (let key = 0; key < 12; key += 1) await direct.put(`large/${key}`, new Uint8Array(1_000_000));
   const [native, grpc] = await relaysAt(t, await freePorts(2));
   let target = native;

@@ -35,7 +35,10 @@ async function connectThroughNginx(t: TestContext, endpoints: string[], settings
   return connect(address, PATIENT);
 }
 
-/** On a slow machine, a burst is partly shed or causes an election. Such writes are not executed, so a retry is safe. */
+/**
+ * Retries a put until it is admitted. On a slow machine, a burst is partly shed or causes an election. Such writes are
+ * not executed, so a retry is safe.
+ */
 async function putUntilAdmitted(store: Store, key: string): Promise<void> {
   const ignoreRefusal = (error) => {
     if (!/^not executed.*(too many requests|no leader)/.test(error.message)) throw error;
@@ -43,7 +46,10 @@ async function putUntilAdmitted(store: Store, key: string): Promise<void> {
   await eventually(() => store.put(key, '').catch(ignoreRefusal));
 }
 
-/** The history is compacted all the time, so a watch that is cut cannot resume. */
+/**
+ * Checks that an idle watch survives nginx's timeout. The history is compacted continuously, so a disconnected watch
+ * could not resume.
+ */
 async function keepsQuietWatch(t: TestContext, endpoints: string[]): Promise<void> {
   await using direct = connect(endpoints, PATIENT);
   await using store = await connectThroughNginx(t, endpoints);
@@ -76,7 +82,7 @@ describe("behind nginx's gRPC proxy", { skip: skipWithout('nginx') }, () => {
     const count = async () => {
       for await (const _ of store.watch('watched', { revision })) delivered += 1;
     };
-    for (let watches = 0; watches < 300; watches += 1) count().catch(() => {}); // each ends with the store
+    for (let watches = 0; watches < 300; watches += 1) count().catch(() => {}); // each watch ends when the store closes
     await eventually(() => delivered === 300);
     await (await Service.start(store, direct)).assertRecovers(t, 20_000);
     await setTimeout(10_000);
@@ -92,7 +98,7 @@ describe("behind nginx's gRPC proxy", { skip: skipWithout('nginx') }, () => {
       const unknown: string[] = [];
       const onError = (error) => {
         assert.equal(error.code, 'unknownOutcome', error.message);
-        // Without renewals, only a member's own timeout can pass, on a busy machine.
+        // Without connection renewals, the only possible error is a member's own timeout on a busy machine.
         if (settings === RARE_RENEWALS) assert.match(error.message, /the leader did not respond before the timeout/);
         unknown.push(error.message);
       };
@@ -107,7 +113,7 @@ describe("behind nginx's gRPC proxy", { skip: skipWithout('nginx') }, () => {
     });
   }
 
-  it('locks, leases and reads outlast renewals', async (t) => {
+  it("locks, leases and reads survive nginx's connection renewals", async (t) => {
     await using store = await connectThroughNginx(t, cluster.endpoints, FREQUENT_RENEWALS);
     const use = async (_, user: number) => {
       for (let round = 0; round < 20; round += 1) {
@@ -146,10 +152,10 @@ describe("behind nginx's gRPC proxy", { skip: skipWithout('nginx') }, () => {
     await assertCountsThroughKills(t, cluster, store);
   });
 
-  describe('a quiet watch outlasts the timeout', { concurrency: true }, () => {
-    it('on Coterie', (t) => keepsQuietWatch(t, cluster.endpoints));
+  describe("an idle watch survives nginx's idle timeout", { concurrency: true }, () => {
+    it("an idle watch on Coterie survives nginx's idle timeout", (t) => keepsQuietWatch(t, cluster.endpoints));
 
-    it('on etcd', { skip: isEtcdMissing }, async (t) => {
+    it("an idle watch on etcd survives nginx's idle timeout", { skip: isEtcdMissing }, async (t) => {
       const etcd = await Etcd.start();
       t.after(() => etcd.stop());
       await keepsQuietWatch(t, [etcd.address]);

@@ -7,7 +7,9 @@ import { TestCluster } from '../../support/servers/cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
-/** A member closes a native connection after 30 seconds of silence. */
+/**
+ * Length of the client's pause. It exceeds the 30 seconds of silence after which a member closes a native connection.
+ */
 const PAUSE_MS = 36_000;
 /** Longer than the health checks of the watch's connection. */
 const CHECKS_MS = 5_000;
@@ -27,15 +29,15 @@ async function assertKeepsQuietWatch(store: Store): Promise<void> {
   assert.equal((await next).value.kv.valueText, 'second');
 }
 
-test('a client that was paused keeps its quiet watch, although the history is compacted', async (t) => {
+test('a client that was paused keeps its idle watch, although the history is compacted', async (t) => {
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
   await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
   await assertKeepsQuietWatch(store);
 });
 
-// The member runs in a thread of its own, which goes on during the pause.
-test('a paused client of a shared directory keeps its quiet watch', async (t) => {
+// The member runs in its own thread, which keeps running during the pause.
+test('a paused client of a shared directory keeps its idle watch', async (t) => {
   await using store = await open(temporaryDirectory(t), { shared: true, timeoutMs: PATIENCE_MS });
   await assertKeepsQuietWatch(store);
 });

@@ -1,4 +1,4 @@
-/** TTLs behind proxies that keep a client from learning whether its store has deadlines. */
+/** TTLs behind proxies that prevent a client from detecting whether the store supports key deadlines. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../../src/exports/coterie.ts';
@@ -25,7 +25,7 @@ async function assertLastsAnHour(store, key) {
 }
 
 for (const status of [403, 404, 502])
-  test(`a put takes a TTL if a proxy answers LeaseTimeToLive with ${status}`, {
+  test(`a put with a TTL works if a proxy answers LeaseTimeToLive with ${status}`, {
     skip: skipWithout('nginx'),
   }, async (t) => {
     await using served = await serveMember();
@@ -43,7 +43,9 @@ for (const status of [403, 404, 502])
     for (const key of ['a', 'b', 'c']) await assertLastsAnHour(direct, key);
   });
 
-test("etcd's gRPC proxy hides the clock, so its clients use leases", { skip: isEtcdMissing }, async (t) => {
+test("etcd's gRPC proxy hides support for key deadlines, so its clients use leases for TTLs", {
+  skip: isEtcdMissing,
+}, async (t) => {
   await using served = await serveMember();
   const address = `127.0.0.1:${await freePorts(1)}`;
   const flags = [`--endpoints=${served.address}`, `--listen-addr=${address}`, `--advertise-client-url=${address}`];
@@ -67,7 +69,7 @@ test("etcd's gRPC proxy hides the clock, so its clients use leases", { skip: isE
   }
 });
 
-test('a store that is down is not taken for a blocked query', async (t) => {
+test('a store that is down is not mistaken for a proxy that blocks LeaseTimeToLive', async (t) => {
   const { mock } = t.mock.method(NativeBackend.prototype, 'call');
   await using store = connect(`127.0.0.1:${await freePorts(1)}`, LONG_TIMEOUT);
   await assert.rejects(store.put('k', '', TTL), { code: 'unavailable' });

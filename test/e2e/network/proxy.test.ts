@@ -41,7 +41,10 @@ async function startProxy(t: TestContext, answer: number | string) {
   return { address, requests, server };
 }
 
-/** A call waits only two seconds for its connection, which may not be enough on a busy machine. */
+/**
+ * Retries a call until the store is available. A call waits only two seconds for its connection, which may be too short
+ * on a busy machine.
+ */
 function untilAvailable(call) {
   let lastMessage = '';
   const onError = (error) => {
@@ -73,12 +76,12 @@ test('loopback is never proxied, and no_proxy is read as curl and Go read it', (
   }
 });
 
-test('only grpc_proxy names a proxy', () => {
+test('only the grpc_proxy variable selects a proxy', () => {
   for (const variable of ['http_proxy', 'https_proxy', 'HTTP_PROXY', 'HTTPS_PROXY'])
     assert.equal(proxyFor({ host: 'store.test', port: 1 }, { [variable]: 'http://127.0.0.1:1', grpc_proxy: '' }), null);
 });
 
-test('a grpc_proxy that is no http URL is refused where it applies, without its value', () => {
+test('a grpc_proxy that is not an http URL is refused where it applies, without echoing its value', () => {
   for (const value of [
     'socks5://ann:secret@127.0.0.1:1',
     'ann:secret@127.0.0.1:1',
@@ -140,7 +143,7 @@ for (const [answer, problem] of [
     if (answer === null) proxy.server.close();
     const backend = connectBackend([REMOTE], { timeoutMs: 500 });
     t.after(() => backend.close());
-    // A busy machine may need several attempts to get as far as the problem.
+    // A busy machine may need several attempts to reach the expected error.
     for (let message = ''; !message.includes(problem);) {
       ({ message } = await backend.status(undefined).catch((error) => error));
       assert.ok(message.includes(`the proxy http://${proxy.address} (grpc_proxy)`), message);
@@ -149,7 +152,7 @@ for (const [answer, problem] of [
   });
 }
 
-test('a watch, a write and the CLI name an unusable proxy', async (t) => {
+test('errors of a watch, a write and the CLI name an unusable proxy', async (t) => {
   await startProxy(t, 'HTTP/1.1 403 Forbidden\r\n\r\n');
   const backend = connectBackend([REMOTE], {});
   t.after(() => backend.close());

@@ -44,7 +44,7 @@ export class Service {
   static async start(store: Store, direct: Store): Promise<Service> {
     const service = new Service(store, direct);
     const { revision } = await direct.put(`${service.#name}/start`, '');
-    void service.#watch(revision).catch(() => {}); // it ends with its store
+    void service.#watch(revision).catch(() => {}); // the watch ends when its store closes
     store.queue(service.#name).work(({ value }) => void service.#jobs.add(value), { onError: () => {} });
     await service.#untilWorking();
     return service;

@@ -53,7 +53,7 @@ async function connectAll(...stations: Station[]): Promise<void> {
     for (const other of stations) if (one !== other) await eventually(() => one.transport.isConnected(other.node));
 }
 
-/** Sends in both directions until new messages arrive. None may come twice or out of order. */
+/** Sends in both directions until new messages arrive. Asserts that no message is duplicated or reordered. */
 async function exchange(a: Station, b: Station): Promise<void> {
   const [fromA, fromB] = [a.send(b.node), b.send(a.node)];
   await eventually(() => {
@@ -83,13 +83,16 @@ async function forgetTwice(a: Station, b: Station): Promise<string[]> {
   return losses(a, b);
 }
 
-/** @param scenario  returns the events that must not have happened */
+/**
+ * Defines a test that fails if its scenario reports any event.
+ * @param scenario  returns the unexpected events that occurred
+ */
 function check(title: string, scenario: (t: TestContext) => Promise<string[]>): void {
   it(title, (t) => assertOneCleanAttempt(t, () => scenario(t)));
 }
 
 describe('a connection between peers', { concurrency: true }, () => {
-  check('is replaced when a firewall forgets it, without a disconnection', async (t) =>
+  check('a connection that a firewall silently drops is replaced, without a disconnect event', async (t) =>
     forgetTwice(await start(t, 'a'), await start(t, 'b')),
   );
 
@@ -99,15 +102,15 @@ describe('a connection between peers', { concurrency: true }, () => {
     return forgetTwice(await start(t, 'a', loadSecurity(files)), await start(t, 'b', loadSecurity(files)));
   });
 
-  check('is replaced if the peer runs 0.10, and had accepted it', async (t) =>
+  check('a dropped connection is replaced if the peer runs 0.10 and had accepted it', async (t) =>
     forgetTwice(await start(t, 'a'), await start(t, 'b', {}, released.Transport)),
   );
 
-  check('is replaced if the peer runs 0.10, and had dialed it', async (t) =>
+  check('a dropped connection is replaced if the peer runs 0.10 and had dialed it', async (t) =>
     forgetTwice(await start(t, 'a', {}, released.Transport), await start(t, 'b')),
   );
 
-  check('is replaced while its messages are relayed, which ends the detour', async (t) => {
+  check('a dropped connection is replaced while its messages are relayed, which ends the relaying', async (t) => {
     const [a, b, c] = await Promise.all([...'abc'].map((node) => start(t, node, { relays: true })));
     await connectAll(a, b, c);
     const { connections } = a.transport.metrics;
@@ -121,25 +124,28 @@ describe('a connection between peers', { concurrency: true }, () => {
   });
 
   for (const first of ['both', 'a', 'b']) {
-    check(`outlasts an outage in which both sides dial a second one, and ${first} can be reached first`, async (t) => {
-      const [a, b] = [await start(t, 'a'), await start(t, 'b')];
-      const [toA, toB] = [await Link.open(a.port), await Link.open(b.port)];
-      t.after(() => Promise.all([toA.close(), toB.close()]));
-      await connectAll({ ...a, port: toA.port }, { ...b, port: toB.port });
-      for (const link of [toA, toB]) link.cut();
-      await eventually(() => a.firewall.accepted >= 1 && b.firewall.accepted >= 2);
-      if (first !== 'b') toA.heal();
-      if (first !== 'a') toB.heal();
-      await eventually(() => a.transport.metrics.connections > 1 && b.transport.metrics.connections > 1);
-      const handshakes = (): number =>
-        [a, b].reduce((sum, { transport: { metrics } }) => sum + metrics.connections + metrics.refusals, 0);
-      const before = handshakes();
-      for (const link of [toA, toB]) link.heal();
-      if (first !== 'both') await eventually(() => handshakes() > before);
-      await exchange(a, b);
-      await exchange(a, b);
-      return losses(a, b);
-    });
+    check(
+      `peers stay connected through an outage in which both redial, and ${first} can be reached first`,
+      async (t) => {
+        const [a, b] = [await start(t, 'a'), await start(t, 'b')];
+        const [toA, toB] = [await Link.open(a.port), await Link.open(b.port)];
+        t.after(() => Promise.all([toA.close(), toB.close()]));
+        await connectAll({ ...a, port: toA.port }, { ...b, port: toB.port });
+        for (const link of [toA, toB]) link.cut();
+        await eventually(() => a.firewall.accepted >= 1 && b.firewall.accepted >= 2);
+        if (first !== 'b') toA.heal();
+        if (first !== 'a') toB.heal();
+        await eventually(() => a.transport.metrics.connections > 1 && b.transport.metrics.connections > 1);
+        const handshakes = (): number =>
+          [a, b].reduce((sum, { transport: { metrics } }) => sum + metrics.connections + metrics.refusals, 0);
+        const before = handshakes();
+        for (const link of [toA, toB]) link.heal();
+        if (first !== 'both') await eventually(() => handshakes() > before);
+        await exchange(a, b);
+        await exchange(a, b);
+        return losses(a, b);
+      },
+    );
   }
 
   check('stays while it is idle', async (t) => {
@@ -149,7 +155,7 @@ describe('a connection between peers', { concurrency: true }, () => {
     return laterEvents(a, b);
   });
 
-  check('stays while one message takes twelve seconds', async (t) => {
+  check('a connection stays open while one message takes twelve seconds to arrive', async (t) => {
     const [a, b] = [await start(t, 'a', { relays: true }), await start(t, 'b', { relays: true })];
     await connectAll(a, b);
     b.firewall.bytesPerSecond = 250_000;

@@ -36,27 +36,27 @@ async function distantMember(t, { megabitsPerSecond = 25, connectMs = 0 }) {
 }
 
 describe('a client on a slow link', { concurrency: true }, () => {
-  it('waits for a gRPC connection as long as its timeout allows', async (t) => {
+  it('a client waits for a slow gRPC connection for as long as its timeout allows', async (t) => {
     const { addresses } = await distantMember(t, { connectMs: 5_000 });
     await using store = new BackedStore(connectBackend(addresses, LONG_TIMEOUT));
     await using hasty = new BackedStore(connectBackend(addresses, { timeoutMs: 300 }));
     await Promise.all([store.put('other', ''), assert.rejects(hasty.put('other', ''), { code: 'unavailable' })]);
   });
 
-  it('does not give up gRPC reads whose responses are arriving', async (t) => {
+  it('a client does not abandon gRPC reads whose responses are still arriving', async (t) => {
     const { addresses } = await distantMember(t, { megabitsPerSecond: 8 });
     await using store = new BackedStore(connectBackend(addresses, LONG_TIMEOUT));
     const found = await Promise.all(Array.from({ length: 5 }, () => store.get('key')));
     assert(found.every(({ value }) => value.length === VALUE.length));
   });
 
-  it('keeps a gRPC connection whose ping waits behind large writes', async (t) => {
+  it('a client keeps a gRPC connection whose ping is queued behind large writes', async (t) => {
     const { addresses } = await distantMember(t, { megabitsPerSecond: 2 });
     await using store = new BackedStore(connectBackend(addresses, LONG_TIMEOUT));
     await Promise.all(Array.from({ length: 4 }, () => store.put('key', VALUE)));
   });
 
-  it('still ends a watch whose member has become silent', async (t) => {
+  it('a client on a slow link still ends a watch whose member stops responding', async (t) => {
     const { addresses, clients } = await distantMember(t, {});
     const backend = connectBackend([addresses[0]], LONG_TIMEOUT);
     t.after(() => backend.close());
@@ -67,7 +67,7 @@ describe('a client on a slow link', { concurrency: true }, () => {
     await assert.rejects(watch.next(), { code: 'unavailable' });
   });
 
-  it('keeps a native connection on which one frame of replies takes several seconds', async (t) => {
+  it('a client keeps a native connection on which one frame of replies takes several seconds', async (t) => {
     const { addresses, clients } = await distantMember(t, { megabitsPerSecond: 0.3 });
     await using store = connect(addresses[0], LONG_TIMEOUT);
     await store.put('small', new Uint8Array(10_000));

@@ -31,7 +31,7 @@ function recordConnections(t: TestContext) {
   return {
     all,
     open: () => all().filter(({ destroyed }) => !destroyed),
-    /** Leaves the newest connection only this many ids, at least one. */
+    /** Advances the newest connection so that only `count` stream ids are left, at least one. */
     leaveIds: (count: number) =>
       all()
         .at(-1)
@@ -39,7 +39,7 @@ function recordConnections(t: TestContext) {
   };
 }
 
-/** Runs the ids out three times: under writes, at the start of a watch, and at a lease's renewal. */
+/** Exhausts the HTTP/2 stream ids three times: during writes, at the start of a watch, and at a lease renewal. */
 async function outlastsItsIds(t: TestContext, backend: Backend): Promise<void> {
   const connections = recordConnections(t);
   await using store = new BackedStore(backend);
@@ -74,13 +74,15 @@ async function outlastsItsIds(t: TestContext, backend: Backend): Promise<void> {
   await eventually(() => connections.open().length === 1, 'the exhausted connections to close');
 }
 
-test('a client of etcd outlasts its stream ids', { skip: isEtcdMissing }, async (t) => {
+test('a client of etcd survives running out of HTTP/2 stream ids', { skip: isEtcdMissing }, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   await outlastsItsIds(t, connectNatively(etcd.address, PATIENT));
 });
 
-test('a client of etcd with TLS and a password outlasts its stream ids', { skip: isEtcdMissing }, async (t) => {
+test('a client of etcd with TLS and a password survives running out of HTTP/2 stream ids', {
+  skip: isEtcdMissing,
+}, async (t) => {
   const authority = await CertificateAuthority.open(temporaryDirectory(t));
   const tls = { ca: authority.ca, ...(await authority.issue('a', ['127.0.0.1'], 1)) };
   const etcd = await Etcd.start(tls);
@@ -91,12 +93,12 @@ test('a client of etcd with TLS and a password outlasts its stream ids', { skip:
   await outlastsItsIds(t, connectNatively(etcd.address, { ...tls, user: 'root', password: 'secret', ...PATIENT }));
 });
 
-test('a gRPC client of a member outlasts its stream ids', async (t) => {
+test('a gRPC client of a member survives running out of HTTP/2 stream ids', async (t) => {
   await using served = await serveMember();
   await outlastsItsIds(t, connectBackend([served.address], PATIENT));
 });
 
-test('a stream that gets no id opens on a new connection, and closing the endpoint closes both', async (t) => {
+test('a stream opens on a new connection once ids run out, and closing the endpoint closes both connections', async (t) => {
   const connections = recordConnections(t);
   const member = new FakeMember();
   const server = await serveEtcd({ member, host: '127.0.0.1', port: 0 });
@@ -113,7 +115,7 @@ test('a stream that gets no id opens on a new connection, and closing the endpoi
   await eventually(() => connections.open().length === 0, 'all connections to close');
 });
 
-test('a write that gets no id is not executed if no new connection can be made', async (t) => {
+test('once stream ids run out, a write fails as not executed if no new connection can be made', async (t) => {
   const connections = recordConnections(t);
   await using served = await serveMember();
   await using store = new BackedStore(connectBackend([served.address], PATIENT));
@@ -128,7 +130,7 @@ for (const [where, name] of [
   ['a short path', 'data'],
   ['a path that is too long for a socket', 'long'.repeat(40)],
 ]) {
-  test(`a process that shares a directory outlasts its stream ids, in ${where}`, async (t) => {
+  test(`a process that shares a directory survives running out of stream ids, in ${where}`, async (t) => {
     const connections = recordConnections(t);
     const parent = temporaryDirectory(t);
     await using owner = await open(join(parent, name), { shared: true, ...PATIENT });

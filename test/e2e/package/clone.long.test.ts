@@ -1,4 +1,4 @@
-/** Runs the scripts of a fresh clone, beyond the `npm start` that every toolchain runs. */
+/** Runs the npm scripts of a fresh clone, other than `npm start`, which the toolchain suite covers. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

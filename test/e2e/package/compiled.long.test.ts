@@ -21,12 +21,14 @@ test("the installed package runs the README's first example", () =>
   assertExampleRuns(installation.project, process.execPath));
 
 test('the tarball passes arethetypeswrong', async () => {
-  // The tool does not expand patterns, so one protocol stands for all.
+  // The tool does not expand export patterns, so one protocol represents them all.
   const flags = '--profile esm-only --include-entrypoints protocols/gossip';
   await shell(`node_modules/.bin/attw '${installation.tarball}' ${flags}`, ROOT, [dirname(process.execPath)]);
 });
 
-test("the installed studio runs a user's module, its workers and the questions", { skip: skipBrowser }, async (t) => {
+test("the installed studio runs a user's module, its web workers and the questions page", {
+  skip: skipBrowser,
+}, async (t) => {
   const cwd = installation.project;
   await cp(join(ROOT, 'examples/lock'), join(cwd, 'lock'), { recursive: true });
   await writeFile(join(cwd, 'mine.ts'), "import 'coterie/protocols/bully';\nexport * from './lock/naive.ts';\n");

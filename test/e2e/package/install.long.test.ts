@@ -1,7 +1,7 @@
 // Guard: every round of CI includes this file.
 /**
- * Installs the package from a tarball as the README says, with npm 12, and runs it on each supported Node.
- * The other toolchains and ways to install have their own files in this folder, which rotate.
+ * Installs the package from a tarball as the README says, with npm 12, and runs it on each supported Node. The other
+ * toolchains and ways to install have their own files in this folder, which CI runs in rotation.
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -28,7 +28,10 @@ import {
   Workspace,
 } from './workspace.ts';
 
-/** About twice the package, so that only an accident fails: a packed `node_modules`, data directory or build cache. */
+/**
+ * Limits of about twice the package's size, so that only an accident exceeds them: a packed `node_modules`, data
+ * directory or build cache.
+ */
 const FILES_MAX = 5_000;
 const UNPACKED_BYTES_MAX = 20_000_000;
 /** A user and a group without an entry in /etc/passwd, as in many containers. */
@@ -50,7 +53,7 @@ before(async () => {
 toolchainSuite(workspace, STRICTEST);
 
 describe('the tarball', () => {
-  test('is small, and has neither sources nor source maps', async () => {
+  test('the tarball is small, and has neither sources nor source maps', async () => {
     assert.deepEqual(
       packed.filter((path) => /^src\/|\.map$|^dist\/.*(?<!\.d)\.ts$/.test(path)),
       [],
@@ -60,7 +63,7 @@ describe('the tarball', () => {
     assert.ok(unpackedBytes <= UNPACKED_BYTES_MAX, `${unpackedBytes} bytes`);
   });
 
-  test('passes publint', async () => {
+  test('the tarball passes publint', async () => {
     const { publint } = await import('publint');
     const { messages } = await publint({ pack: { tarball: new Uint8Array(await readFile(tarball)).buffer } });
     // Only a checkout sets `coterie-source`. publint allows for that, except in a pattern, about which it warns.
@@ -72,12 +75,14 @@ describe('the tarball', () => {
 });
 
 describe('the installed package', () => {
-  test('has the files of the tarball, and no UI library', () => {
+  test('the installed package has the files of the tarball, and no UI library', () => {
     assert.deepEqual(missingFiles(project, packed), []);
     assert.equal(existsSync(join(project, 'node_modules/preact')), false);
   });
 
-  test('loads its native modules without their install scripts', { skip: STRICTEST.skip }, async () => {
+  test('the installed package loads its native modules without their install scripts', {
+    skip: STRICTEST.skip,
+  }, async () => {
     const program =
       "require('koffi').load('libc.so.6'); require('lmdb'); require('msgpackr').isNativeAccelerationEnabled";
     assert.equal(await shell(`node -p "${program}"`, project, STRICTEST.path), 'true\n');
@@ -86,22 +91,22 @@ describe('the installed package', () => {
   for (const { name, node, skip } of NODES) {
     const path = [dirname(node)];
 
-    test(`runs the README's first example on ${name}`, { skip }, async () => {
+    test(`the installed package runs the README's first example on ${name}`, { skip }, async () => {
       assert.equal(await shell('node --version', project, path), `${name.replace('Node ', 'v')}\n`);
       await assertExampleRuns(project, node);
     });
 
-    test(`can be required on ${name}`, { skip }, async () => {
+    test(`the installed package can be loaded with require() on ${name}`, { skip }, async () => {
       const program = "typeof require('coterie').open + ' ' + require('coterie/package.json').version";
       assert.equal(await shell(`node -p "${program}" 2>&1`, project, path), `function ${VERSION}\n`);
     });
   }
 
-  // Outside the hunt, the commands run only on the oldest Node.
+  // Unless SEEDS=wide, the commands run only on the oldest Node.
   for (const { name, node, skip } of sample(NODES, (_, index) => index === 0)) {
     const path = [dirname(node)];
 
-    test(`runs 'npx coterie up' on ${name}`, { skip }, async (t) => {
+    test(`the installed package runs 'npx coterie up' on ${name}`, { skip }, async (t) => {
       const [port] = await freePorts(2); // a member's peer port follows its client port
       const typed = ['coterie', 'up', '--nodes', '1', '--client-port', `${port}`, '--data', `up-${port}`];
       const up = spawn('npx', typed, {
@@ -122,7 +127,7 @@ describe('the installed package', () => {
       assert.match(await shell(`npx coterie get greeting ${endpoints}`, project, path), /hello/);
     });
 
-    test(`checks a user's TypeScript module on ${name}`, { skip }, async () => {
+    test(`the installed package checks a user's TypeScript module on ${name}`, { skip }, async () => {
       await cp(join(ROOT, 'examples/lock'), join(project, 'lock'), { recursive: true });
       assert.match(await shell('npx coterie check lock/naive.ts', project, path), /Every property holds/);
     });

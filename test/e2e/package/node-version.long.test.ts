@@ -6,7 +6,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { ROOT } from '../../support/paths.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-/** Returns what a program complains of on this Node when it says that it is another one. */
+/** Runs a program with a faked Node version, and returns its error output. */
 function onNode(version: string, program: string): string {
   const pretence = `data:text/javascript,process = Object.create(process, { versions: { value: { node: '${version}' } } })`;
   return spawnSync(process.execPath, ['--import', pretence, program], { encoding: 'utf8' }).stderr;
@@ -15,12 +15,12 @@ function onNode(version: string, program: string): string {
 describe('on a Node that is too old', () => {
   const REFUSAL = 'coterie needs Node 26.0 or later, and this is Node 24.21.0: install a newer one\n';
 
-  it('the command and the npm scripts say which one is needed, in one line', () => {
+  it('on an outdated Node, the CLI and the npm scripts name the required version in one line', () => {
     for (const program of ['bin/coterie.cjs', 'scripts/ensure-installed.js'])
       assert.equal(onNode('24.21.0', join(ROOT, program)), REFUSAL);
   });
 
-  it('so does the library', () => {
+  it('on an outdated Node, the library names the required version', () => {
     const library = join(ROOT, 'src/exports/coterie.ts');
     assert.ok(onNode('24.21.0', library).includes(`Error: ${REFUSAL}`));
     assert.equal(onNode('26.0.0', library), '');
@@ -53,7 +53,7 @@ function fakeCheckout(t: TestContext) {
   return { directory, commands, changeLockFile };
 }
 
-it('the first step of the npm scripts installs what is missing: all to test, and little to run', (t) => {
+it('npm scripts install missing dependencies: all for tests, and only production ones to run', (t) => {
   const { directory, commands, changeLockFile } = fakeCheckout(t);
   assert.deepEqual(commands(), ['ci --omit=dev'], 'to run');
   assert.deepEqual(commands(), [], 'to run again');
@@ -92,7 +92,7 @@ it('the npm scripts use no syntax that cmd.exe lacks, and `exec` only after the 
   }
 });
 
-/** Notes what it is asked for, and leaves the marks of it. */
+/** Source of a fake npm that logs its arguments, and creates the files that a real install would leave. */
 const PRETENDED_NPM = `#!${process.execPath}
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 const typed = process.argv.slice(2).filter((word) => !/^--(no-fund|no-audit|loglevel.*)$/.test(word));

@@ -42,7 +42,9 @@ async function instanceOptions() {
   return { name: 'a', cluster: { a: `127.0.0.1:${port}` } };
 }
 
-/** Each returns the program's settings. With `serverPid`, the store runs in another process. */
+/**
+ * Setups by mode, each of which returns the program's settings. With `serverPid`, the store runs in another process.
+ */
 const MODES: Record<string, (t: TestContext, command: readonly string[]) => Promise<Record<string, unknown>>> = {
   'a store in memory': async () => ({ directory: ':memory:' }),
   'an embedded store': async () => ({ directory: newPath() }),
@@ -79,7 +81,7 @@ for (const { name, command, skip } of [OWN_NODE, ...RUNTIMES]) {
   // The programs are mostly idle, so several run at once.
   describe(`on ${name}`, { skip, concurrency: 4 }, () => {
     for (const [mode, prepare] of Object.entries(MODES)) {
-      test(`${mode} keeps the process alive only while something waits`, async (t) => {
+      test(`${mode} keeps the process alive only while an operation is pending`, async (t) => {
         const settings = await prepare(t, command);
         const waits = 'serverPid' in settings ? [...WAITS, 'a call to a paused server'] : WAITS;
         const { code, stdout, stderr } = await run(PROGRAM, settings);
@@ -99,9 +101,9 @@ for (const { name, command, skip } of [OWN_NODE, ...RUNTIMES]) {
 
   describe(`on ${name}, a program that ends without close()`, { skip }, () => {
     for (const [uploader, prepare] of Object.entries(UPLOADERS)) {
-      test(`waits for the upload of ${uploader}`, async () => {
+      test(`a program that exits without close() waits for the upload of ${uploader}`, async () => {
         const [to, restored] = [newPath(), newPath()];
-        // Only the wait at the exit shortens this interval.
+        // With this interval, only the flush at exit can upload in time.
         const options = { ...(await prepare()), backup: { to, intervalMs: 60_000 } };
         const { code, stderr } = await run(WRITER, { directory: newPath(), options });
         assert.equal(code, 0, stderr);
@@ -112,7 +114,7 @@ for (const { name, command, skip } of [OWN_NODE, ...RUNTIMES]) {
       });
     }
 
-    test('exits with a warning if the destination fails', async () => {
+    test('a program without close() exits with a warning if the backup destination fails', async () => {
       const [directory, to] = [newPath(), newPath()];
       await (await open(directory)).close();
       writeFileSync(to, '');

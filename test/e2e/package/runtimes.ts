@@ -11,7 +11,7 @@ import { Subprocess } from '../../support/subprocess.ts';
 import { pathsIn, temporaryDirectory } from '../../support/temporary-directory.ts';
 import { findTool, skipWithout } from '../../support/tools.ts';
 
-/** All other tests run on the Node that is left out here. */
+/** The runtimes to test, except for the Node version on which all other tests run. */
 export const RUNTIMES = [
   ...NODES.filter(({ node }) => node !== process.execPath).map(({ name, node, skip }) => ({
     name,
@@ -28,7 +28,7 @@ const PROGRAM = 'program.mjs';
 export class Project {
   readonly directory: string = temporaryDirectory();
   readonly newPath: () => string = pathsIn(this.directory);
-  /** Keeps the runtimes from the network and from the user's caches. */
+  /** Environment that keeps the runtimes off the network and out of the user's caches. */
   readonly env: Readonly<Record<string, string>> = {
     DENO_NO_UPDATE_CHECK: '1',
     DENO_DIR: this.newPath(),

@@ -7,7 +7,7 @@ import { readmeExample } from '../examples/readme-example.ts';
 import type { Toolchain } from './toolchains.ts';
 import { assertExampleRuns, shell, VERSION, type Workspace } from './workspace.ts';
 
-/** What must work with every toolchain: the README's installation from a tarball, and its commands in a clone. */
+/** Shared tests for every toolchain: the README's installation from a tarball, and its commands in a clone. */
 export function toolchainSuite(workspace: Workspace, toolchain: Toolchain): void {
   const { name, npmMajor, path, skip } = toolchain;
 

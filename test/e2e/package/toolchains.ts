@@ -13,10 +13,10 @@ export interface Toolchain {
   readonly skip: string | false;
 }
 
-/** npm comes first, because Node's directory may hold the npm that is bundled with it. */
+/** PATH entries for npm 12. npm comes first, because Node's directory may contain its own bundled npm. */
 const NPM_12_PATH = [join(ROOT, '.tmp/npm-12/node_modules/.bin'), dirname(process.execPath)];
 
-/** npm 12 refuses git URLs and blocks install scripts. */
+/** The strictest toolchain: npm 12 refuses git URLs and blocks install scripts. */
 export const STRICTEST: Toolchain = {
   name: 'npm 12',
   npmMajor: 12,
@@ -24,7 +24,9 @@ export const STRICTEST: Toolchain = {
   skip: skipUnless(NPM_12_PATH.every(existsSync), 'needs npm 12: .ci/run --install-only'),
 };
 export const MACHINE: Toolchain = { name: "the machine's Node and npm", npmMajor: null, path: [], skip: false };
-/** Installs the package for the tests of the package itself, which also run without npm 12. */
+/**
+ * The toolchain that installs the package for its own tests. It falls back to the machine's npm if npm 12 is missing.
+ */
 export const USUAL: Toolchain = STRICTEST.skip ? MACHINE : STRICTEST;
 
 export const TOOLCHAINS: readonly Toolchain[] = [STRICTEST, MACHINE];

@@ -27,7 +27,7 @@ test('a purge keeps later history, and can be repeated', async () => {
   assert.equal((await store.get('key', { revision: third.revision }))?.valueText, '3');
 });
 
-test('a purge writes no key, and a watch goes on', async () => {
+test('a purge writes no key, and does not interrupt a watch', async () => {
   await using store = await open(':memory:');
   await store.purge('all');
   const { revision } = await store.put('key', '1');
@@ -97,7 +97,7 @@ test('concurrent purges all succeed', async (t) => {
   assert.deepEqual(findSecrets(directory), {});
 });
 
-test('a purge waits for the continuous backup, which keeps its history', async (t) => {
+test('a purge waits for the continuous backup, whose copy of the history is kept', async (t) => {
   const [directory, to, restored] = ['data', 'backup', 'restored'].map((name) => join(temporaryDirectory(t), name));
   let revision: number;
   {
@@ -143,7 +143,7 @@ test('a purge works under fake timers', async (t) => {
 });
 
 for (const [name, simulate] of Object.entries({ store: calm, cluster: calmCluster })) {
-  test(`a simulated ${name} discards its history`, () =>
+  test(`a purge discards the history of a simulated ${name}`, () =>
     simulate(async ({ store }) => {
       const { revision } = await store.put('key', '1');
       assert.deepEqual(await store.purge('all'), { revision, boundaries: [] });

@@ -21,7 +21,7 @@ import {
 } from './secrets.ts';
 
 for (const [mode, optionsOf] of Object.entries(MODES)) {
-  test(`a purge erases the files of an embedded store: ${mode}`, async (t) => {
+  test(`a purge erases deleted data from the files of an embedded store: ${mode}`, async (t) => {
     const directory = temporaryDirectory(t);
     const options = { ...(await optionsOf()), ...PATIENT };
     {
@@ -42,7 +42,7 @@ for (const [mode, optionsOf] of Object.entries(MODES)) {
   });
 }
 
-test('a purge erases recycled segments of the log, under a load', async (t) => {
+test('a purge under load erases deleted data from recycled log segments', async (t) => {
   const directory = temporaryDirectory(t);
   await using store = await open(directory, PATIENT);
   for (let count = 0; count < 100; count += 1) await store.put('key', secret(count).repeat(40_000));
@@ -51,7 +51,7 @@ test('a purge erases recycled segments of the log, under a load', async (t) => {
   assert.deepEqual(findSecrets(directory), {});
 });
 
-test('coterie purge --data erases a directory, and a recording that a server has left in it', async (t) => {
+test('coterie purge --data erases deleted data from a directory, and from a recording left in it', async (t) => {
   const cluster = await TestCluster.start(1, ['--record']);
   t.after(() => cluster.close());
   const [node] = cluster.nodes;
@@ -67,7 +67,7 @@ test('coterie purge --data erases a directory, and a recording that a server has
   assert.deepEqual(findSecrets(node.directory), {});
 });
 
-test('a purge through a follower erases the files and recordings of three members', async (t) => {
+test('a purge through a follower erases deleted data from the files and recordings of three members', async (t) => {
   const cluster = await TestCluster.start(3, ['--record']);
   t.after(() => cluster.close());
   // Unlike native writes, those over gRPC pass through a process that is recorded.
@@ -84,7 +84,7 @@ test('a purge through a follower erases the files and recordings of three member
   assert.equal(replayed.code, 0, replayed.stderr);
 });
 
-test('a purge erases the files of shards after a split, and names their boundaries', async (t) => {
+test('a purge erases deleted data from shards after a split, and reports their boundary keys', async (t) => {
   const cluster = await TestCluster.start(3, ['--record']);
   t.after(() => cluster.close());
   const coterie = async (...words: string[]): Promise<string> => {

@@ -63,7 +63,7 @@ test('a purge changes nothing while a member is down', async (t) => {
   assert.deepEqual(findSecrets(parent), {});
 });
 
-test('a purge names a member that has the files of release 0.1', async (t) => {
+test('a purge fails and names a member that still has files of release 0.1', async (t) => {
   const { parent, store } = await start(t, ['a', 'b']);
   mkdirSync(join(parent, 'b', 'format-2'));
   await assert.rejects(store.purge('all'), failureOf('b', /delete the folder format-2\//));
@@ -90,7 +90,7 @@ test('a purge fails if a backup holds the data file for too long', async (t) => 
   assert.deepEqual(findSecrets(parent), {});
 });
 
-test('a purge repeats a copy during which a backup has begun', async (t) => {
+test('a purge redoes its copy of the data file if a backup began during the copy', async (t) => {
   const { served, parent, store } = await start(t, ['a']);
   const { member } = served[0];
   (await member.pin())[Symbol.dispose](); // flushes the secret
@@ -106,7 +106,7 @@ test('a purge repeats a copy during which a backup has begun', async (t) => {
   assert.deepEqual(findSecrets(parent), {});
 });
 
-test('a purge waits for a backup of shards', async (t) => {
+test('a purge waits for a running backup of a sharded store', async (t) => {
   const { served, parent, store } = await start(t, ['a']);
   await enableSharding(served, ['m']);
   await store.put(secret(3), '');
@@ -119,7 +119,7 @@ test('a purge waits for a backup of shards', async (t) => {
   assert.deepEqual(findSecrets(parent), {});
 });
 
-test('a purge names a member that has joined meanwhile', async (t) => {
+test('a purge fails and names a member that joined while it ran', async (t) => {
   const { served, store } = await start(t, ['a', 'b']);
   const { member } = served[0];
   const addLearner = () => member.changeMembers({ type: 'addLearner', node: 'new' }, LONG_TIMEOUT);
@@ -133,7 +133,8 @@ test('a purge erases a vote that only a deposed leader has', async (t) => {
   const write = (key: string, timeoutMs: number) => member.call(put(Buffer.from(key), Buffer.of()), { timeoutMs });
   await write('opens the session', PATIENT.timeoutMs);
   const cutOff = t.mock.property(member.node, 'isCutOff', true);
-  t.mock.method(member.diskStall, 'onTick', () => {}); // it would end the cut
+  // disable stall detection, which would undo the test's isolation of the leader
+  t.mock.method(member.diskStall, 'onTick', () => {});
   const lost = [];
   for (let count = 0; count < 20; count += 1) {
     lost.push(assert.rejects(write(secret(count), 200), { code: /unknownOutcome|unavailable/ }));
@@ -166,7 +167,7 @@ test('a purge repairs a damaged key index', async (t) => {
   assert.deepEqual(findSecrets(parent), {});
 });
 
-test('a purge of a store without a leader is not executed', async (t) => {
+test('a purge of a store without a leader fails as not executed', async (t) => {
   const { served, store } = await start(t, ['a', 'b']);
   await served.pop()[Symbol.asyncDispose]();
   await eventually(() => served[0].member.core.election.leader === null);

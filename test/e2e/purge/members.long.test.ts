@@ -31,7 +31,7 @@ test('a purge of etcd is refused', { skip: isEtcdMissing }, async (t) => {
   assert.equal((await store.get('key', { revision }))?.valueText, '1');
 });
 
-test('a purge names a member of 0.10, and erases what 0.10 has written once all are upgraded', async (t) => {
+test('a purge names a member that runs 0.10, and erases data written by 0.10 once all are upgraded', async (t) => {
   const cluster = await TestCluster.start(3, [], (await unpackRelease(RELEASE_0_10.commit)).main);
   t.after(() => cluster.close());
   const [a, b, c] = cluster.nodes;
@@ -73,7 +73,7 @@ test('a member that joins after a purge gets no erased data', async (t) => {
   }
 });
 
-test('a purge that kills interrupt loses nothing, and a rerun succeeds', async (t) => {
+test('a purge interrupted by kills loses no data, and a rerun succeeds', async (t) => {
   const cluster = await TestCluster.start(3);
   t.after(() => cluster.close());
   await using store = connect(cluster.endpoints, PATIENT);

@@ -1,6 +1,6 @@
 /**
- * Release 0.10 sets the revision to that of a jump even if the store has passed it. A member may be rolled back with
- * the jump of a purge in its log, so no write may overtake that jump.
+ * A purge logs a revision jump. Release 0.10 sets the revision to a jump's target even if the store has already passed
+ * it. A member may be rolled back to 0.10 with such a jump in its log, so no write may overtake the jump.
  */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -10,7 +10,7 @@ import { put } from '../../../src/store/machine/requests.ts';
 import { LONG_TIMEOUT, serveMembers } from '../../../src/store/server/served.fixture.ts';
 import { eventually } from '../../support/until.ts';
 
-/** `jumps` gets the distance of each jump that the leader executes. */
+/** Starts a cluster. `jumps` in the result collects the distance of each revision jump that the leader executes. */
 async function start(t: TestContext) {
   const served = await serveMembers(['a', 'b', 'c']);
   t.after(() => Promise.all(served.map((one) => one[Symbol.asyncDispose]())));
@@ -29,7 +29,7 @@ async function start(t: TestContext) {
   return { leader, follower, write, jumps };
 }
 
-test('a write that races with a purge does not overtake its jump', async (t) => {
+test("a write that races with a purge does not overtake the purge's revision jump", async (t) => {
   const { follower, write, jumps } = await start(t);
   assert.deepEqual((await follower.purge('all')).failures, []);
   assert.deepEqual(jumps, [1]);
@@ -47,7 +47,7 @@ test('a write that races with a purge does not overtake its jump', async (t) => 
   assert.deepEqual(new Set(jumps), new Set([1]));
 });
 
-test('a leader proposes no jump while a write is in flight, or has been executed meanwhile', async (t) => {
+test('a leader proposes no revision jump if a write is in flight or has been executed meanwhile', async (t) => {
   const { leader, write, jumps } = await start(t);
   const revision = leader.core.machine.versions.revision + 1;
   const skip = () => leader.node.deliver('replica', { type: 'skipRevision', revision });
@@ -61,7 +61,7 @@ test('a leader proposes no jump while a write is in flight, or has been executed
   assert.deepEqual(jumps, []);
 });
 
-test('a leader whose log is never idle still jumps, if the commands in flight write nothing', async (t) => {
+test('a leader whose log is never idle still makes the revision jump if the commands in flight write nothing', async (t) => {
   const { leader, write, jumps } = await start(t);
   const revision = leader.core.machine.versions.revision + 1;
   const { term } = leader.core.leader;

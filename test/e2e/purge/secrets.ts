@@ -13,12 +13,15 @@ const BATCH = 100;
 const USERS = 100;
 export const PATIENT = { timeoutMs: 60_000 };
 
-/** The marker comes last, so that the index's prefix compression cannot split it. */
+/**
+ * Returns a string with the secret marker. The marker comes last, so that the index's prefix compression cannot split
+ * it.
+ */
 export function secret(number: number): string {
   return `${hash('md5', String(number)).slice(0, 8)}~secret${number}~`;
 }
 
-/** Returns how often each file below a directory has a secret, other than one of `allowed`. */
+/** Counts the secrets in each file below a directory, other than those in `allowed`. */
 export function findSecrets(directory: string, allowed: readonly string[] = []): Record<string, number> {
   const found = {};
   for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {
@@ -55,7 +58,7 @@ async function inBatches(store: Store, operationsOf: (number: number) => unknown
   }
 }
 
-/** Every fourth key stays, between the secret ones. */
+/** Every fourth key is not secret and is never deleted, so that live and deleted data are interleaved. */
 const isKept = (number: number): boolean => number % 4 === 0;
 const keyOf = (number: number): string => `k/${isKept(number) ? secret(number).slice(0, 8) : secret(number)}`;
 
@@ -95,7 +98,7 @@ export async function assertRestIsKept(store: Store): Promise<void> {
   assert.equal(await usersOf(store).index('email').count(), 1);
 }
 
-/** Runs `work` beside a writer, none of whose calls may fail. */
+/** Runs `work` concurrently with a writer, all of whose calls must succeed. */
 export async function whileWriting<Result>(store: Store, work: () => Promise<Result>): Promise<Result> {
   let isDone = false;
   const write = async (): Promise<void> => {

@@ -151,7 +151,7 @@ test('a certificate needs no common name, but must be signed by the CA', async (
   assert.match(await fetchText(withoutCa.address, '/v3/kv/range', KEY, presenting(app)), REMEDIES);
 });
 
-test('with allowAnonymous, a store without a CA gets its first user', async () => {
+test('with allowAnonymous, the first user can be created in a store without a CA', async () => {
   await using served = await serve({ ...pair, allowAnonymous: true });
   for (const command of ['user add root --no-password', 'user grant root root', 'auth enable']) {
     const { stderr } = await runRecorded([...command.split(' '), '--endpoints', served.address, '--ca', ca]);
@@ -187,7 +187,7 @@ test('a password admits a client only while authentication is enabled', async ()
   await assert.rejects(next(watch), REFUSED);
 });
 
-test('open streams get nothing once authentication is disabled', async (t) => {
+test('open streams receive nothing more once authentication is disabled', async (t) => {
   await using served = await serve();
   await fetchText(served.address, '/v3/lease/grant', { ID: 7, TTL: 600 }, presenting(app));
   await enableAuth(served);
@@ -235,7 +235,7 @@ for (const allowAnonymous of [false, true]) {
   });
 }
 
-test('a client of 0.10 gets a final error, with or without a password', async () => {
+test('a client of 0.10 without a certificate gets a non-retryable error, with or without a password', async () => {
   const release = await unpackRelease('822f9756');
   await using served = await serve();
   for (const options of [anonymous, root]) {

@@ -83,7 +83,7 @@ async function tokenOf(at: { address: string }, name = 'ann'): Promise<string> {
   return (await call(at, '', authService.authenticate, { name, password })).token;
 }
 
-/** Speaks the native protocol as no client of ours would. */
+/** Opens a raw native-protocol connection, for sending messages that the real client never would. */
 function visit({ port }: Served) {
   const events = new EventEmitter();
   const heard = on(events, 'message', { close: ['close'] });
@@ -92,7 +92,9 @@ function visit({ port }: Served) {
     onMessages: (messages) => messages.map((message) => events.emit('message', message)),
     onClosed: () => events.emit('close'),
   });
-  /** Resolves with all that is heard, up to a message of this type or the end. */
+  /**
+   * Sends a message, and resolves with all messages received until one of type `until`, or until the connection closes.
+   */
   const say = async (message: ToMember, until?: ToClient[0]): Promise<ToClient[]> => {
     channel.send(message);
     const all: ToClient[] = [];
@@ -143,7 +145,7 @@ describe('three members with authentication on', () => {
     }
   });
 
-  it("each of a user's methods acts in the user's name", async () => {
+  it("every non-root method enforces the calling user's permissions", async () => {
     const token = await tokenOf(a);
     const denied = <Q, S>(method: Method<Q, S>, fields: NoInfer<Partial<Q>>) =>
       assert.rejects(call(a, token, method, fields), DENIED, method.path);
@@ -167,7 +169,7 @@ describe('three members with authentication on', () => {
     await call(a, token, lockService.lock, { name: bytes('shop/lock') });
   });
 
-  it('the page is for users, and the probes for anybody', async () => {
+  it('the status page needs a login, and the probes do not', async () => {
     const statusOf = async (path: string, user = '') =>
       (await fetch(`http://${a.address}${path}`, { headers: user ? { authorization: `Basic ${btoa(user)}` } : {} }))
         .status;
@@ -175,7 +177,7 @@ describe('three members with authentication on', () => {
     assert.deepEqual(await Promise.all(asked), [401, 401, 200, 200]);
   });
 
-  it('a restored store has the users and none of their tokens, and trusts the process that opens it', async () => {
+  it('a restored store keeps the users but not their tokens, and trusts the process that opens it', async () => {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
     const [token, file, data] = [await tokenOf(a), join(directory.path, 'backup'), join(directory.path, 'data')];
     await asRoot(a, `backup ${file}`, `restore ${file} --data ${data}`);
@@ -188,13 +190,13 @@ describe('three members with authentication on', () => {
     await assert.rejects(call(restored, token, kvService.range, { key: SECRET }), { code: 16 });
   });
 
-  it('an instance that would join without a user is told so', async () => {
+  it('an instance that tries to join without credentials gets a noUser error', async () => {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
     const cluster = { a: a.address, d: `127.0.0.1:${await freePorts(1)}` };
     await assert.rejects(open(directory.path, { name: 'd', cluster }), { code: 'noUser', message: /role root/ });
   });
 
-  it('request-reply refuses all but a ping', async () => {
+  it('with authentication on, the request-reply listener refuses everything but a ping', async () => {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
     await using server = await serveRequestReply({
       member: a.member,
@@ -208,7 +210,7 @@ describe('three members with authentication on', () => {
     }
   });
 
-  it('the native protocol gives an unauthenticated caller no view, session or response', async () => {
+  it('the native protocol gives an unauthenticated caller no cluster view, session or response', async () => {
     for (const message of Object.values(NATIVE)) {
       using stranger = visit(a);
       const heard = (await stranger.say(message)).filter(([type]) => type !== 'who');
@@ -222,7 +224,7 @@ describe('three members with authentication on', () => {
     await assert.rejects(guesser.put('shop/k', 'v'), { code: 'wrongPassword' });
   });
 
-  it('another request under a number that was executed reads nothing', async () => {
+  it('reusing an executed sequence number for a different request leaks no data', async () => {
     using ann = visit(a);
     await ann.say(['logIn', await tokenOf(a)], 'view');
     const opened = (await ann.say(NATIVE.open, 'other')).at(-1);
@@ -233,7 +235,7 @@ describe('three members with authentication on', () => {
     assert.equal(typeof (await execute(range(SECRET))).at(-1)?.[3], 'number');
   });
 
-  it('a token works at every member, where a role that is given or taken counts at the next request', async () => {
+  it('a token works at every member, and role changes take effect at the next request', async () => {
     const token = await tokenOf(a);
     for (const at of all) {
       await asRoot(a, 'user grant ann root');
@@ -258,7 +260,7 @@ describe('three members with authentication on', () => {
     await assert.rejects(changes.next(), { code: 'permissionDenied' });
   });
 
-  it('a write whose answer was lost has an unknown outcome when its user can log in no more', async (t) => {
+  it('a write whose response was lost has an unknown outcome if its user can no longer log in', async (t) => {
     await asRoot(a, 'user add bob', 'user grant bob shop');
     await using store = connect(a.address, { user: 'bob', password, timeoutMs: 60_000 });
     const { revision } = await store.put('shop/bob', '1');
@@ -281,7 +283,7 @@ describe('three members with authentication on', () => {
   });
 });
 
-it('a member that does not know yet that authentication is on neither changes the members nor gives a backup away', async (t) => {
+it('a member that does not yet know that authentication is on refuses membership changes and snapshots', async (t) => {
   await using served = await serveMember();
   const { member } = served;
   await asRoot(served, 'user add root --no-password', 'user grant root root');
@@ -295,7 +297,10 @@ it('a member that does not know yet that authentication is on neither changes th
   await assert.rejects(call(served, '', maintenanceService.snapshot, {}), /user name is empty/);
 });
 
-/** The server's tokens last a second. Each write makes one revision, so none is executed twice. */
+/**
+ * Checks that a client keeps working through token expiry and auth changes. The server's tokens last a second. Each
+ * write makes exactly one revision, which shows that no write is executed twice.
+ */
 async function goOnThroughAllChanges(at: { address: string }): Promise<void> {
   await using store = connect(at.address, ANN);
   let { revision } = await store.put('shop/k', 'v');
@@ -303,7 +308,7 @@ async function goOnThroughAllChanges(at: { address: string }): Promise<void> {
   const expire = async (): Promise<void> => {
     const token = await tokenOf(at);
     do
-      await setTimeout(2_100); // etcd's last as long as they are used
+      await setTimeout(2_100); // etcd extends a token on each use, so wait out its whole TTL
     while (await call(at, token, kvService.range, { key: bytes('shop/k') }).catch(({ code }) => code !== 16));
     await setTimeout(50);
   };
@@ -319,7 +324,7 @@ async function goOnThroughAllChanges(at: { address: string }): Promise<void> {
 }
 
 describe('a client renews its tokens by itself', { concurrency: true }, () => {
-  it('at a member, whose files and recording hold no password and no token', async () => {
+  it('a client renews its tokens at a member, whose files and recording contain no password or token', async () => {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
     const recording = { directory: join(directory.path, 'recording'), bytesMax: 2 ** 26 };
     const served = await serveMember({ directory: join(directory.path, 'data'), recording, tokenTtlMs: 1_000 });
@@ -334,7 +339,7 @@ describe('a client renews its tokens by itself', { concurrency: true }, () => {
     assert.deepEqual(['scrypt', password, token].map(isHeld), [true, false, false]);
   });
 
-  it('at a real etcd', { skip: isEtcdMissing }, async (t) => {
+  it('a client renews its tokens at a real etcd', { skip: isEtcdMissing }, async (t) => {
     const etcd = await Etcd.start(undefined, '--auth-token-ttl=1', '--bcrypt-cost=4');
     t.after(() => etcd.stop());
     await goOnThroughAllChanges(etcd);
@@ -349,7 +354,7 @@ const SCRIPT = `auth enable; user add root:r; user grant-role root root; user ad
   user delete root ROOT; user revoke-role root root ROOT; role delete root ROOT; role delete r ROOT; user get ann ROOT
   role list ROOT; auth disable ROOT; get a`;
 
-it('etcdctl prints the same of users and roles as with a real etcd', { skip: isEtcdMissing }, async (t) => {
+it("etcdctl's user and role commands print the same as with a real etcd", { skip: isEtcdMissing }, async (t) => {
   const etcd = await Etcd.start(undefined, '--bcrypt-cost=4');
   t.after(() => etcd.stop());
   await using ours = await serveMember();

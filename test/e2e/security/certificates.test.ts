@@ -34,7 +34,7 @@ async function put(address: string, options: ConnectOptions): Promise<void> {
   await store.put('key', 'value');
 }
 
-test('a client is told what is wrong with a certificate, on either side', async () => {
+test("a client's error explains what is wrong with its own or the server's certificate", async () => {
   await using mutual = await serve({ ...member, clientCertAuth: true });
   await using far = await serve(elsewhere);
   await using plain = await serve({});
@@ -55,7 +55,7 @@ test('a client is told what is wrong with a certificate, on either side', async 
   }
 });
 
-test('a member does not start with files that cannot work, nor open to a network by mistake', async () => {
+test('a member refuses to start with unusable TLS files, or if it would be exposed to a network by mistake', async () => {
   const data = join(directory, 'never');
   const [port, peer] = await freePorts(2);
   for (const [options, message] of [
@@ -79,7 +79,7 @@ test('a member does not start with files that cannot work, nor open to a network
 });
 
 for (const clientCertAuth of [true, false]) {
-  test(`a revoked certificate loses its connections and gets no other, ${clientCertAuth ? 'required' : 'optional'} as it is`, async () => {
+  test(`a revoked certificate loses its connections and cannot reconnect, where certificates are ${clientCertAuth ? 'required' : 'optional'}`, async () => {
     await using served = await serve({ ...member, crl, clientCertAuth, allowAnonymous: !clientCertAuth });
     const leaving = { ca, ...(await authority.issue('leaving', [], 1)) };
     await using store = connect(served.address, leaving);
@@ -98,7 +98,7 @@ test('a client refuses a member whose certificate is revoked', async () => {
   await assert.rejects(put(served.address, { ca, crl }), /its certificate is revoked/);
 });
 
-test('both sides follow a link that is swapped to the files of another authority', async () => {
+test("server and client reload their certificates when a symlink is swapped to another CA's files", async () => {
   const link = join(directory, '..data');
   symlinkSync('ours', link);
   const files = { ca: join(link, 'ca.pem'), cert: join(link, 'a.pem'), key: join(link, 'a.key') };
@@ -117,7 +117,7 @@ test('both sides follow a link that is swapped to the files of another authority
   );
 });
 
-test('a half-written pair is reported once, and loaded when it is complete', async () => {
+test('a half-written certificate and key pair is reported once, and loaded when it is complete', async () => {
   const files = await authority.issue('changing', [host], 1);
   const credentials = new Credentials(files);
   const lines: string[] = [];
@@ -132,7 +132,7 @@ test('a half-written pair is reported once, and loaded when it is complete', asy
   assert.match(lines.join('\n'), /^.*has no "BEGIN.*\n.*is truncated.*\n.*not the key.*\nloaded a new certificate.*$/);
 });
 
-test('a handshake that never finishes is ended', async (t) => {
+test('a TLS handshake that never finishes times out', async (t) => {
   const acceptor = new TlsAcceptor({ credentials: new Credentials(member), isMutual: false }, 'clients', () =>
     assert.fail(),
   );
@@ -149,7 +149,7 @@ test('a handshake that never finishes is ended', async (t) => {
   await new Promise((resolve) => caller.once('close', resolve));
 });
 
-test("the one port of an instance serves clients and members, and takes no client's certificate for a member's", async () => {
+test("an instance's single port serves clients and peers, and never accepts a client certificate as a peer's", async () => {
   const [port = 0, other] = await freePorts(2);
   const cluster = { a: `https://${host}:${port}`, b: `${host}:${other}` };
   const start = (name: string) => open(join(directory, name), { name, cluster, ...member });

@@ -54,7 +54,7 @@ function save(name: string, text: string): string {
   return join(directory, name);
 }
 
-/** Uses the native protocol, and then gRPC. */
+/** Checks that the store works over the native protocol, and then over gRPC. */
 async function use(address: string, options): Promise<void> {
   await using store = connect(address, options);
   await store.put('key', 'value');
@@ -68,12 +68,12 @@ const sibling = await issue('sibling', root, { isAuthority: true });
 const [member, client, deep] = [await issue('a', middle), await issue('app', middle), await issue('deep', lower)];
 
 for (const [name, authorities, chain] of [
-  ['alone in ca', [middle], [member]],
-  ['in ca and in cert', [middle], [member, middle, root]],
-  ['in ca with its root', [root, middle], [member]],
-  ['in ca with another intermediate', [sibling, middle], [member]],
-  ['in cert only', [root], [member, middle]],
-  ['in ca with one below it', [middle, lower], [deep]],
+  ['as the only certificate in "ca"', [middle], [member]],
+  ['in both "ca" and "cert"', [middle], [member, middle, root]],
+  ['in "ca" with its root', [root, middle], [member]],
+  ['in "ca" with another intermediate', [sibling, middle], [member]],
+  ['in "cert" only', [root], [member, middle]],
+  ['in "ca" with a subordinate intermediate', [middle, lower], [deep]],
 ]) {
   test(`an intermediate authority works ${name}`, async () => {
     const lists = await Promise.all([root, middle, lower].map((authority) => listOf(authority)));
@@ -89,7 +89,7 @@ for (const [name, authorities, chain] of [
   });
 }
 
-test('an intermediate authority in ca may have signed another in cert, and is trusted until it expires', async (t) => {
+test('an intermediate CA in "ca" can anchor a chain with another intermediate, until it expires', async (t) => {
   const tls = { ca: middle.pem, ...identity(deep, lower) };
   await using served = await serveMember(loadSecurity({ ...tls, clientCertAuth: true }));
   await use(served.address, tls);
@@ -132,7 +132,7 @@ test('trust in an intermediate authority does not extend to its root, nor beyond
   }
 });
 
-test('the revocation lists of an intermediate authority count on both sides, and are reloaded', async () => {
+test("an intermediate CA's revocation lists apply to servers and clients, and are reloaded", async () => {
   const ca = save('reloaded-ca', sibling.pem);
   const crl = save('reloaded-crl', bundle(await listOf(middle)));
   await using served = await serveMember(loadSecurity({ ca, crl, ...identity(member) }));
@@ -169,7 +169,7 @@ test("under etcd's rules, a client's copy of a revoked intermediate authority do
   await assert.rejects(useAs(client, copy, middle), /may be revoked/);
 });
 
-test("under etcd's rules, an expired certificate of an authority does not hide that its renewal is revoked", async () => {
+test("under etcd's rules, an expired CA certificate does not hide the revocation of its renewal", async () => {
   const crl = bundle(await listOf(root, [middle]));
   const server = await issue('a', root);
   const credentials = new Credentials({ ca: root.pem, crl, ...identity(server) }, { readsOnlyRevokedSerials: true });

@@ -10,7 +10,7 @@ import { freePorts } from '../../support/ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
-test('a password logs in however its file is saved', async () => {
+test('a password file works whatever its encoding and line ending', async () => {
   await using served = await serveMember();
   const terminal = { env: { COTERIE_ENDPOINTS: served.address }, input: async () => '\ufeffsécret \r\n\r\n' };
   for (const line of ['user add root', 'user grant root root', 'auth enable'])

@@ -29,12 +29,13 @@ test('the audit log names an index, but none of its values', async () => {
   assert.match(lines.join(), /"u\/ann"/);
 });
 
-test('the audit log has no values of indexes in a namespace, however it is nested or named', async () => {
+test('the audit log has no indexed values from a namespace, however it is nested or named', async () => {
   const lines: string[] = [];
   await using served = await serveMember({ audit: 'writes', onLog: (...line) => lines.push(JSON.stringify(line)) });
   await using store = connect(served.address);
   const indexes = { token: { fields: ['token'], unique: true } };
-  const long = Array.from({ length: 12 }, (_, at) => `${'n'.repeat(80 + 4 * at)}/`); // around the cut of long keys
+  // lengths around the point at which long keys are truncated
+  const long = Array.from({ length: 12 }, (_, at) => `${'n'.repeat(80 + 4 * at)}/`);
   for (const prefix of [
     't1/',
     'é %\n/',
@@ -51,7 +52,7 @@ test('the audit log has no values of indexes in a namespace, however it is neste
   assert.match(lines.join(), /"t1\/inner\/_coterie\/index\/u%252F\/v1\/token\/…"/);
 });
 
-test('range ends, shard bounds and the keys in errors are cut too, also behind a prefix', async () => {
+test('indexed values are also redacted in range ends, shard bounds and errors, even under a prefix', async () => {
   await using store = await open(':memory:');
   for (const key of [ROW, `tenant/${ROW}`, `tenants/7/team/${ROW}`]) {
     for (const shown of [
@@ -67,7 +68,7 @@ test('range ends, shard bounds and the keys in errors are cut too, also behind a
   }
 });
 
-// An Ed25519 key is the shortest, and so the most like a path.
+// An Ed25519 key is the shortest kind, and so the easiest to mistake for a path.
 const seed = createHash('sha256').update('seed').digest();
 const der = Buffer.concat([Buffer.from('302e020100300506032b657004220420', 'hex'), seed]);
 const privateKey = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
@@ -78,7 +79,7 @@ function assertHidden(printed, key) {
   for (const piece of key.match(/.{16}/g)) assert(!printed.includes(piece), printed);
 }
 
-test('an encoded private key is not shown as if it were a path', () => {
+test('an encoded private key is not printed in an error as if it were a path', () => {
   for (const key of [
     btoa(pem),
     `"${btoa(pem)}"\n`,
@@ -101,7 +102,7 @@ test('an encoded private key is not shown as if it were a path', () => {
   }
 });
 
-test('the path of a missing key is shown', () => {
+test('the path of a missing key file is shown', () => {
   for (const key of ['/missing/run/secrets/kubernetes/serviceaccount/tls1/key', 'C:\\Users\\Ann\\TLS\\member-key.pem'])
     assert.throws(
       () => new Credentials({ key }),
@@ -109,7 +110,7 @@ test('the path of a missing key is shown', () => {
     );
 });
 
-test('the command line does not repeat a key', async () => {
+test('the command line does not echo a private key', async () => {
   const address = `127.0.0.1:${await freePorts(1)}`;
   for (const typed of [
     ['status', '--endpoints', address, '--cert', btoa(pem), '--key', btoa(pem)],
@@ -124,7 +125,7 @@ test('the command line does not repeat a key', async () => {
   }
 });
 
-test('a key that is taken for a flag, or whose flag precedes the command, is not repeated', async () => {
+test('a private key is not echoed if it is mistaken for a flag, or its flag precedes the command', async () => {
   const endpoints = ['--endpoints', `127.0.0.1:${await freePorts(1)}`];
   for (const [typed, advice] of [
     [['put', 'tls/key', pem], /put -- before/],

@@ -54,7 +54,7 @@ after(async () => {
   await rm(directory, { recursive: true });
 });
 
-test('with a certificate, our commands, etcdctl and curl are served', { skip }, async () => {
+test("with a client certificate, Coterie's commands, etcdctl and curl are served", { skip }, async () => {
   for (const typed of ['put key value', 'member list', 'lease list', `backup ${path('backup')}`]) {
     const { code, stderr } = await runRecorded([
       ...typed.split(' '),
@@ -78,7 +78,7 @@ test('with a certificate, our commands, etcdctl and curl are served', { skip }, 
 test('without a certificate, or with a wrong one, every listener refuses the connection', { skip }, async () => {
   for (const files of [{}, { ca }, filesOf('next/b')]) {
     await using store = connect(a.client, files);
-    await assert.rejects(store.get('key'), { code: 'unavailable' }); // by the native protocol, and then by gRPC
+    await assert.rejects(store.get('key'), { code: 'unavailable' }); // tries the native protocol, and then gRPC
     assert.equal((await curl(files)).stdout, '');
     assert.doesNotMatch(await impersonate(peer, {}, 'ca' in files ? new Credentials(files) : null), /hello|refused/);
   }
@@ -110,7 +110,7 @@ test('all certificates and their authority are replaced while a client writes, a
   }
 });
 
-test("a certificate's name is a user, whose role counts at the next request, and a password comes first", {
+test("a certificate's name identifies the user, role changes apply at once, and a password takes precedence", {
   skip,
 }, async () => {
   const asRoot = async (...lines: string[]): Promise<void> => {

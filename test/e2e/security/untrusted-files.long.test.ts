@@ -10,7 +10,7 @@ import { CHROMIUM, skip, startStudio } from '../../support/servers/studio-proces
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
-/** A protocol that says when it is loaded. */
+/** Source of a protocol module that reports when it is loaded. */
 const PROTOCOL = `import { Process } from 'coterie/kernel';
 console.log('LOADED');
 class Idle extends Process { onMessage() {} }
@@ -73,7 +73,7 @@ test('a scenario may choose a module anywhere in the project, but not anywhere b
   assert.match(atHome.stderr, /outside the project/);
 });
 
-test('the studio serves only what the protocol imports, and follows edits', async (t) => {
+test('the studio serves only the files that the protocol imports, and picks up edits', async (t) => {
   const cwd = await projectWith(t, {
     'idle.ts': `${PROTOCOL}import './lib/a b.ts';
       import type { Key } from './secret.ts'; // import './secret.ts'
@@ -107,7 +107,7 @@ test('the studio serves only what the protocol imports, and follows edits', asyn
   assert.match(await httpGet(port, '/own/idle.js'), /^200 throw new SyntaxError\("idle\.ts: /);
 });
 
-test('the studio checks Host, and survives any request target', async (t) => {
+test('the studio validates the Host header, and survives any request target', async (t) => {
   const { port } = new URL(await startStudio(t, [], { env: { COTERIE_ALLOWED_HOSTS: 'lab.test' } }));
   for (const target of ['//', '//[', '/%', '/%00', '/%ff.js', '*', '/src/kernel/%00.js', '/\\', '/constructor'])
     assert.match(await httpGet(port, target), /^40[04] /, target);

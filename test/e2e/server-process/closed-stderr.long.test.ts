@@ -8,7 +8,7 @@ import { MAIN } from '../../support/paths.ts';
 import { freePorts } from '../../support/ports.ts';
 import { Subprocess } from '../../support/subprocess.ts';
 
-test('a server survives log lines that nobody reads, and shuts down cleanly', async (t) => {
+test('a server keeps running when its stderr is closed, and shuts down cleanly', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-stderr-'));
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const server = new Subprocess('the server').spawn(process.execPath, [

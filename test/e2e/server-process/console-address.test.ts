@@ -21,7 +21,7 @@ async function start(command, ...flags) {
   return new Subprocess(command).spawn(process.execPath, words);
 }
 
-/** Returns the status of the console's page of keys. */
+/** Returns the HTTP status of the console's keys page. */
 function statusOfKeys(url, options = {}) {
   const get = url.startsWith('https') ? getHttps : getHttp;
   return new Promise((resolve, reject) => {
@@ -30,7 +30,7 @@ function statusOfKeys(url, options = {}) {
 }
 
 for (const command of ['serve', 'up']) {
-  test(`${command} prints the address of its web console, after the lines that it printed before`, async () => {
+  test(`${command} prints its web console's address after its other start-up lines`, async () => {
     await using server = await start(command);
     const url = await server.printed(/(?<=^web console at )http:\S+(?=\s)/m);
     assert.match(server.stdout, /^a: .*clients on 127\.0\.0\.1:\d+/);
@@ -60,7 +60,7 @@ for (const command of ['serve', 'up']) {
 
   test(`${command} --console off prints no address`, async () => {
     await using server = await start(command, '--console=off');
-    await server.line(/etcdctl/); // its last line
+    await server.line(/etcdctl/); // the last line of the start-up output
     assert.doesNotMatch(server.stdout, /web console/);
   });
 }

@@ -53,7 +53,7 @@ function uncheckedCopy(t: TestContext): string {
   return directory;
 }
 
-/** Blocks the check's thread as it opens its marker, until the returned function is called. */
+/** Blocks the data check's thread when it opens its marker file, until the returned function is called. */
 function holdCheck(t: TestContext, directory: string): () => void {
   const marker = join(directory, 'storage', 'checking');
   execFileSync('mkfifo', [marker]);
@@ -64,8 +64,8 @@ function holdCheck(t: TestContext, directory: string): () => void {
 }
 
 /**
- * Whether a thread waits for the reader of a named pipe. An earlier abort would end the check's thread at once. Where
- * the kernel does not say what threads wait for, this assumes that one does.
+ * Returns whether a thread is blocked on opening the named pipe. An earlier abort would end the check's thread at once.
+ * Returns true if the kernel does not report what threads wait for.
  */
 function isCheckHeld(): boolean {
   const waits = globSync('/proc/self/task/*/wchan').flatMap((path) => {
@@ -84,7 +84,7 @@ function assertUntouched(directory: string): void {
 }
 
 for (const shared of [false, true]) {
-  test(`a program that only awaits open() with shared: ${shared} is told of the check, and outlives it`, async (t) => {
+  test(`a program that only awaits open() with shared: ${shared} is notified of the data check, and does not exit during it`, async (t) => {
     const program = `
       const { open } = await import(${JSON.stringify(pathToFileURL(join(ROOT, 'src/exports/coterie.ts')))});
       const store = await open(process.argv[1], { name: 'a', shared: ${shared} });
@@ -96,19 +96,23 @@ for (const shared of [false, true]) {
     assert.match(child.complaints, /\[checkingData\] Coterie: checking the data file in ".*" \(\d+ MB\)/);
   });
 
-  test(`an open() with shared: ${shared} that is aborted in the check rejects, and opens nothing`, POSIX, async (t) => {
-    const directory = uncheckedCopy(t);
-    const warnings = collectWarnings(t);
-    const release = holdCheck(t, directory);
-    const abort = new AbortController();
-    const reason = new Error('no longer needed');
-    const opening = open(directory, { name: 'a', shared, signal: abort.signal }).then(assert.fail, (error) => error);
-    await eventually(() => warnings.some(({ code }) => code === 'checkingData') && isCheckHeld());
-    abort.abort(reason);
-    await assert.rejects(open(directory, { name: 'a' }), { code: 'inUse' }).finally(release);
-    assert.equal(await opening, reason);
-    assertUntouched(directory);
-  });
+  test(
+    `an open() with shared: ${shared} that is aborted during the data check rejects, and opens nothing`,
+    POSIX,
+    async (t) => {
+      const directory = uncheckedCopy(t);
+      const warnings = collectWarnings(t);
+      const release = holdCheck(t, directory);
+      const abort = new AbortController();
+      const reason = new Error('no longer needed');
+      const opening = open(directory, { name: 'a', shared, signal: abort.signal }).then(assert.fail, (error) => error);
+      await eventually(() => warnings.some(({ code }) => code === 'checkingData') && isCheckHeld());
+      abort.abort(reason);
+      await assert.rejects(open(directory, { name: 'a' }), { code: 'inUse' }).finally(release);
+      assert.equal(await opening, reason);
+      assertUntouched(directory);
+    },
+  );
 }
 
 const at = (port: number): string => `127.0.0.1:${port}`;
@@ -120,7 +124,7 @@ for (const [command, flagsOf] of Object.entries({
     ...['--listen-client-urls', `http://${at(client)}`, '--advertise-client-urls', `http://${at(client)}`],
   ],
 })) {
-  test(`'coterie ${command}' logs the check, and SIGTERM ends it without a start`, POSIX, async (t) => {
+  test(`'coterie ${command}' logs the data check, and SIGTERM during it exits without starting`, POSIX, async (t) => {
     const directory = uncheckedCopy(t);
     const release = holdCheck(t, directory);
     const words = [MAIN, command, ...flagsOf(directory, ...(await freePorts(2)))];
@@ -133,7 +137,7 @@ for (const [command, flagsOf] of Object.entries({
   });
 }
 
-test("a shared open() waits for another process's check for as long as that makes progress", async (t) => {
+test("a shared open() waits for another process's data check for as long as that makes progress", async (t) => {
   const directory = temporaryDirectory(t);
   const storage = join(directory, 'storage');
   const warnings = collectWarnings(t);
@@ -142,7 +146,7 @@ test("a shared open() waits for another process's check for as long as that make
   mkdirSync(storage);
   let isProgressing = true;
   let readings = 0;
-  // Each reading of the clock finds that three quarters of the timeout have passed.
+  // Advance the clock by three quarters of the timeout at each reading.
   t.mock.method(localClock, 'now', () => {
     if (isProgressing) renewCheckMarker(storage);
     readings += 1;

@@ -33,7 +33,7 @@ function moved(text: string, ports: readonly number[]): string {
     .replaceAll('/etc/coterie', directory);
 }
 
-/** Resolves when the member serves. It has to end well after the test. */
+/** Starts a member, and resolves when it serves. It must exit cleanly after the test. */
 async function start(t: TestContext, typed: readonly string[], env: Environment): Promise<void> {
   const [serving, stop] = [Promise.withResolvers<null>(), Promise.withResolvers<void>()];
   const ended = runRecorded(typed, { env, interrupted: () => stop.promise, notifyParent: () => serving.resolve(null) });
@@ -44,7 +44,7 @@ async function start(t: TestContext, typed: readonly string[], env: Environment)
   });
 }
 
-test('the image serves only when it is told how to be secured, and is healthy only then', async (t) => {
+test('the Docker image serves, and passes its health check, only once its security is configured', async (t) => {
   const typed = JSON.parse(lineOf('Dockerfile', 'CMD '));
   const refused = await runRecorded(typed, { env: { ...IMAGE, COTERIE_DATA: join(directory, 'never') } });
   assert.match(refused.stderr, /--insecure/);
@@ -55,19 +55,19 @@ test('the image serves only when it is told how to be secured, and is healthy on
   await eventually(async () => (await execute(process.execPath, check, { env })).code === 0, 'it is healthy');
 });
 
-test('systemd finds no fault with the unit', { skip: skipWithout('systemd-analyze') }, async () => {
+test('systemd-analyze accepts the unit file', { skip: skipWithout('systemd-analyze') }, async () => {
   const { code, stderr } = await execute('systemd-analyze', ['verify', join(ROOT, 'deploy/coterie.service')]);
   assert.doesNotMatch(stderr, /coterie/);
   assert.equal(code, 0);
 });
 
-test('the unit starts a member, whose file of settings serves clients too', async (t) => {
+test('the systemd unit starts a member, whose config file also works for client commands', async (t) => {
   const [ports, config] = [await freePorts(1), join(directory, 'coterie.json')];
   writeFileSync(config, moved(read('deploy/coterie.json'), ports));
   await start(t, moved(lineOf('deploy/coterie.service', 'ExecStart=/usr/bin/env coterie '), ports).split(' '), {});
   assert.equal((await runRecorded(['put', 'a', 'b', '--config', config])).code, 0);
 });
 
-test('the unit does not restart a drained member, which exits with 0 and is never ready', () => {
+test('the systemd unit does not restart a drained member, which exits with 0 and is never ready', () => {
   assert(lineOf('deploy/coterie.service', 'RestartPreventExitStatus=').split(' ').includes('0'));
 });

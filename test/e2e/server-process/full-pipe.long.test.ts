@@ -1,4 +1,4 @@
-/** A server whose output nobody reads goes on serving, and stops on request. */
+/** A server whose output is not read keeps serving, and stops on request. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';

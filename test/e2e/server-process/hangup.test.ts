@@ -7,14 +7,14 @@ import { MAIN } from '../../support/paths.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
-test('on SIGHUP', async (t) => {
+test('handling of SIGHUP', async (t) => {
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
   await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
   await store.queue('mail').add('job');
 
   for (const line of ['lock nightly', 'queue work mail --shutdown-timeout 0s']) {
-    await t.test(`"${line}" does not exit before its command`, async () => {
+    await t.test(`on SIGHUP, "${line}" waits for its child command to exit`, async () => {
       const typed = [MAIN, ...line.split(' '), `--endpoints=${cluster.endpoints}`];
       const holder = spawn(process.execPath, [...typed, '--', 'sh', '-c', 'echo $$; exec sleep 600']);
       const pid = Number(String(await once(holder.stdout, 'data')));
@@ -27,7 +27,7 @@ test('on SIGHUP', async (t) => {
     });
   }
 
-  await t.test('a member without a terminal keeps serving', async () => {
+  await t.test('on SIGHUP, a member without a terminal keeps serving', async () => {
     const member = cluster.node('a');
     process.kill(member.pid, 'SIGHUP');
     await Promise.race([store.put('after', 'hangup'), member.ended]);

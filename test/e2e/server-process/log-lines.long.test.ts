@@ -5,11 +5,11 @@ import { connect } from '../../../src/exports/coterie.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
-/** Members keep less of their log in memory for one that is a little behind. */
+/** Amount of data to write. It exceeds the log that members retain in memory for a lagging peer. */
 const MEGABYTES = 100;
 
-describe('the log of a member says', () => {
-  it('who leads and why, that a quorum is lost, and that the process was held up', async (t) => {
+describe("a member's log output", () => {
+  it('a member logs leader changes with their reason, quorum loss, and process stalls', async (t) => {
     const cluster = await TestCluster.start();
     t.after(() => cluster.close());
     const first = await cluster.leader();
@@ -24,7 +24,7 @@ describe('the log of a member says', () => {
         node.complaint(new RegExp(` has had no heartbeat from leader "${first.name}" for at least 250 ms`)),
       ),
     );
-    await setTimeout(2_000); // an election is over sooner than a pause is worth a line
+    await setTimeout(2_000); // a pause must last longer than an election to be logged
     first.resume();
     await first.complaint(/ the event loop was blocked for \d+ ms, /);
     await first.complaint(new RegExp(` follows "${second.name}"$`));
@@ -32,7 +32,7 @@ describe('the log of a member says', () => {
     await second.complaint(/ stepped down as leader: it cannot reach a quorum/);
   });
 
-  it('that it lags, and when it has caught up', async (t) => {
+  it('a member logs that it lags, and when it has caught up', async (t) => {
     const cluster = await TestCluster.start();
     t.after(() => cluster.close());
     const away = await cluster.follower();

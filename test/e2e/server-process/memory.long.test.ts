@@ -35,7 +35,7 @@ async function serve(t: TestContext, flags: string[] = [], nodeFlags: string[] =
   return { address, pid: server.pid };
 }
 
-test('a server returns its memory after a load, and still has all data', { skip }, async (t) => {
+test('a server releases its memory after a load, and still has all data', { skip }, async (t) => {
   const { address, pid } = await serve(t);
   const residentMib = (): number => mebibytesOf(pid, 'VmRSS');
   const startMib = residentMib();
@@ -56,7 +56,9 @@ test('a server returns its memory after a load, and still has all data', { skip 
 });
 
 for (const layout of IS_WIDE ? ['single-group', 'sharded'] : ['sharded'])
-  test(`${layout}: watchers of a large prefix delete keep a server within the chart's limit`, { skip }, async (t) => {
+  test(`${layout}: watchers of a large prefix delete keep a server within the Helm chart's memory limit`, {
+    skip,
+  }, async (t) => {
     const { address, pid } = await serve(t, ['--memory', '256MiB']);
     await using store = await connect(address, { timeoutMs: 120_000 });
     await store.put('first', '');
@@ -89,7 +91,7 @@ for (const layout of IS_WIDE ? ['single-group', 'sharded'] : ['sharded'])
     assert(peakMib < (256 * 4) / 3);
   });
 
-test('sharded: a server in a container refuses reads that would exhaust it, and serves those that fit', {
+test('sharded: a server in a container refuses reads that would exhaust its memory, and serves those that fit', {
   skip,
 }, async (t) => {
   const containerMib = 768;

@@ -8,7 +8,10 @@ import { MAIN } from '../../support/paths.ts';
 import { freePorts } from '../../support/ports.ts';
 import { skipWithout, tool } from '../../support/tools.ts';
 
-/** Starts a service as systemd does. Once its main process is ready, prints its name, and sends SIGUSR1 and SIGTERM. */
+/**
+ * Source of a script that starts a service as systemd does. Once the main process is ready, it prints that process's
+ * name, and sends SIGUSR1 and SIGTERM.
+ */
 const MANAGER = `
 import os, select, signal, socket, struct, subprocess, sys, time
 listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -43,17 +46,17 @@ async function serve(...flags: string[]) {
 describe('serve under systemd', {
   skip: process.platform !== 'linux' ? 'needs Linux' : skipWithout('python3'),
 }, () => {
-  it('reports readiness, has its own name, ignores SIGUSR1, and gives no advice for a terminal', async () => {
+  it('under systemd, serve reports readiness, sets its process name, ignores SIGUSR1, and prints no terminal hints', async () => {
     const { stdout, stderr } = await serve();
     assert.match(stdout, /^coterie READY=1\nSTATUS=serving\nexit 0/);
     assert.doesNotMatch(stderr, /Debugger|inspector|Ctrl-C|another terminal/);
   });
 
-  it('exits without readiness if a setting is wrong', async () => {
+  it('under systemd, serve exits without reporting readiness if a setting is invalid', async () => {
     assert.equal((await serve('--audit', 'wirtes')).stdout, 'exit 2\n');
   });
 
-  it('says whom it waits for, and stops on request meanwhile', async () => {
+  it('under systemd, serve reports which members it waits for, and can be stopped meanwhile', async () => {
     const [a, b] = await freePorts(2);
     const { stdout } = await serve('--cluster', `a=127.0.0.1:${a},b=127.0.0.1:${b}`);
     assert.match(stdout, /READY=1\nSTATUS=no quorum: waiting for b\nexit 0/);

@@ -19,7 +19,7 @@ const READS = {
   'the replay of a watch': [KEYS, (store, rows) => consume(store.watch({ prefix: 'k/' }, { revision: 1 }), rows)],
 } as const;
 
-test('a store that is in memory', async (t) => {
+test('a store whose data is in the page cache', async (t) => {
   await using store = await open(temporaryDirectory(t));
   for (let first = 0; first < KEYS; first += 100) {
     await store.transact((tx) => {
@@ -27,7 +27,7 @@ test('a store that is in memory', async (t) => {
     });
   }
   for (const [name, [rows, read]] of Object.entries(READS)) {
-    await t.test(`does not read the clock for each row of ${name}`, async (t) => {
+    await t.test(`a cached store does not read the clock for each row of ${name}`, async (t) => {
       const seconds = process.uptime();
       const clock = t.mock.method(process, 'uptime', () => seconds).mock;
       await read(store, rows);

@@ -15,7 +15,7 @@ const WORK = {
   'status()': [50, (store) => store.status()],
 } as const;
 
-test('a store that is not in memory', { skip: skipWithoutColdReads() }, async (t) => {
+test('a store whose data is not in the page cache', { skip: skipWithoutColdReads() }, async (t) => {
   const directory = temporaryDirectory(t);
   const options = { timeoutMs: 60_000, keepHistory: '1h' };
   {
@@ -30,14 +30,17 @@ test('a store that is not in memory', { skip: skipWithoutColdReads() }, async (t
     }
   }
   for (const [name, [faultsMax, work]] of Object.entries(WORK)) {
-    await t.test(`waits for the disk at most ${faultsMax} times in a turn, for ${name}`, async () => {
-      dropFromPageCache(directory);
-      await using store = await open(directory, options);
-      const { total, worstTurn } = await measureDiskReads(() => work(store));
-      assert(
-        worstTurn.faults <= Math.min(faultsMax, total.faults / 2 + 10),
-        `${worstTurn.faults} of ${total.faults} faults`,
-      );
-    });
+    await t.test(
+      `an uncached store has at most ${faultsMax} page faults per event loop turn, for ${name}`,
+      async () => {
+        dropFromPageCache(directory);
+        await using store = await open(directory, options);
+        const { total, worstTurn } = await measureDiskReads(() => work(store));
+        assert(
+          worstTurn.faults <= Math.min(faultsMax, total.faults / 2 + 10),
+          `${worstTurn.faults} of ${total.faults} faults`,
+        );
+      },
+    );
   }
 });

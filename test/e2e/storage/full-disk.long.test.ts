@@ -25,7 +25,7 @@ async function isRefused(store: Store, key: string): Promise<boolean> {
   }
 }
 
-test('a member whose disk is full refuses writes, reads, deletes and compacts, and writes again when space is freed', async (t) => {
+test('on a full disk, a member refuses writes but serves reads, deletes and compactions, and recovers once space is freed', async (t) => {
   const disk = await smallDisk(48);
   if (disk === null) return t.skip(skipUnless(false, 'needs root, to mount a file system'));
   const [port = 0, calls = 0] = await freePorts(2);
@@ -44,9 +44,10 @@ test('a member whose disk is full refuses writes, reads, deletes and compacts, a
     kept.push(key);
   }
   assert.ok(kept.length > 50, `${kept.length} writes`);
-  await writeFile(join(disk, 'ballast'), new Uint8Array(1 << 27)).catch(() => undefined); // somebody else takes the rest
+  // another program fills the rest of the disk
+  await writeFile(join(disk, 'ballast'), new Uint8Array(1 << 27)).catch(() => undefined);
   await until(
-    async () => (await isRefused(store, 'more')) || undefined, // as soon as the member has looked
+    async () => (await isRefused(store, 'more')) || undefined, // succeeds once the member has checked its free space
     () => node.complaints,
   );
   assert.equal((await scrape(node.client)).get('coterie_store_full{cause="disk"}'), 1);
@@ -58,7 +59,7 @@ test('a member whose disk is full refuses writes, reads, deletes and compacts, a
   assert.ok(await isRefused(store, 'more'));
   await rm(join(disk, 'ballast'));
   const last = kept.at(-1) ?? '';
-  await store.delete({ from: 'key/', to: last }); // what is deleted and compacted makes room by itself
+  await store.delete({ from: 'key/', to: last }); // deleting and compacting frees space without further action
   await store.compact((await store.status()).revision);
   await until(
     async () => !(await isRefused(store, 'more')) || undefined,
@@ -68,7 +69,7 @@ test('a member whose disk is full refuses writes, reads, deletes and compacts, a
   assert.equal(await store.get(kept[0] ?? ''), null);
 });
 
-test('a store whose disk fills while it is idle refuses the very next write, and takes one when space is freed', async (t) => {
+test('a store whose disk fills while it is idle refuses the very next write, and accepts writes once space is freed', async (t) => {
   const disk = await smallDisk(48);
   if (disk === null) return t.skip(skipUnless(false, 'needs root, to mount a file system'));
   t.after(async () => {
@@ -141,7 +142,7 @@ test('a leader whose disk is full transfers leadership to a member with free spa
   assert.equal((await fetch(`http://${full.client}/readyz`)).status, 200);
 });
 
-test('a second restart on a full disk says so, leaves no file behind, and loses nothing', async (t) => {
+test('a second restart on a full disk reports the cause, leaves no file behind, and loses nothing', async (t) => {
   const disk = await smallDisk(24);
   if (disk === null) return t.skip(skipUnless(false, 'needs root, to mount a file system'));
   t.after(async () => {
@@ -159,7 +160,7 @@ test('a second restart on a full disk says so, leaves no file behind, and loses 
     await store.put('key', 'kept');
   }
   await fill();
-  assert.equal(await readKey(), 'kept'); // this start uses up the reserve
+  assert.equal(await readKey(), 'kept'); // this start uses up the reserved disk space
   await fill();
   const names = await readdir(directory);
   await assert.rejects(readKey(), { code: 'directoryUnusable', message: /The disk is full: free some space/ });

@@ -14,7 +14,10 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const ROUNDS_MAX = 30;
 
-/** Writes runs of documents and of small flags, and closes the store, which flushes them. Notes what is acknowledged. */
+/**
+ * Writes runs of documents and of small flags, and closes the store, which flushes them. Records the acknowledged
+ * writes in `acknowledged`.
+ */
 async function writeRound(store, pageSize: number, acknowledged: Map<string, string>): Promise<void> {
   const random = new Random(acknowledged.size);
   try {
@@ -36,7 +39,7 @@ async function assertHolds(directory: string, acknowledged: Map<string, string>)
 }
 
 for (const pageSize of sample([16_384, 32_768], (_, index) => index === 0)) {
-  test(`a store that 0.6 left stuck on pages of ${pageSize} bytes has every acknowledged write`, async (t) => {
+  test(`a store on which 0.6 got stuck with ${pageSize}-byte pages opens with every acknowledged write`, async (t) => {
     const parent = temporaryDirectory(t);
     const [stuck, twin, backup, restored] = ['stuck', 'twin', 'backup', 'restored'].map((name) => join(parent, name));
     emulatePageSize(t, pageSize);

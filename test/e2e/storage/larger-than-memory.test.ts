@@ -1,4 +1,6 @@
-/** An embedded store whose file is not in the page cache. The limits count waits and bytes, and never time. */
+/**
+ * Tests an embedded store whose file is not in the page cache. The limits are on disk waits and bytes, never on time.
+ */
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { cpSync } from 'node:fs';
@@ -26,7 +28,10 @@ async function load(store: Store, prefix: string, keyOf: typeof randomKey, count
     });
 }
 
-/** Each write sweeps two rows, so the sweep ends however slowly its timer runs. */
+/**
+ * Compacts, and drives the sweep with writes. Each write sweeps two rows, so the sweep finishes however slowly its
+ * timer runs.
+ */
 async function compactAndSweep(store: Store, revision: number, rows: number): Promise<void> {
   await store.compact(revision);
   await load(store, 'new/', ascendingKey, rows / 2, 1);
@@ -72,7 +77,7 @@ describe('a store that is larger than the memory', { skip }, () => {
 
   const getAtRandom = (store: Store, index: number) => store.get(randomKey('random/', (index * 4_093) % KEYS));
 
-  test('reads little more than a get asks for', async (t) => {
+  test('a get reads little more from the disk than its value', async (t) => {
     const store = await openCold(t);
     const { total } = await measureDiskReads(async () => {
       for (let index = 0; index < 100; index += 1) await getAtRandom(store, index);
@@ -86,7 +91,7 @@ describe('a store that is larger than the memory', { skip }, () => {
     'a backup': (store: Store) => store.backup(new WritableStream()),
   };
   for (const [name, read] of Object.entries(SEQUENTIAL_READS))
-    test(`reads ahead for ${name}, and not for a get after it`, async (t) => {
+    test(`readahead is used for ${name}, and not for a get after it`, async (t) => {
       const store = await openCold(t);
       const { total } = await measureDiskReads(() => read(store));
       // Without readahead, each page of 4 kB is a fault.
@@ -105,12 +110,12 @@ describe('a store that is larger than the memory', { skip }, () => {
     },
   };
   for (const [name, read] of Object.entries(SCATTERED_READS))
-    test(`gives the event loop its turns during ${name}`, async (t) => {
+    test(`an uncached store yields to the event loop during ${name}`, async (t) => {
       const store = await openCold(t);
       await assertShortTurns(() => read(store));
     });
 
-  test('gives the event loop its turns during a compaction of overwrites', async (t) => {
+  test('an uncached store yields to the event loop during a compaction of overwritten keys', async (t) => {
     const store = await openCold(t, (warm) => compactAndSweep(warm, revisionBeforeOverwrites, 7 * KEYS));
     const { revision } = await store.put('last', '');
     await assertShortTurns(() => compactAndSweep(store, revision, OVERWRITES));

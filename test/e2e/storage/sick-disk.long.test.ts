@@ -18,7 +18,7 @@ import { skipWithout, tool } from '../../support/tools.ts';
 import { eventually, PATIENCE_MS } from '../../support/until.ts';
 import { RELEASE_0_10 } from '../upgrades/released-data.ts';
 
-/** Keeps the leader on a busy machine, and leaves the threshold of a stall as it is. */
+/** Flags that prevent spurious elections on a busy machine, without changing the disk stall threshold. */
 const FLAGS = ['--memory', '256MiB', '--election-timeout', '2s'];
 const LARGE = 'x'.repeat(200_000);
 
@@ -46,57 +46,65 @@ async function fillBuffers(store): Promise<void> {
   for (let index = 0; index < 300; index += 1) await store.put('large', LARGE);
 }
 
-test('a leader whose disk hangs cuts itself off, says why, and returns', NEEDS_HANGING_DISK, async (t) => {
-  const { disk, cluster, store } = await start(t, 3);
-  const sick = await cluster.leader();
-  disk.hang(sick.directory);
-  await fillBuffers(store);
-  await sick.complaint(/has cut itself off/);
-  const leader = await cluster.leader([sick]);
+test(
+  'a leader whose disk hangs isolates itself, logs the reason, and rejoins afterwards',
+  NEEDS_HANGING_DISK,
+  async (t) => {
+    const { disk, cluster, store } = await start(t, 3);
+    const sick = await cluster.leader();
+    disk.hang(sick.directory);
+    await fillBuffers(store);
+    await sick.complaint(/has cut itself off/);
+    const leader = await cluster.leader([sick]);
 
-  const stall = new RegExp(
-    `the disk of ${sick.name} has held up writes for \\d+ s, so ${sick.name} has cut itself off`,
-    'i',
-  );
-  for (const path of ['/livez', '/health?serializable=true']) assert.match(await get(sick, path), /^200/);
-  for (const path of ['/readyz', '/health', '/']) assert.match(await get(sick, path), stall);
-  assert.match(await get(sick, '/metrics'), /^coterie_disk_stall_seconds [1-9]/m);
-  assert.match(await get(leader, '/metrics'), /^coterie_disk_stall_seconds 0$/m);
-  await leader.complaint(new RegExp(`the disk of ${sick.name} has held up writes`));
-  await eventually(async () => stall.test(await get(leader, '/')));
-  for (const command of [['status'], ['doctor', '--data', sick.directory]]) {
-    const { code, stdout } = await coterie([...command, '--endpoints', leader.client]);
-    assert.equal(code, 1);
-    assert.match(stdout, stall);
-    assert.match(stdout, /one more failure stops writes/);
-    assert.doesNotMatch(stdout, /peer ports|no leader|tolerates/);
-  }
-  assert.doesNotMatch(sick.complaints.split('has cut itself off')[1], /cannot reach a quorum|no heartbeat/);
+    const stall = new RegExp(
+      `the disk of ${sick.name} has held up writes for \\d+ s, so ${sick.name} has cut itself off`,
+      'i',
+    );
+    for (const path of ['/livez', '/health?serializable=true']) assert.match(await get(sick, path), /^200/);
+    for (const path of ['/readyz', '/health', '/']) assert.match(await get(sick, path), stall);
+    assert.match(await get(sick, '/metrics'), /^coterie_disk_stall_seconds [1-9]/m);
+    assert.match(await get(leader, '/metrics'), /^coterie_disk_stall_seconds 0$/m);
+    await leader.complaint(new RegExp(`the disk of ${sick.name} has held up writes`));
+    await eventually(async () => stall.test(await get(leader, '/')));
+    for (const command of [['status'], ['doctor', '--data', sick.directory]]) {
+      const { code, stdout } = await coterie([...command, '--endpoints', leader.client]);
+      assert.equal(code, 1);
+      assert.match(stdout, stall);
+      assert.match(stdout, /one more failure stops writes/);
+      assert.doesNotMatch(stdout, /peer ports|no leader|tolerates/);
+    }
+    assert.doesNotMatch(sick.complaints.split('has cut itself off')[1], /cannot reach a quorum|no heartbeat/);
 
-  disk.recover();
-  await untilReady(sick);
-  assert.equal((await sick.status()).revision, (await leader.status()).revision);
-});
+    disk.recover();
+    await untilReady(sick);
+    assert.equal((await sick.status()).revision, (await leader.status()).revision);
+  },
+);
 
-test('a follower whose log hangs takes in no more writes, and a watch leaves it', NEEDS_HANGING_DISK, async (t) => {
-  const { disk, cluster, store } = await start(t, 3);
-  const sick = await cluster.follower();
-  await using watcher = connect(sick.client, { timeoutMs: PATIENCE_MS });
-  const changes = watcher.watch('key', { revision: 1 })[Symbol.asyncIterator]();
-  await store.put('key', 'before');
-  await changes.next();
-  disk.hang(join(sick.directory, 'wal'));
-  await store.put('other', 'value');
-  await sick.complaint(/has cut itself off/);
-  const { revision } = await store.put('key', 'after');
-  assert.equal((await changes.next()).value.revision, revision);
-  await changes.return();
-  const before = await eventually(() => sick.status());
-  await fillBuffers(store);
-  assert.equal((await eventually(() => sick.status())).revision, before.revision);
-});
+test(
+  'a follower whose log disk hangs stops accepting writes, and a watch fails over from it',
+  NEEDS_HANGING_DISK,
+  async (t) => {
+    const { disk, cluster, store } = await start(t, 3);
+    const sick = await cluster.follower();
+    await using watcher = connect(sick.client, { timeoutMs: PATIENCE_MS });
+    const changes = watcher.watch('key', { revision: 1 })[Symbol.asyncIterator]();
+    await store.put('key', 'before');
+    await changes.next();
+    disk.hang(join(sick.directory, 'wal'));
+    await store.put('other', 'value');
+    await sick.complaint(/has cut itself off/);
+    const { revision } = await store.put('key', 'after');
+    assert.equal((await changes.next()).value.revision, revision);
+    await changes.return();
+    const before = await eventually(() => sick.status());
+    await fillBuffers(store);
+    assert.equal((await eventually(() => sick.status())).revision, before.revision);
+  },
+);
 
-test('calls that are spread over all members get past one that has cut itself off', {
+test('calls that are balanced over all members skip a member that has isolated itself', {
   skip: NEEDS_HANGING_DISK.skip || skipWithout('nginx', 'etcdctl'),
 }, async (t) => {
   const { disk, cluster, store } = await start(t, 3);
@@ -126,7 +134,7 @@ test('calls that are spread over all members get past one that has cut itself of
     assert.equal((await execute(tool('etcdctl'), [...flags, 'get', 'key'])).stdout, 'key\nvalue\n');
 });
 
-test("a shard's leader whose flush hangs stops neither reads nor writes", NEEDS_HANGING_DISK, async (t) => {
+test("a hanging flush at a shard's leader stops neither reads nor writes", NEEDS_HANGING_DISK, async (t) => {
   const { disk, cluster, store } = await start(t, 3);
   const endpoints = ['--endpoints', cluster.endpoints.join()];
   assert.equal((await coterie(['shards', 'grow', ...endpoints])).code, 0);
@@ -141,7 +149,7 @@ test("a shard's leader whose flush hangs stops neither reads nor writes", NEEDS_
 });
 
 test(
-  'a leader stays if the disk of an idle follower hangs too, and the probes of the log survive a rollback',
+  "a leader stays if an idle follower's disk hangs too, and disk probes in the log do not prevent a rollback",
   NEEDS_HANGING_DISK,
   async (t) => {
     // A threshold of ten seconds leaves a busy machine time to hang the other disks.
@@ -152,7 +160,7 @@ test(
       for (const node of cluster.nodes) node.program = program;
       await cluster.startAll();
     };
-    await restartWith(MAIN); // a store that this version founds cannot go back
+    await restartWith(MAIN); // a store that this version creates could not be rolled back
     await store.put('first', 'value');
     const leader = await cluster.leader();
     disk.hang(leader.directory);
@@ -168,7 +176,7 @@ test(
   },
 );
 
-test('peers of 0.10 go on without the member', NEEDS_HANGING_DISK, async (t) => {
+test('peers of 0.10 keep serving without a member whose disk hangs', NEEDS_HANGING_DISK, async (t) => {
   const { disk, cluster, store } = await start(t, 3, (await unpackRelease(RELEASE_0_10.commit)).main);
   const sick = await cluster.follower();
   await sick.stop();
@@ -185,17 +193,21 @@ test('peers of 0.10 go on without the member', NEEDS_HANGING_DISK, async (t) => 
   await untilReady(sick);
 });
 
-test('a sole member stays ready, fails /health, and ends by the signal', NEEDS_HANGING_DISK, async (t) => {
-  const { disk, cluster, store } = await start(t, 1);
-  const [node] = cluster.nodes;
-  disk.hang(node.directory);
-  store.put('key', 'value').catch(() => {});
-  await eventually(async () => /^503 .*STALL: the disk of a has held up writes/.test(await get(node, '/health')));
-  for (const path of ['/livez', '/readyz', '/health?exclude=STALL']) assert.match(await get(node, path), /^200/);
-  await node.stop();
-  assert.equal(node.child.signalCode, 'SIGTERM');
-  assert.match(node.complaints, /has waited 30 s for the disk of .* ends by the signal/);
-  disk.recover();
-  await node.start();
-  assert.equal((await store.get('first')).valueText, 'value');
-});
+test(
+  'a sole member with a hanging disk stays ready, fails /health, and is terminated by the signal',
+  NEEDS_HANGING_DISK,
+  async (t) => {
+    const { disk, cluster, store } = await start(t, 1);
+    const [node] = cluster.nodes;
+    disk.hang(node.directory);
+    store.put('key', 'value').catch(() => {});
+    await eventually(async () => /^503 .*STALL: the disk of a has held up writes/.test(await get(node, '/health')));
+    for (const path of ['/livez', '/readyz', '/health?exclude=STALL']) assert.match(await get(node, path), /^200/);
+    await node.stop();
+    assert.equal(node.child.signalCode, 'SIGTERM');
+    assert.match(node.complaints, /has waited 30 s for the disk of .* ends by the signal/);
+    disk.recover();
+    await node.start();
+    assert.equal((await store.get('first')).valueText, 'value');
+  },
+);

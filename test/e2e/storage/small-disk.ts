@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Mounts a disk in memory; null where this user may not. */
+/** Mounts an in-memory file system, and returns its path. Returns null if this user may not mount one. */
 export async function smallDisk(megabytes: number): Promise<string | null> {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-small-disk-'));
   try {

@@ -22,7 +22,7 @@ const PACKAGES = {
   leven: '/node_modules/leven/index.js',
 };
 
-/** Runs the seeds in the browser, and Node's traces of them too, and sends both back. */
+/** A page that runs the seeds in the browser, replays Node's traces of them, and posts both results back. */
 const PAGE = `<!doctype html><meta charset="utf-8">
 <script type="importmap">${JSON.stringify({ imports: PACKAGES })}</script>
 <script type="module">
@@ -104,7 +104,7 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
   }
 }
 
-/** Serves the sources as they are, but for their types: nothing of Node is behind them. */
+/** Serves the source files with only their types stripped, and without any Node polyfills. */
 function serveSource(path: string, response: ServerResponse): void {
   if (
     !Object.values(PACKAGES).includes(path) &&

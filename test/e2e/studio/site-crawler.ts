@@ -10,8 +10,8 @@ interface CrawledSite {
 }
 
 /**
- * Follows the links of the studio's site in a browser, and fails at a dead one. Links to other hosts are not followed.
- * A link to a lesson, a run or a question is not opened either: the site's own lists must have its target.
+ * Follows the links of the studio's site in a browser, and fails at a dead link. Links to other hosts are not followed.
+ * A link to a lesson, a run or a question is not opened either, but its target must appear in the site's own lists.
  */
 export async function crawlSite(page: Page, root: string): Promise<CrawledSite> {
   const failures: string[] = [];
@@ -42,7 +42,10 @@ export async function crawlSite(page: Page, root: string): Promise<CrawledSite> 
   return { texts, lessons };
 }
 
-/** Returns the addresses of all lessons, questions and runs. A mistake's run is not among them: it shows the answer. */
+/**
+ * Returns the addresses of all lessons, questions and runs. Runs of buggy variants are excluded, because they reveal
+ * the answer.
+ */
 async function listedTargets(root: string): Promise<ReadonlySet<string>> {
   const list = async <T>(name: string): Promise<readonly T[]> =>
     (await fetch(`${root}${name}.json`)).json() as Promise<T[]>;
@@ -57,7 +60,10 @@ async function listedTargets(root: string): Promise<ReadonlySet<string>> {
 
 const PHRASE_WORDS = { min: 3, max: 6 };
 
-/** Returns the runs of words of `secret` that are also in `text`. An answer such as `2` may occur anywhere. */
+/**
+ * Returns the multi-word phrases of `secret` that also occur in `text`. Short answers such as `2` are ignored, because
+ * they may occur anywhere.
+ */
 export function sharedPhrases(secret: string, text: string): readonly string[] {
   const wordsOf = (each: string): string[] => each.toLowerCase().match(/\w+/g) ?? [];
   const words = wordsOf(secret);

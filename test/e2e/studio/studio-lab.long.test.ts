@@ -108,7 +108,7 @@ test('a failed Python solution is debugged with the command that lab test prints
   await page.locator('.source .handler').getByText('"missing"').waitFor();
 });
 
-test('in lab 2, the guilty step is three clicks from the failure', { skip }, async (t) => {
+test('in lab 2, the step that caused a failure is reached in three clicks', { skip }, async (t) => {
   const installsLateTransfer = ["'transfer' && state.syncedView !== body.view", "'transfer'"] as const;
   const directory = await solution(t, 'primary-backup', 'typescript', [installsLateTransfer]);
   const [{ failure }] = (await grade(directory, '--only', 'late-messages')).tests;

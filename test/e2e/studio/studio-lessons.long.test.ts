@@ -81,7 +81,10 @@ async function counterexampleOf(name: string): Promise<Trace> {
   return findCounterexample(`${name}/mistake`, await importModule<Mistake>(`${name}/mistake`));
 }
 
-/** Gives the page the counterexample that the test has found, which saves a second search for each lesson. */
+/**
+ * A fake `Worker` that gives the page the counterexample that the test has found, which saves a second search for each
+ * lesson.
+ */
 const WORKER_STAND_IN = `window.Worker = class {
   async postMessage({ job }) {
     const { parseTrace } = await import('./src/kernel/index.js');
@@ -182,7 +185,7 @@ test("a run of the store shows the handler in the store's source", { skip }, asy
   await assertInView(page, highlighted(page, 'onAccepted('));
 });
 
-/** Exports the site, and serves it at `/below/`. Every other path is missing. */
+/** Exports the site, and serves it at `/below/`. Every other path returns 404. */
 async function serveExportedSite(t: TestContext): Promise<string> {
   const directory = temporaryDirectory(t);
   await promisify(execFile)(process.execPath, [MAIN, 'studio', '--out', directory]);
@@ -215,7 +218,7 @@ test('the exported site works on a static file server, with its lessons and thei
   await page.keyboard.press('ArrowRight');
   await assertInView(page, highlighted(page, "case 'which number?':"));
 
-  await t.test('it has no dead link, and no page outside the lessons has the answer to a quiz', async () => {
+  await t.test('the exported site has no dead link, and reveals no quiz answer outside the lessons', async () => {
     const { texts, lessons } = await crawlSite(page, address);
     assert.deepEqual(lessons, new Set(COURSE.flatMap(({ protocols }) => protocols)));
     const handouts = ['setup', 'protocol', ...LABS.map(({ name }) => name)].map((name) => `labs/${name}.html`);
@@ -232,7 +235,7 @@ test('the exported site works on a static file server, with its lessons and thei
     assert.deepEqual(leaks, []);
   });
 
-  await t.test('the syllabus leads to a question, and to a handout, which leads to its lessons', async () => {
+  await t.test('the syllabus links to a question and to a handout, which links to its lessons', async () => {
     await page.goto(`${address}#syllabus`);
     await page.locator('summary').first().click();
     const question = 'Two generals, with unbounded message loss';

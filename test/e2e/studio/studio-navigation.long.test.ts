@@ -1,4 +1,4 @@
-/** The studio's addresses, keys and layout, in a browser. */
+/** Browser tests of the studio's URLs, keyboard shortcuts and layout. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -11,7 +11,7 @@ const PHONE = { width: 390, height: 844 };
 const waitForCount = (page: Page, text: string): Promise<void> =>
   page.locator('.count', { hasText: new RegExp(`^${text}`) }).waitFor();
 
-/** Opens the counterexample of Paxos, and loses a message before its last step. */
+/** Opens the Paxos counterexample, and creates a second branch by dropping a message before its last step. */
 async function openTwoBranches(t: TestContext): Promise<Page> {
   const page = await openPage(t, await startStudio(t, ['paxos', '--mistake']));
   await page.setViewportSize(LAPTOP);
@@ -45,19 +45,19 @@ test('a reload and a shared link keep every branch, and the comparison', { skip 
   await page.goto(link);
   assert.deepEqual(await view(), before);
 
-  // An address from before the branches, as after the Back button, loses none of them.
+  // Going to a URL from before the branches were made, as with the Back button, keeps all branches.
   await page.goto(new URL('#run=paxos/mistake&step=0', link).href);
   await page.waitForURL(/branches=/);
   await page.reload();
   await page.locator('.branches li').nth(2).waitFor();
 
-  // A link counts its own branches, of which this tab has more.
+  // Branch numbers in a link refer to the link's own branches, and this tab has more branches than the link.
   const [root, , random] = /branches=([^&]*)/.exec(link)[1].split(';');
   await page.goto(new URL(`#run=paxos/mistake&compare=1&edits=${root}&branches=${root};${random}`, link).href);
   assert.match(await page.locator('.comparison p').textContent(), /^Below: random,/);
 });
 
-test('a link to another initial state opens in a tab that shows the same protocol', { skip }, async (t) => {
+test('a link to another initial state loads in a tab that already shows the same protocol', { skip }, async (t) => {
   const address = `${await startStudio(t, [])}#run=version-vectors/mistake&step=0`;
   const page = await openPage(t, `${address}&edits=0:start:2`);
   await page.waitForURL(/node=/);
@@ -66,7 +66,7 @@ test('a link to another initial state opens in a tab that shows the same protoco
   assert.match(page.url(), /edits=0:start:3$/);
 });
 
-test('a reload during the first search searches again', { skip }, async (t) => {
+test('a reload during the first search restarts the search', { skip }, async (t) => {
   const address = await startStudio(t, []);
   const page = await openPage(t, address);
   await page.evaluate(`{
@@ -81,7 +81,7 @@ test('a reload during the first search searches again', { skip }, async (t) => {
   await page.locator('.notice').getByText('is violated').waitFor();
 });
 
-test('an address that cannot be opened says why, and the next address opens', { skip }, async (t) => {
+test('a URL that cannot be opened shows the reason, and the next URL opens', { skip }, async (t) => {
   const page = await openTwoBranches(t);
   await page.waitForURL(/lose/);
   const address = page.url();
@@ -94,7 +94,7 @@ test('an address that cannot be opened says why, and the next address opens', { 
   await page.getByRole('alert').getByText('The link is damaged').waitFor();
 });
 
-test('keys scroll, leave the filter, open a disclosure and undo', { skip }, async (t) => {
+test('keyboard shortcuts scroll, leave the filter field, open a disclosure and undo', { skip }, async (t) => {
   const page = await openTwoBranches(t);
   await page.keyboard.press('/');
   await page.keyboard.press('Escape');
@@ -147,7 +147,7 @@ test('the next events can be chosen below two branches of six nodes', { skip }, 
   assert.ok(await page.evaluate(`document.elementFromPoint(${x + 9}, ${y + height - 3}).closest('.inbox') !== null`));
 });
 
-test("a run of the store marks its leader, and lists the replicas' states first", { skip }, async (t) => {
+test("a run of the store marks the leader, and lists the replicas' states first", { skip }, async (t) => {
   const page = await openPage(t, 'about:blank');
   await page.addInitScript(`{
     const { fillText } = CanvasRenderingContext2D.prototype;

@@ -8,7 +8,7 @@ import { CHROMIUM, skip, startStudio } from '../../support/servers/studio-proces
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
-/** The page, its style sheet and its code, the same for its worker, and the source. */
+/** Request budget for a lesson: the page, its style sheet and code, the same for its worker, and the source. */
 const REQUESTS_MAX = 12;
 
 async function newPage(t: TestContext, options: BrowserContextOptions = {}): Promise<Page> {
@@ -22,7 +22,9 @@ async function newPage(t: TestContext, options: BrowserContextOptions = {}): Pro
 const press = (page: Page, name: string | RegExp): Promise<void> =>
   page.getByRole('button', { name, exact: true }).click();
 
-test('the home page elects a new leader after a crash, and rests while paused, hidden or left', { skip }, async (t) => {
+test("the home page's demo elects a new leader after a crash, and stops while paused, hidden or left", {
+  skip,
+}, async (t) => {
   const page = await newPage(t);
   await page.clock.install({ time: 0 });
   await page.clock.pauseAt(60_000);
@@ -57,7 +59,7 @@ test('the home page elects a new leader after a crash, and rests while paused, h
   assert.equal(await page.evaluate('window.frames_'), 0);
 });
 
-test('with reduced motion, the cluster waits for the visitor, and no message moves', { skip }, async (t) => {
+test('with reduced motion, the demo cluster waits for the visitor, and no message is animated', { skip }, async (t) => {
   const page = await newPage(t, { reducedMotion: 'reduce' });
   await page.goto(await startStudio(t, []));
   await page.getByRole('button', { name: 'Play' }).waitFor();
@@ -73,7 +75,9 @@ export const picture = (world) => {
   return { width: 200, height: 20, shapes: [{ type: 'text', x: 0, y: 10, text: '<b>' + greetings + '</b>' }] };
 };`;
 
-test("the page's example runs, draws its own picture, and fails within a fault budget", { skip }, async (t) => {
+test("the page's example runs, draws its own diagram, and finds a violation within a fault budget", {
+  skip,
+}, async (t) => {
   const page = await newPage(t);
   await page.goto(`${await startStudio(t, [])}#own`);
   const cwd = temporaryDirectory(t);
@@ -99,7 +103,7 @@ test("the page's example runs, draws its own picture, and fails within a fault b
   await page.getByText("'once' is violated").waitFor();
 });
 
-test('check, replay and the studio give a step the same number, and name what was chosen', { skip }, async (t) => {
+test('check, replay and the studio number a step alike, and show its nondeterministic choice', { skip }, async (t) => {
   const file = join(temporaryDirectory(t), 'commit.trace');
   const checked = await runRecorded(['check', 'two-phase-commit', '--mistake', '--trace', file]);
   assert.match(checked.stdout, /after 8 steps.* 4\. a receives [^\n]*choosing false/s);
@@ -129,7 +133,7 @@ test('a scenario of the store opens at its first crash, and its panels fit the w
   assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
 });
 
-test("a store's run shows its progress while it loads, also in place of another run", { skip }, async (t) => {
+test("a store's run shows its progress while it loads, also when it replaces another run", { skip }, async (t) => {
   const page = await newPage(t);
   const address = await startStudio(t, ['bully']);
   await page.goto(address);
@@ -160,7 +164,7 @@ test('a lesson loads in a few requests', { skip }, async (t) => {
   assert.ok(requests.length <= REQUESTS_MAX, requests.join('\n'));
 });
 
-test('the questions page marks an answer, and shows no result before it', { skip }, async (t) => {
+test('the questions page grades an answer, and shows no result before the answer is given', { skip }, async (t) => {
   const page = await newPage(t);
   const address = await startStudio(t, []);
   const result = page.locator('.answers, .questions pre');

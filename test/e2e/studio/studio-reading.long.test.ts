@@ -1,10 +1,10 @@
-/** What the studio says about a run, and where it keeps the keyboard's focus, in a browser. */
+/** Browser tests of how the studio describes a run, and where it keeps the keyboard focus. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skip, startStudio } from '../../support/servers/studio-process.ts';
 import { openPage } from './open-page.ts';
 
-test('a verdict is shown only above the branch that it is about', { skip }, async (t) => {
+test('a verdict is shown only above the branch to which it applies', { skip }, async (t) => {
   const page = await openPage(t, await startStudio(t, ['transport', '--mistake']));
   const notice = page.locator('.notice');
   const branches = page.locator('.branches li');
@@ -29,7 +29,7 @@ test('a verdict is shown only above the branch that it is about', { skip }, asyn
   assert.equal(await notice.textContent(), '');
 });
 
-test('Enter takes one event after another, and no fault', { skip }, async (t) => {
+test('repeated Enter steps through deliveries and timers, and never injects a fault', { skip }, async (t) => {
   const page = await openPage(t, await startStudio(t, ['paxos']));
   await page.locator('.choices button').first().waitFor();
   await page.keyboard.press('d');
@@ -45,7 +45,7 @@ test('Enter takes one event after another, and no fault', { skip }, async (t) =>
   await page.locator('.map :focus').waitFor();
 });
 
-test('Enter pages through a lesson, whose texts set the names of nodes off', { skip }, async (t) => {
+test('Enter pages through a lesson, whose text highlights node names', { skip }, async (t) => {
   const page = await openPage(t, `${await startStudio(t, [])}#lesson=two-phase-commit`);
   const onward = page.getByRole('link', { name: 'Next: introduce a bug' });
   const place = page.locator('.idea .quiet');

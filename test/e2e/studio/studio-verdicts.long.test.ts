@@ -23,7 +23,7 @@ async function openBug(page: Page, address: string, name: string, button: string
 
 const storedProgress = async (page: Page) => JSON.parse(await page.evaluate("localStorage.getItem('coterie-course')"));
 
-test('a verdict names the step that it is about', { skip }, async (t) => {
+test('a verdict names the step to which it applies', { skip }, async (t) => {
   const page = await openPage(t, await startStudio(t, ['paxos', '--mistake']));
   const notice = page.locator('.notice');
   await notice.getByText('is violated').waitFor();
@@ -39,7 +39,7 @@ test('a verdict names the step that it is about', { skip }, async (t) => {
   await page.locator('.branches').getByText('agreement at step 16').waitFor();
 });
 
-test('the likely cause is a step before the violation', { skip }, async (t) => {
+test('the step marked as the likely cause precedes the violation', { skip }, async (t) => {
   const address = await startStudio(t, []);
   const page = await openPage(t, address);
   for (const [name, violation] of [
@@ -101,7 +101,9 @@ test('a lesson gives credit for its bug, and not for another violation or for op
   await page.getByText('You reproduced the bug.').waitFor();
 });
 
-test('the search that a link starts earns no credit if it ends after the first choice', { skip }, async (t) => {
+test("a search started by a link earns no lesson credit if it finishes after the student's first move", {
+  skip,
+}, async (t) => {
   const address = await startStudio(t, []);
   const page = await openPage(t, address);
   await page.evaluate(`{
@@ -118,7 +120,9 @@ test('the search that a link starts earns no credit if it ends after the first c
   assert.match(await page.locator('.lesson-bar p').textContent(), /^This run shows the bug/);
 });
 
-test('a simulated run earns credit, and a search from its violation does not deny it', { skip }, async (t) => {
+test('a simulated run earns lesson credit, and a search from its violation reports it as already violated', {
+  skip,
+}, async (t) => {
   const page = await openPage(t, await startStudio(t, ['dining-philosophers', '--mistake', '--seed', '1']));
   await page.getByText('This run shows the bug').waitFor();
   for (const key of ['ArrowLeft', 'ArrowRight']) await page.keyboard.press(key);

@@ -30,7 +30,7 @@ test('a saved run is served, also if its name has a space', async (t) => {
   assert.equal(status, 200);
 });
 
-test('the size picker opens a new run, which keeps the mistake and the seed', { skip }, async (t) => {
+test('the size picker opens a new run with the same injected bug and seed', { skip }, async (t) => {
   const address = await startStudio(t, ['ricart-agrawala', '--mistake', '--nodes', '2']);
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
   t.after(() => browser.close());
@@ -107,7 +107,7 @@ test('a counterexample can be branched, model checked from the branch, and reope
   assert.equal(await other.locator('.now .count').textContent(), await page.locator('.now .count').textContent());
 });
 
-test('a lesson is predicted, reproduced and checked, and a question shows the outcomes of other call semantics', {
+test("a lesson's bug is predicted, reproduced and checked, and a question shows outcomes under other call semantics", {
   skip,
 }, async (t) => {
   const address = await startStudio(t, []);

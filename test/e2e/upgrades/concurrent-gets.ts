@@ -11,7 +11,8 @@ const REST_MS = 20;
 export async function writeAndGetAll(store: Store, name: string, round: number): Promise<void> {
   const keys = KEYS.map((key) => `${key}/${name}`);
   await store.commit({ success: keys.map((key) => op.put(key, `${key} ${round}`)) });
-  // The first gets race with the commit. The second ones find no locks, and a router that knows which leaders accept batches.
+  // The first pass races with the commit. In the second, no keys are locked, and the router knows which leaders accept
+  // batches.
   for (let pass = 0; pass < 2; pass += 1) {
     const values = await Promise.all(keys.map(async (key) => (await store.get(key))?.valueText));
     assert.deepEqual(
@@ -44,6 +45,6 @@ export class ConcurrentGets {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.stop().catch(() => {}); // its failure must not hide the test's
+    await this.stop().catch(() => {}); // a failure here must not hide the test's own failure
   }
 }

@@ -1,4 +1,4 @@
-/** The previous release beside keys with deadlines, and its stores, which get none. */
+/** Tests the previous release's clients against keys with deadlines, and its stores, which do not get deadlines. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -16,7 +16,7 @@ const usersOf = (store) => store.collection('users/', ANY_JSON, { indexes: { tea
 const leasesOf = async (store, prefix) =>
   (await Array.fromAsync(store.range({ prefix }), ({ lease }) => lease)).filter((lease) => lease !== 0n);
 
-test(`clients and workers of ${version} work beside keys with deadlines`, async () => {
+test(`clients and workers of ${version} work in a store whose keys have deadlines`, async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   await using old = (await unpackRelease(commit)).connect(served.address, LONG_TIMEOUT);
@@ -49,7 +49,7 @@ test(`clients and workers of ${version} work beside keys with deadlines`, async 
   assert.deepEqual([(await take(store)).allowed, (await take(old)).allowed], [true, false]);
 });
 
-test(`a store of ${version} keeps shared leases, and goes back after running jobs`, async (t) => {
+test(`a store of ${version} keeps using shared leases for TTLs, and can be rolled back after running jobs`, async (t) => {
   const release = await unpackRelease(commit);
   const directory = join(temporaryDirectory(t), 'data');
   await (await release.open(directory)).close();

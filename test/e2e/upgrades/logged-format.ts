@@ -1,11 +1,17 @@
-/** The format in a member's replicated membership. Only its greeting to a native client shows it. */
+/**
+ * Reads the data format version in a member's replicated membership, which only its greeting to a native client
+ * exposes.
+ */
 import type { View } from '../../../src/store/api/calls/native-messages.ts';
 import { connectBackend, socketTransport } from '../../../src/store/client/connection.ts';
 import { ROOT } from '../../releases/contents.ts';
 import type { TestNode } from '../../support/servers/cluster.ts';
 import { PATIENCE_MS, until } from '../../support/until.ts';
 
-/** Logs in as root if the member asks for a login. Returns null if the member does not greet. */
+/**
+ * Returns a member's native-protocol greeting, or null if it sends none. Logs in as root if the member requires a
+ * login.
+ */
 export async function greetingOf({ client }: TestNode): Promise<View | null> {
   const backend = connectBackend([client], { ...ROOT, discover: false, timeoutMs: PATIENCE_MS });
   const greeting = Promise.withResolvers<View | null>();

@@ -1,4 +1,7 @@
-/** Every way to open a directory locks out the releases that could not read what this version writes, and no others. */
+/**
+ * However a directory is opened, its format is raised just enough to lock out the releases that could not read this
+ * version's writes.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -27,14 +30,14 @@ const OPENERS: Record<string, (directory: string) => Promise<unknown>> = {
 };
 
 for (const [name, use] of Object.entries(OPENERS)) {
-  test(`${name} raises a directory of ${BEFORE_0_2.version}`, async (t) => {
+  test(`${name} raises the format of a directory of ${BEFORE_0_2.version}`, async (t) => {
     const directory = join(await unpack(t, BEFORE_0_2.commit, 'one-member'), 'a');
     await use(directory);
     assert.equal(await formatOf(directory), BASE_FORMAT);
   });
 }
 
-test('0.6 refuses its directory after a backup of it', async (t) => {
+test('0.6 refuses its own directory once this version has backed it up', async (t) => {
   const directory = join(await unpack(t, RELEASE_0_6.commit, 'one-member'), 'a');
   await OPENERS['backup --from'](directory);
   const release = await unpackRelease(RELEASE_0_6.commit);
@@ -58,7 +61,7 @@ for (const { version, commit } of sample(WRITERS, (writer) => writer === RELEASE
     assert.equal((await store.get('added'))?.valueText, 'later');
   });
 
-  test(`a new cluster that is forced from a member of ${version} has its keys`, async (t) => {
+  test(`force-new-cluster on a member of ${version} keeps its keys`, async (t) => {
     const data = await unpack(t, commit, 'three-members');
     const directory = join(data, 'a');
     // The command would first dial the other members, at the addresses of another run.

@@ -1,4 +1,4 @@
-/** `coterie raise-format` gives deadlines to a store that 0.10 has created. */
+/** `coterie raise-format` enables key deadlines in a store that 0.10 created. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -21,7 +21,7 @@ async function getsDeadline(store, key = 'probe') {
   return deadlineOf((await store.get(key)).lease) !== null;
 }
 
-test('a cluster is raised only once all its members are up and run this release', async (t) => {
+test("a cluster's format is raised only once all its members are up and run this release", async (t) => {
   const cluster = await TestCluster.prepare(3, [], release.main);
   t.after(() => cluster.close());
   await cluster.startAll();
@@ -76,7 +76,7 @@ test('a cluster is raised only once all its members are up and run this release'
   assert.deepEqual([keepHistory, hasRetentionSetting], [undefined, undefined]);
 });
 
-test('a directory is raised only while no process shares it, and its TTLs go on', async (t) => {
+test("a directory's format is raised only while no process shares it, and its TTLs keep running", async (t) => {
   const directory = join(temporaryDirectory(t), 'data');
   const raise = () => runRecorded(['raise-format', '--data', directory, '--json']);
   {

@@ -2,7 +2,7 @@
  * Restores and continues the continuous backups that releases wrote, which `test/releases/write-continuous-backups.ts`
  * describes. `released-backups.test.ts` and its long form share these checks.
  *
- * They hold on any date. No uploader here has a retention, and a restored store starts each TTL again.
+ * The checks pass on any date: no uploader here has a retention period, and a restored store restarts each TTL.
  */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
@@ -30,7 +30,10 @@ interface Fixture extends RecordedBackup {
   readonly latest: RecordedMoment;
 }
 
-/** Allows for the rounding of a TTL, and for the margins by which a start counts too little. */
+/**
+ * Tolerance for TTL rounding, and for the safety margins by which a start undercounts the time that the store was
+ * closed.
+ */
 const TTL_SLACK_SECONDS = 3;
 
 async function unpackBackup(t: TestContext, { commit }: Writer, kind: Kind): Promise<Fixture> {
@@ -75,7 +78,7 @@ export function testRestores(writer: Writer, kind: Kind): void {
   test(`the continuous backup that ${writer.version} wrote of its ${kind} store`, async (t) => {
     const fixture = await unpackBackup(t, writer, kind);
 
-    await t.test('passes the check, which finds the chains that the release found', async () => {
+    await t.test('the released backup passes the check, which finds the same chains as that release', async () => {
       const { hasPassed, chains } = await run('restore', fixture.destination, '--check');
       assert.equal(hasPassed, true);
       // A chain's age, which releases from 0.9 on print, depends on the date.
@@ -84,22 +87,22 @@ export function testRestores(writer: Writer, kind: Kind): void {
       assert.equal(chains.length, fixture.chains.length);
     });
 
-    await t.test('is restored to its latest moment, with its users', async (t) => {
+    await t.test('the released backup restores to its latest point, with its users', async (t) => {
       const { data } = await restore(t, fixture);
       const cluster = await serve(t, 1, data);
       await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
       assert.deepEqual(await describeKeys(store), fixture.latest.keys);
-      // Only a server's fixture has all contents.
+      // Only the fixture that a server wrote contains data for every feature.
       if (kind === 'sharded') await verifyFeatures(cluster, writer);
       else await verifyUsers((login) => connect(cluster.endpoints, { ...OPTIONS, ...login }));
     });
 
     for (const { name, chain, revision, time, hasUsers, keys } of fixture.moments) {
       for (const [how, at] of Object.entries({ revision, time })) {
-        await t.test(`is restored to the ${how} of the moment "${name}"`, async (t) => {
+        await t.test(`the released backup restores by ${how} to the point "${name}"`, async (t) => {
           const { data, reached } = await restore(t, fixture, '--at', `${at}`);
           assert.equal(reached.chain, chain);
-          // Shards skip revisions, so by a time the chain may have reached a later one that has no changes.
+          // Sharded stores skip revisions, so a restore by time may reach a later revision that has no changes.
           if (how === 'revision' || kind === 'embedded') assert.equal(reached.revision, revision);
           assert.deepEqual(await keysIn(data), keys);
           // A change to the users has no revision.
@@ -110,7 +113,7 @@ export function testRestores(writer: Writer, kind: Kind): void {
   });
 }
 
-/** Has a store of this version run on the directory that the release left, put a key, and back that up. */
+/** For each kind of store: runs this version on the directory that the release left, puts a key, and backs that up. */
 const CONTINUE: Readonly<Record<Kind, (t: TestContext, fixture: Fixture) => Promise<void>>> = {
   async embedded(_, { data, destination }) {
     const recordOf09 = join(data, 'a/backup.json');
@@ -142,7 +145,7 @@ async function untilBackedUp(destination: string, revision: number): Promise<voi
   );
 }
 
-/** @param isRolledBack  whether the release, too, must restore the result */
+/** @param isRolledBack  whether the old release must also be able to restore the result */
 export function testContinuation(writer: Writer, kind: Kind, { isRolledBack = false } = {}): void {
   const rollback = isRolledBack ? `, and ${writer.version} restores the result` : '';
   test(`the ${kind} store of ${writer.version} continues its backup's chain after the upgrade${rollback}`, async (t) => {
@@ -177,7 +180,7 @@ export function testContinuation(writer: Writer, kind: Kind, { isRolledBack = fa
   });
 }
 
-/** Writes, prints its revision, and backs up until it is stopped. */
+/** Source of a program that writes, prints its revision, and runs a continuous backup until it is stopped. */
 const TAKE_TURN = `
   const [library, data, to, turn] = process.argv.slice(1);
   const store = await (await import(library)).open(data, { backup: { to }, timeoutMs: ${PATIENCE_MS} });
@@ -188,13 +191,16 @@ const TAKE_TURN = `
   console.log(String((await store.put('turn/' + turn, '')).revision));
 `;
 
-/** Every object of the first turn is of this version, including the chain's start and its full backup. */
+/**
+ * Tests that a release and this version can alternate as the uploader of one chain. This version goes first, so it
+ * writes the chain's start object and its full backup.
+ */
 export function testTakingTurns(writer: Writer): void {
-  test(`${writer.version} and this version take turns in one chain, and each restores all of it`, async (t) => {
+  test(`${writer.version} and this version alternate as uploaders of one chain, and each restores all of it`, async (t) => {
     const release = await unpackRelease(writer.commit);
     const directory = temporaryDirectory(t);
     const [data, destination] = [join(directory, 'a'), join(directory, 'backup')];
-    await (await release.open(data)).close(); // it could not open a store that this version has founded
+    await (await release.open(data)).close(); // the release could not open a store that this version created
     for (const [turn, checkout] of [CHECKOUT, release.checkout, CHECKOUT, release.checkout].entries()) {
       const library = pathToFileURL(join(checkout, 'src/exports/coterie.ts')).href;
       const words = ['--input-type=module', '--eval', TAKE_TURN, library, data, destination, `${turn}`];
@@ -228,7 +234,7 @@ export function testClosedTime(writer: Writer): void {
     const startedMs = Date.now();
     const { ttlSeconds } = await run('lease', 'ttl', id, '--data', join(data, 'a'));
     const endedMs = Date.now();
-    // The clock may be before the fixture's date, and then no time counts.
+    // If the system clock is before the fixture's date, no time counts towards the TTL.
     const leastMs = Math.max(0, startedMs - century.afterCloseMs);
     const mostMs = Math.max(startedMs, century.afterCloseMs) - century.beforeGrantMs + (endedMs - startedMs);
     const used = century.ttlSeconds - ttlSeconds;

@@ -75,7 +75,8 @@ test('after the upgrade, each lease of a sharded store of 0.3 needs only the sha
     const { map } = node.inspect(replicaName(CORE)).machine.state;
     const { storage } = node.inspect(replicaName(LEASES.group)).machine.versions;
     const holders = map.shards.filter((shard) => keys.some(({ key }) => owns(shard, key)));
-    const hasSplit = map.shards.length === 5; // the fixture's two splits leave references that are too wide
+    // the fixture's two splits leave lease references that cover too many shards
+    const hasSplit = map.shards.length === 5;
     return hasSplit && equal(successorsOfAll(map, readLeaseReferences(storage, lease)), holders);
   };
   await until(

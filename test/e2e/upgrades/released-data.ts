@@ -53,7 +53,9 @@ export async function serve(t: TestContext, count: number, data: string): Promis
   return cluster;
 }
 
-/** Checks all but the keys and their history, and that the cluster moves to the format that it needs. */
+/**
+ * Checks every feature's data except keys and their history, and that the cluster upgrades to the format that it needs.
+ */
 export async function verifyFeatures(cluster: TestCluster, { minor }: Writer): Promise<void> {
   const { endpoints, nodes } = cluster;
   const options = { ...OPTIONS, ...(minor >= 2 && ROOT) };
@@ -93,7 +95,7 @@ export async function verifyCursors(store: Store, { minor }: Writer): Promise<vo
   if (minor >= 8) await verifyProgressCursor(store);
 }
 
-/** Checks at which step each member's groups were stopped. */
+/** Checks the split or merge state in which each member's groups were stopped. */
 async function verifyStoredGroups(data: string, expected: readonly string[]): Promise<void> {
   for (const member of ['a', 'b', 'c']) {
     const groups = await storedGroups(join(data, member));
@@ -117,7 +119,7 @@ async function settledBoundaries({ endpoints }: TestCluster): Promise<string[]> 
 
 export interface Writer {
   readonly version: string;
-  /** The second number of the version, which says what the release can store. */
+  /** The release's minor version, which determines the features that it can store. */
   readonly minor: number;
   readonly commit: Commit;
   /** The format that the release gives a store that is not sharded. */
@@ -171,7 +173,7 @@ export function testFixture(writer: Writer, fixture: string, count: number): voi
 
 export function testShardedStore(writer: Writer): void {
   const { version, commit } = writer;
-  test(`a sharded store of ${version} finishes the splits and the transaction in which it was stopped`, async (t) => {
+  test(`a sharded store of ${version} finishes the splits and the transaction that were in progress when it stopped`, async (t) => {
     const data = await unpack(t, commit, 'sharded');
     await verifyStoredGroups(data, [
       ': held, 1 prepared', // the first shard, which splits at e
@@ -201,7 +203,7 @@ export function testShardedStore(writer: Writer): void {
 
 export function testMergedAndRecoveredStores(writer: Writer): void {
   const { version, minor, commit } = writer;
-  test(`a merged store of ${version} has all its history, and finishes the merge in which it was stopped`, async (t) => {
+  test(`a merged store of ${version} keeps its history, and finishes the merge that was in progress when it stopped`, async (t) => {
     const data = await unpack(t, commit, 'merged');
     await verifyStoredGroups(data, [
       ': loading, 0 prepared', // the new group, which has no range yet
@@ -220,7 +222,7 @@ export function testMergedAndRecoveredStores(writer: Writer): void {
     await verifyFeatures(cluster, writer);
   });
 
-  test(`a store that ${version} recovered opens with its keys, and continues above the revision to which it jumped`, async (t) => {
+  test(`a store after a disaster recovery by ${version} opens with its keys, and continues above its bumped revision`, async (t) => {
     const data = await unpack(t, commit, 'recovered');
     const [expected, recovery] = [await readJson(data, 'expected.json'), await readJson(data, 'recovery.json')];
     assert(recovery.revision > (minor === 3 ? 1e15 : 1e9));

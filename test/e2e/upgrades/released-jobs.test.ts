@@ -7,11 +7,11 @@ import { CRON } from '../../releases/early-jobs.ts';
 import { OPTIONS, RELEASE_0_2, RELEASE_0_3, serve } from './released-data.ts';
 
 const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
-/** More than the jobs for which a drain stores an outcome each. */
+/** Exceeds the number of jobs up to which a drain stores a separate outcome for each job. */
 const LONG_DRAIN_JOBS = 1_150;
 
 for (const { version, commit } of [RELEASE_0_2, RELEASE_0_3]) {
-  test(`the jobs that ${version} stored`, async (t) => {
+  test(`jobs stored by ${version}`, async (t) => {
     const { endpoints } = await serve(t, 1, await unpack(t, commit, 'early-jobs'));
     await using store = connect(endpoints, OPTIONS);
     const queue = store.queue<string>('left');
@@ -20,7 +20,7 @@ for (const { version, commit } of [RELEASE_0_2, RELEASE_0_3]) {
     for (const state of ['waiting', 'delayed']) unfinished.push(...(await Array.fromAsync(queue.list(state))));
     const [waiting, delayed] = ['waiting', 'delayed'].map((name) => unfinished.find(({ value }) => value === name).id);
 
-    await t.test('are counted, and found in every state', async () => {
+    await t.test("an old release's jobs are counted, and found in every state", async () => {
       const [status] = await store.queues({ prefix: 'left' });
       assert.deepEqual(status.counts, { waiting: 1, delayed: 3, active: 1, failed: 1 });
       assert.equal(typeof status.oldestWaitingMs, 'number');
@@ -39,13 +39,13 @@ for (const { version, commit } of [RELEASE_0_2, RELEASE_0_3]) {
       await assert.rejects(queue.result('failed'), { code: 'jobFailed', message: /no luck/ });
     });
 
-    await t.test('are retried, cancelled, moved and run', async () => {
+    await t.test("an old release's jobs can be retried, cancelled, moved and run", async () => {
       await queue.add('a duplicate', { id: 'completed' });
       assert.deepEqual([await queue.retry('failed'), await queue.cancel(delayed)], [1, true]);
       const change = (tx) =>
         Promise.all([queue.in(tx).cancel('delayed/named'), queue.in(tx).changeDelay('retried', 0)]);
       assert.deepEqual(await store.transact(change), [true, true]);
-      // As if the lease of the dead worker had expired.
+      // Simulates the expiry of the dead worker's lease.
       await store.delete({ prefix: 'queue/left/workers/' });
       await using _worker = queue.work(async ({ value, attempt }) => `${value} ${attempt}`);
       const results = await Promise.all(['failed', 'retried', 'active', waiting].map((id) => queue.result(id)));
@@ -55,7 +55,7 @@ for (const { version, commit } of [RELEASE_0_2, RELEASE_0_3]) {
       assert.deepEqual(await queue.counts(), EMPTY);
     });
 
-    await t.test('are found if a later release added them, and an old worker moved them', async () => {
+    await t.test('jobs that a later release added and an old worker moved are still found', async () => {
       const moved = store.queue('moved');
       assert.equal((await moved.get('completed')).state, 'completed');
       assert.equal(await moved.result('completed'), undefined);
@@ -66,7 +66,7 @@ for (const { version, commit } of [RELEASE_0_2, RELEASE_0_3]) {
       assert.equal(await moved.result('failed'), 'failed');
     });
 
-    await t.test('are not taken for completed after a long drain', async () => {
+    await t.test("an old release's jobs are not reported as completed after a long drain", async () => {
       const drained = store.queue('drained');
       const waiter = assert.rejects(drained.result('last'), { code: 'jobCancelled' });
       await drained.addMany(Array.from({ length: LONG_DRAIN_JOBS }, (_, value) => ({ value, priority: 1 })));
@@ -75,7 +75,7 @@ for (const { version, commit } of [RELEASE_0_2, RELEASE_0_3]) {
       assert.equal(await drained.get('last'), null);
     });
 
-    await t.test('include a cron, which is listed and removed', async () => {
+    await t.test("an old release's cron can be listed and removed", async () => {
       const expected = { ...CRON, nextRun: new Date('2199-01-01'), lastRun: null, instances: 0 };
       assert.partialDeepStrictEqual(await store.crons(), [expected]);
       assert.equal(await store.removeCron(CRON.name), true);

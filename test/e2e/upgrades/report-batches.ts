@@ -1,4 +1,7 @@
-/** Runs this version's command line, and writes a line to stderr when a batch of gets is first answered. No status shows it. */
+/**
+ * Runs this version's CLI, and writes a line to stderr when a batch of gets is first answered, because no status field
+ * reports that.
+ */
 import { GetBatches } from '../../../src/store/sharding/router/get-batches.ts';
 
 const { onReply } = GetBatches.prototype;

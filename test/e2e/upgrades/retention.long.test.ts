@@ -1,4 +1,4 @@
-/** Only a store that this version founds by itself gets a retention setting. */
+/** Only a store that is created entirely by members of this version gets a default retention setting. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ async function run(...words: string[]): Promise<void> {
   assert.equal(code, 0, stderr);
 }
 
-/** Writes more than the default keeps of an old history. Returns the first revision. */
+/** Writes more revisions than the default retention keeps of an old history. Returns the first revision. */
 async function writeHistory(store: Pick<Store, 'put'>): Promise<number> {
   const { revision } = await store.put('k', 'first');
   for (let round = 0; round < 24; round += 1)
@@ -37,7 +37,9 @@ async function assertKeepsAll(store: Store, revision: number): Promise<void> {
   assert.equal((await store.get('k', { revision }))?.valueText, 'first');
 }
 
-/** A store that compacted would have samples of its revisions, and would now find them a year old. */
+/**
+ * Simulates the passing of a year. A store with automatic compaction would then find its revision samples a year old.
+ */
 function letYearPass(directory: string): void {
   if (existsSync(join(directory, 'retention.json'))) ageSamples(directory, YEAR_MS);
 }
@@ -102,7 +104,7 @@ test('a store of 0.10 keeps all its history through a restart, a join, a backup 
   }
 });
 
-test('a cluster with a founder of 0.10 has no setting, even after that founder is upgraded', async (t) => {
+test('a cluster with an initial member of 0.10 has no retention setting, even after that member is upgraded', async (t) => {
   const cluster = await TestCluster.prepare(3, [], MAIN);
   t.after(() => cluster.close());
   const old = cluster.node('c');
@@ -122,7 +124,7 @@ test('a cluster with a founder of 0.10 has no setting, even after that founder i
 });
 
 for (const [name, openB] of Object.entries({ 'this version': open, '0.10': release.open })) {
-  test(`an instance that founds a cluster with an instance of ${name} gives it a format that both read`, async (t) => {
+  test(`a cluster bootstrapped together with an instance of ${name} gets a format that both can read`, async (t) => {
     const parent = temporaryDirectory(t);
     const [first, second] = await freePorts(2);
     const cluster = { a: `127.0.0.1:${first}`, b: `127.0.0.1:${second}` };
@@ -137,7 +139,7 @@ for (const [name, openB] of Object.entries({ 'this version': open, '0.10': relea
   });
 }
 
-test("a leader's flag becomes the setting of a new cluster, and stays after the flag is gone", async (t) => {
+test("the leader's --keep-history becomes a new cluster's retention setting, and persists without the flag", async (t) => {
   const cluster = await TestCluster.start(3);
   t.after(() => cluster.close());
   const restartAll = async (flagsOf: (node: TestNode) => readonly string[]): Promise<void> => {
@@ -153,7 +155,7 @@ test("a leader's flag becomes the setting of a new cluster, and stays after the 
   for (const node of cluster.nodes) await eventually(async () => (await node.status())?.keepHistory === 'all');
 });
 
-test('the setting reaches a member that joins by snapshot, and outlasts force-new-cluster', async (t) => {
+test('the retention setting reaches a member that joins by snapshot, and survives force-new-cluster', async (t) => {
   const nodes: TestNode[] = [];
   t.after(() => Promise.all(nodes.map((node) => node.kill())));
   const parent = temporaryDirectory(t);
@@ -162,7 +164,8 @@ test('the setting reaches a member that joins by snapshot, and outlasts force-ne
     await using store = await open(at('original'), { keepHistory: 'all' });
     await store.backup(at('file'));
   }
-  await run('restore', at('file'), '--data', at('a')); // no log has its first slot
+  // after a restore, no log has the first slot, so a joining member needs a snapshot
+  await run('restore', at('file'), '--data', at('a'));
   const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
   for (const [index, name] of ['a', 'b'].entries()) {
     const flags = ['--peer', addresses[2 + index], ...(index > 0 ? ['--join', addresses[0]] : [])];
@@ -176,7 +179,7 @@ test('the setting reaches a member that joins by snapshot, and outlasts force-ne
   assert.equal((await store.status()).keepHistory, 'all');
 });
 
-test('0.10 refuses the directory of a new store, and restores its backups without the setting', async (t) => {
+test('0.10 refuses the directory of a new store, and restores its backups without the retention setting', async (t) => {
   const parent = temporaryDirectory(t);
   const at = (name: string): string => join(parent, name);
   {

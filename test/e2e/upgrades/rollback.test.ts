@@ -19,7 +19,10 @@ import { RELEASE_0_10, readJson } from './released-data.ts';
 const DEPLOY = join(import.meta.dirname, '../../releases/rollback-deploy.ts');
 const { version, commit } = RELEASE_0_10;
 
-/** A store that this version founds has format 12, so the previous release founds these. */
+/**
+ * Creates a store with the previous release, because one created by this version has format 12 and cannot be rolled
+ * back.
+ */
 async function found(directory: string, options = {}): Promise<void> {
   const release = await unpackRelease(commit);
   await (await release.open(directory, options)).close();
@@ -27,7 +30,9 @@ async function found(directory: string, options = {}): Promise<void> {
 
 const formatOf = async (directory: string) => (await readJson(directory, 'identity.json')).format;
 
-/** The kinds of store that can be rolled back, which a new or sharded one cannot. `create` runs before the first deploy. */
+/**
+ * The kinds of store that can be rolled back. A new or sharded store cannot be. `create` runs before the first deploy.
+ */
 const KINDS = {
   embedded: {},
   shared: { options: { shared: true } },

@@ -34,16 +34,19 @@ const CURRENT = join(import.meta.dirname, 'report-batches.ts');
 
 interface Variant {
   readonly isSharded: boolean;
-  /** The long form also returns members to the old release, restarts one afterwards, and adds users with the old CLI. */
+  /**
+   * Whether this is the long form, which also rolls members back to the old release, restarts one afterwards, and adds
+   * users with the old CLI.
+   */
   readonly isLong: boolean;
 }
 
 export function testRollingUpgrades(old: Writer): void {
-  // Outside the hunt, a single group is left to upgrade.test.ts, and to released-data.long.test.ts for every release.
+  // Unless SEEDS=wide, test only a sharded store. upgrade.test.ts and released-data.long.test.ts cover a single group.
   for (const isSharded of sample([false, true], (each) => each)) {
     const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
     const when = isSharded ? 'during' : 'during and after';
-    test(`${cluster} is upgraded under load, and may go back ${when} the upgrade`, (t) =>
+    test(`${cluster} is upgraded under load, and can be rolled back ${when} the upgrade`, (t) =>
       upgrade(t, old, { isSharded, isLong: true }));
   }
 }
@@ -107,15 +110,16 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
   const restart = async (node: TestNode, program: string, how: 'stop' | 'kill' = 'stop'): Promise<void> => {
     round += 1;
     await node[how]();
-    // A lagging member has to get this from the database files of the others, whichever version they run.
+    // A lagging member must get this value from the other members' database files, whichever version they run.
     await newClient.put(`large/${round}`, new Uint8Array(300_000));
     node.program = program;
     await node.start();
-    // A login hashes a password, which takes long while the loads compete for the processor.
+    // A login hashes a password, which is slow while the loads compete for the CPU.
     await starting(writeAndReadAt(node));
     await starting(operator(`role add role-${round}`));
     await starting(verifyUsers((login) => release.connect(node.client, { ...login, timeoutMs: PATIENCE_MS })));
-    // A copy takes long to overtake the loads, so outside the hunt only the first two rounds meet them at full speed.
+    // Copying a shard is slow under full load, so unless SEEDS=wide, only the first two rounds run with the loads at
+    // full speed.
     const reshard = (line: string) => (IS_WIDE || round <= 2 ? operator(line) : starting(operator(line)));
     if (isSharded) await reshard(`shards split large/${round}`);
     if (isSharded && round % 2 === 0) await reshard(`shards merge large/${round - 1}`);
@@ -154,7 +158,7 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
   } finally {
     await leases.close();
   }
-  if (isSharded) return; // its format has ended the rollback
+  if (isSharded) return; // a sharded store's new format rules out a rollback
   await a.stop();
   a.program = release.main;
   await a.start();
