@@ -1,6 +1,6 @@
 /**
- * Blocks every thread of Node's pool, and then writes until the backup has each write. Its arguments are a directory, the
- * options of `open()` in JSON, and a FIFO that nobody writes to.
+ * Blocks every thread of Node's thread pool, then writes, and waits until each write is backed up. Arguments: a
+ * directory, the options of `open()` in JSON, and a FIFO that has no writer.
  */
 import { randomBytes } from 'node:crypto';
 import { open as openFile, stat } from 'node:fs';

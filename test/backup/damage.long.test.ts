@@ -1,7 +1,7 @@
 // Needs its own process: each refused read advances `performance.now`, so that no restore waits for 90 s.
 /**
- * Damages, refuses and removes each object of a backup on a real S3 server, one at a time. Each restore must give exactly
- * the latest moment, or exit with 1 and name a moment that can be restored.
+ * Damages, makes unreadable, and removes each object of a backup on a real S3 server, one at a time. Each restore must
+ * reproduce the latest state exactly, or exit with 1 and name a restore point that works.
  */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
@@ -65,7 +65,7 @@ async function writeBackup(server: S3Server, home: string): Promise<Map<number, 
   return states;
 }
 
-test('a restore is exact or names a moment, whichever object is lost', {
+test('whichever object is lost, a restore is exact or names a restore point that works', {
   skip: skipWithoutS3(),
   timeout: TIMEOUT_MS,
 }, async (t) => {
@@ -87,7 +87,7 @@ test('a restore is exact or names a moment, whichever object is lost', {
 
   const env = { ...server.env, AWS_ENDPOINT_URL_S3: gateway.endpoint };
   const run = (...flags: string[]) => runRecorded(['restore', TO, ...flags], { env });
-  /** If the restore succeeds, checks that it has given the store as it was at the revision that it names. */
+  /** Runs a restore. If it succeeds, checks that the result equals the store at the reported revision. */
   const restore = async (...flags: string[]) => {
     await rm(data, { recursive: true, force: true });
     const { code, stdout, stderr } = await run('--data', data, '--json', ...flags);
@@ -109,14 +109,17 @@ test('a restore is exact or names a moment, whichever object is lost', {
       return { status, body: `<Error><Code>${code}</Code></Error>` };
     };
   };
-  /** Each has what the output must say of the object. */
+  /** The kinds of damage, each with what the output must report about the object. */
   const HARMS = {
     corrupt: [/checksum is wrong/, (key, body) => send('PUT', key, Buffer.from(body.with(20, body[20] ^ 1)))],
     removed: [/is missing/, (key) => send('DELETE', key)],
     archived: [/403 InvalidObjectState/, refuse(403, 'InvalidObjectState')],
     rotten: [/503 SlowDownRead/, refuse(503, 'SlowDownRead')],
   };
-  /** Each attempt at a rotten object takes seconds, so the usual run has only the last object of each kind rot. */
+  /**
+   * Each attempt to read a rotten object takes seconds, so the default run applies that fault only to the last object
+   * of each kind.
+   */
   const lastOfKinds = Object.values(KINDS).map((kind) => keys.findLast((key) => kind.test(key)));
   assert(!lastOfKinds.includes(undefined));
 

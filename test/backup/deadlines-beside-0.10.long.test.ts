@@ -1,4 +1,4 @@
-/** Release 0.10 would take a deadline for a lease that has ended, and delete its key after a minute. */
+/** Release 0.10 would mistake a key's deadline for an expired lease, and delete the key after a minute. */
 import assert from 'node:assert/strict';
 import { existsSync, globSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,7 +40,7 @@ async function follow(main, { address }, destination, write) {
   assert.equal(await uploader.stop(), 0, uploader.complaints);
 }
 
-test('0.10 restores a backup with deadlines once it has been converted, and the keys keep their time', async () => {
+test('0.10 restores a backup whose key deadlines were converted to leases, and the keys keep their TTLs', async () => {
   await using source = await serveAtDay(10);
   await writeKeys(source);
   const [snapshot, directory] = [newPath(), newPath()];
@@ -50,7 +50,7 @@ test('0.10 restores a backup with deadlines once it has been converted, and the 
   await assertConverted(restored);
 });
 
-test('0.10 restores backups until a key has had a deadline, and then refuses before it writes', async () => {
+test('0.10 restores backups made before any key had a deadline, and refuses later ones without writing', async () => {
   await using source = await serveAtDay(10);
   const [destination, later] = [newPath(), newPath()];
   await follow(MAIN, source, destination, () => send(source, set('first', 0n)));
@@ -86,7 +86,7 @@ test('0.10 restores backups until a key has had a deadline, and then refuses bef
   }
 });
 
-test('an uploader of 0.10 that is running at the first deadline records it as a lease', async () => {
+test('a 0.10 uploader that is running when the first key deadline is set records it as a lease', async () => {
   await using source = await serveAtDay(10);
   const destination = newPath();
   await follow(released, source, destination, () => writeKeys(source));
@@ -100,7 +100,7 @@ test('an uploader of 0.10 that is running at the first deadline records it as a 
   for (const [key, seconds] of Object.entries(TTL_SECONDS)) assertLeft(leases[key], seconds);
 });
 
-test('the copy of 0.10 makes leases with reserved ids, which this version renumbers', async () => {
+test('the copy command of 0.10 creates leases with reserved ids, which this version renumbers', async () => {
   await using source = await serveAtDay(10);
   await writeKeys(source);
   await using target = await serveAtDay(0);

@@ -1,4 +1,7 @@
-/** A deadline never leaves its clock: continuous backups. */
+/**
+ * A key's deadline is valid only on its own store's replicated clock. These tests check its conversion in continuous
+ * backups.
+ */
 import assert from 'node:assert/strict';
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -69,7 +72,7 @@ for (const storeOf of [inMember, overTheNetwork]) {
     });
   }
 
-  test(`${storeOf.name}: shards grow causes a full backup, and a restore needs none to keep keys together`, async (t) => {
+  test(`${storeOf.name}: shards grow triggers a full backup, and keys that share a lease restore together even without it`, async (t) => {
     const { path, destination, manifests } = newDestination();
     await using source = await serveAtDay(10);
     await using uploader = follow(t, source, destination);
@@ -112,7 +115,7 @@ for (const storeOf of [inMember, overTheNetwork]) {
   });
 }
 
-test('a store in which no key has had a deadline reports no clock, also once it is sharded', async (t) => {
+test('a store in which no key has had a deadline reports no replicated clock, even once sharded', async (t) => {
   await using source = await serveAtDay(10);
   const store = followMember(source.member);
   assert.equal((await store.readHead(t.signal)).clock, null);
@@ -154,7 +157,7 @@ async function writeLongChain() {
   return { path, manifests, pass, idleAtMs, revisions: [first.revision, second.revision] };
 }
 
-test('a restore counts from the clock at its moment, after idle days and an outage', async () => {
+test('restored TTLs count from the replicated clock at the restore point, after idle days and an outage', async () => {
   const { path, manifests, idleAtMs, revisions } = await writeLongChain();
   rmSync(manifests()[1]);
   for (const [flags, days] of [
@@ -168,7 +171,7 @@ test('a restore counts from the clock at its moment, after idle days and an outa
   }
 });
 
-test('members that restore one moment agree, whichever full backup and later segments they find', async () => {
+test('members that restore the same point get the same state, whichever full backup and segments they use', async () => {
   const { path, manifests, pass, revisions } = await writeLongChain();
   const cluster = ['--cluster', 'a=10.0.0.1:2380,b=10.0.0.2:2380'];
   const restore = (name, ...flags) =>
@@ -186,7 +189,7 @@ test('members that restore one moment agree, whichever full backup and later seg
   assert.notEqual(idOf(atRevision), idOf(latest));
 });
 
-test('a later full backup of the same revision moves the clock, and so gives another cluster', async () => {
+test('a later full backup of the same revision has a later clock, and so restores to a different cluster', async () => {
   const { path, manifests, revisions } = await writeLongChain();
   const restore = async (days) => {
     await using restored = await serveRestored(path, '--at', `${revisions[0]}`, '--revision', '1000000');

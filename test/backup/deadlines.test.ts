@@ -1,4 +1,7 @@
-/** A deadline never leaves its clock: backup files, copies and etcd snapshots. */
+/**
+ * A key's deadline is valid only on its own store's replicated clock. These tests check its conversion in backup files,
+ * copies and etcd snapshots.
+ */
 import assert from 'node:assert/strict';
 import { createWriteStream } from 'node:fs';
 import { test } from 'node:test';
@@ -154,7 +157,7 @@ test('a copy counts the days in which an embedded store was closed', async () =>
 });
 
 for (const [from, to] of DAYS) {
-  test(`restore --at and a copy to a directory convert the deadlines of day ${from}`, async () => {
+  test(`restore --at and a copy to a directory convert deadlines from a store whose clock is at day ${from}`, async () => {
     await using source = await serveAtDay(from);
     const revision = await writeKeys(source);
     await send(source, set('later'));
@@ -179,7 +182,9 @@ for (const [from, to] of DAYS) {
   });
 
   for (const snapshotOf of [serveSnapshot, convertBackup]) {
-    test(`${snapshotOf.name} converts the deadlines of day ${from}`, { skip: isEtcdMissing }, async (t) => {
+    test(`${snapshotOf.name} converts deadlines from a store whose clock is at day ${from}`, {
+      skip: isEtcdMissing,
+    }, async (t) => {
       await using source = await serveAtDay(from);
       await writeKeys(source);
       const file = await snapshotOf(source);
@@ -191,7 +196,9 @@ for (const [from, to] of DAYS) {
     });
   }
 
-  test(`a copy to etcd converts the deadlines of day ${from}, twice`, { skip: isEtcdMissing }, async (t) => {
+  test(`two copies to etcd convert deadlines from a store whose clock is at day ${from}`, {
+    skip: isEtcdMissing,
+  }, async (t) => {
     await using source = await serveAtDay(from);
     await writeKeys(source);
     const etcd = await Etcd.start();
@@ -203,7 +210,7 @@ for (const [from, to] of DAYS) {
   });
 }
 
-test('restore --at gives a minute to a key whose deadline passed before the backup', async () => {
+test('restore --at gives a one-minute TTL to a key whose deadline passed before the backup', async () => {
   await using source = await serveAtDay(10);
   const { revision } = await send(source, set('brief', ttlId(1)));
   await eventually(async () => (await leasesOf(source)).brief === undefined, 'the expiry');
@@ -213,7 +220,7 @@ test('restore --at gives a minute to a key whose deadline passed before the back
   assert.equal((await send(restored, { type: 'leaseKeepAlive', id })).ttlSeconds, 60);
 });
 
-test('a replacement lease avoids an id that the source or the target uses for other keys', async () => {
+test('a lease that replaces a deadline avoids ids that the source or the target uses for other keys', async () => {
   await using source = await serveAtDay(10);
   const revision = await writeKeys(source);
   const { hour, month } = await leasesOf(source);
@@ -233,19 +240,19 @@ test('a replacement lease avoids an id that the source or the target uses for ot
   }
 });
 
-test('a copy does not give the replacement leases of its source the TTL that their ids have in the target', async () => {
+test('a copied replacement lease does not inherit the TTL of a target lease with the same id', async () => {
   await using source = await serveAtDay(10);
   await writeKeys(source);
   await enableSharding([source], ['m']);
   const { month } = await leasesOf(source);
   await using target = await serveAtDay(0);
-  // The id does not tell the TTL, because `shards grow` subtracts the time of its transfer.
+  // The TTL cannot be derived from the lease id, because `shards grow` subtracts the duration of its transfer.
   await send(target, grant(month.id, 600), set('other', month.id));
   await copy(source, target);
   assertLeft((await assertConverted(target)).other, 600);
 });
 
-test('a second copy gives leases that clients still recognize as replacements', async () => {
+test('leases that replace deadlines are still recognized as such by clients after a second copy', async () => {
   await using source = await serveAtDay(0);
   await writeKeys(source);
   await using target = await serveAtDay(10);
@@ -282,7 +289,7 @@ test('a copy stops if its source is sharded meanwhile', async () => {
   await backend.close();
 });
 
-test('the backup of a store that was sharded has leases, and the format of earlier releases', async () => {
+test('the backup of a sharded store has leases instead of deadlines, in the format of earlier releases', async () => {
   await using source = await serveAtDay(10);
   await writeKeys(source);
   await enableSharding([source], ['hour/']);

@@ -1,4 +1,4 @@
-/** Stores whose clocks differ by days, and checks of the time that their keys have left. */
+/** Helpers for stores whose replicated clocks differ by days, and for checking their keys' remaining TTLs. */
 import assert from 'node:assert/strict';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { DAY_MS } from '../../src/kernel/duration.ts';

@@ -1,4 +1,6 @@
-/** The shop on each kind of store, with a continuous backup, as processes that a test can kill. */
+/**
+ * Deployments of the example shop on each kind of store, with a continuous backup, as processes that a test can kill.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -22,7 +24,7 @@ export interface Deployment {
 
 export interface Site {
   readonly directory: string;
-  /** The destination of the backup, and all variables of a process that reaches it. */
+  /** The backup's destination. `env` has the environment variables that a process needs to reach it. */
   readonly to: string;
   readonly env: NodeJS.ProcessEnv;
   /** Whether the credentials come from AWS's SDK. */
@@ -80,7 +82,7 @@ async function followed(site: Site, endpoints: readonly string[], servers: reado
     const words = ['backup', site.to, '--follow', '--endpoints', endpoints.join()];
     uploader.fork(MAIN, site.hasRole ? [...words, '--aws-credentials'] : words, { env: site.env });
   };
-  // Like a supervisor, because the command exits if its first attempt fails.
+  // Restart the command as a supervisor would, because it exits if its first attempt fails.
   let isSupervised = true;
   const supervisor = setInterval(() => isSupervised && !uploader.isRunning && follow(), 500);
   site.started.defer(() => clearInterval(supervisor));

@@ -14,7 +14,10 @@ const OLD_REFUSALS = 'coterie-backup-differing.json';
 const newPath = pathsIn(temporaryDirectory());
 process.removeAllListeners('warning');
 
-/** Writes and compacts, once the backup has started or is refused. Returns the refusal, or null. */
+/**
+ * Opens a store, waits until its backup has started or is refused, and then writes and compacts. Returns the refusal,
+ * or null.
+ */
 async function run(
   directory: string,
   options: object,
@@ -40,7 +43,10 @@ async function restoredKeys(to: string): Promise<string> {
   return (await Array.fromAsync(store.range({ prefix: '' }), ({ keyText }) => keyText)).join();
 }
 
-/** Returns a snapshot that lacks the key `newer`, has been refused, and has compacted the history that showed it. */
+/**
+ * Returns a disk snapshot that lacks the key `newer`, whose backup was refused, and whose history is compacted so that
+ * it no longer reveals the rollback.
+ */
 async function rollBack(options: object, openStore = open) {
   const [original, snapshot, to] = [newPath(), newPath(), newPath()];
   await run(original, options, to, 'a', openStore);
@@ -59,7 +65,7 @@ for (const [kind, optionsOf] of Object.entries({
   shared: async () => ({ shared: true }),
   cluster: async () => ({ name: 'a', cluster: { a: `127.0.0.1:${await freePorts(1)}` } }),
 })) {
-  test(`a ${kind} store that was rolled back stays refused after a compaction and a restart`, async () => {
+  test(`the backup of a rolled-back ${kind} store stays refused after a compaction and a restart`, async () => {
     const options = await optionsOf();
     const { snapshot, to } = await rollBack(options);
     assert.match(await run(snapshot, options, to, 'x'), /older state/);
@@ -71,7 +77,7 @@ for (const [kind, optionsOf] of Object.entries({
     assert(!existsSync(join(snapshot, OLD_REFUSALS)));
   });
 
-  test(`a ${kind} store that 0.10 has refused uploads that refusal, and leaves 0.10's file as it is`, async () => {
+  test(`a ${kind} store uploads a refusal that 0.10 recorded locally, and leaves that file unchanged`, async () => {
     const options = await optionsOf();
     const { snapshot, to } = await rollBack(options, (await unpackRelease('822f9756')).open);
     const file = join(snapshot, OLD_REFUSALS);
@@ -100,7 +106,7 @@ test('backup --follow uploads the refusal that 0.10 left in a shared directory, 
   assert.equal(await run(snapshot, options, to, 'z'), null);
 });
 
-test('the refusal holds for a copy too, but neither at another destination nor after a takeover', async () => {
+test('a rollback refusal also applies to a copy, but not at another destination or after a takeover', async () => {
   const { snapshot, to } = await rollBack({});
   const [copy, other] = [newPath(), newPath()];
   cpSync(snapshot, copy, { recursive: true });

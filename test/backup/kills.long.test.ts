@@ -1,7 +1,8 @@
 // Guard: every round of CI includes this file.
 /**
- * Kills the uploader, the store and the bucket's server under the README's checkout, and then restores random moments.
- * The model is the original store's own history, read with ranges and so independently of any watch.
+ * Kills the uploader, the store and the S3 server while the README's checkout example runs, and then restores random
+ * points in time. The expected state comes from the original store's history, read with range requests and so
+ * independently of any watch.
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -23,9 +24,9 @@ import { readKeys } from './shop.ts';
 
 const KILLS = IS_WIDE ? 12 : 2;
 const RESTORES = IS_WIDE ? 50 : 4;
-/** A restore to a time may lack what was committed this shortly before it. */
+/** A restore by time may miss commits made up to this long before that time. */
 const EARLY_MS_MAX = 5_000;
-/** On a busy machine, the wide form takes longer than the suite's limit for a test. */
+/** Test timeout. On a busy machine, the full-size run exceeds the suite's default. */
 const TIMEOUT_MS = 3_600_000;
 
 let server: S3Server;
@@ -48,7 +49,7 @@ async function crashBucket(whileDown) {
   await server.restart();
 }
 
-/** Restores the latest moment, and returns the moment if it has this order. */
+/** Restores the latest state. Returns its restore point if it contains the shop order `id`. */
 async function restoredWith(to, data, id) {
   await rm(data, { recursive: true, force: true });
   const { code, stdout } = await restore(to, '--data', data);
@@ -57,7 +58,10 @@ async function restoredWith(to, data, id) {
   return (await ordersIn(store).get(id)) === null ? null : JSON.parse(stdout).reached;
 }
 
-/** Restores a moment and checks the result. If it is in a gap, does that for the moments that the error names. */
+/**
+ * Restores one point in time and checks the result. If that point is in a gap, restores and checks the points that the
+ * error suggests.
+ */
 async function checkRestore(deployment: Deployment, to, data, at: string, mayBeRefused: boolean) {
   await rm(data, { recursive: true, force: true });
   const { code, stdout, stderr } = await restore(to, '--data', data, '--at', at);
@@ -134,7 +138,7 @@ for (const { kind, hasRole } of sample(cases, isInShortForm)) {
       .at(-1);
     const last = await eventually(() => restoredWith(to, data, lastOrder.id), 'the backup of the last order');
 
-    // A moment has no time if the uploader was far behind, as on a busy machine.
+    // A restore point has no time if the uploader was far behind, as on a busy machine.
     const firstMs = first.time === null ? firstOrder.acknowledgedAtMs : Date.parse(first.time);
     const lastMs = last.time === null ? lastOrder.acknowledgedAtMs : Date.parse(last.time);
     const outcomes = [];

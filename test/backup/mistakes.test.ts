@@ -70,7 +70,7 @@ test('no store or command creates a folder whose path is not clearly local, or p
   assert.deepEqual(readdirSync('.'), ['old']);
 });
 
-test('an existing folder of any name takes backups, and is restored', { skip }, async () => {
+test('an existing folder of any name works as a backup destination and restore source', { skip }, async () => {
   mkdirSync(QUOTED, { recursive: true });
   for (const key of ['first', 'second']) {
     await using store = await open('./data', { backup: { to: QUOTED } });
@@ -92,7 +92,7 @@ test('backup() creates ./NAME, then continues in NAME, and saves a file under an
   assert.deepEqual([readdirSync('~/b').length, readdirSync('.').sort()], [2, ['shop:latest', '~']]);
 });
 
-test('the commands of a refusal keep the quotes of a path apart from their own', { skip }, async () => {
+test('commands suggested in an error use different quotes for paths than for the command', { skip }, async () => {
   mkdirSync('my backup');
   await using store = await open('old', { backup: { to: 'my backup' } });
   await eventually(async () => (await store.status()).backup?.revision);

@@ -1,4 +1,4 @@
-/** `backup --follow` keeps nothing between its runs, so only the destination can remember that a store was refused. */
+/** `backup --follow` keeps no state between runs, so a refusal must be recorded at the destination. */
 import assert from 'node:assert/strict';
 import { cpSync, globSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,10 @@ function commandsFor(main: string, to: string, env: Record<string, string> = {})
     execute(process.execPath, [main, command, to, ...flags], { env });
   return {
     run,
-    /** Returns the error if the command ends by itself. Otherwise stops it after `meanwhile`, and returns null. */
+    /**
+     * Runs `backup --follow`. Returns its error if it exits by itself. Otherwise stops it after `meanwhile`, and
+     * returns null.
+     */
     async follow({ address }: Served, meanwhile = async () => {}): Promise<string | null> {
       await using uploader = new Subprocess('the uploader');
       const words = [main, 'backup', to, '--follow', '--endpoints', address];
@@ -52,7 +55,10 @@ async function serve(t: TestContext, directory: string): Promise<Served> {
   return served;
 }
 
-/** Returns a server whose orders are backed up, and one that runs on a snapshot of its disk from before them. */
+/**
+ * Returns a server whose orders are backed up, and a second server started from a disk snapshot taken before those
+ * orders.
+ */
 async function serveOriginalAndSnapshot(t: TestContext, { follow }: Commands): Promise<[Served, Served]> {
   const [directory, snapshot] = [newPath(), newPath()];
   {
@@ -90,16 +96,16 @@ async function assertRefusedUntilTakeover(t: TestContext, commands: Commands): P
   assert.equal(await restoredOrders(), 0);
 }
 
-test('a rolled-back server stays refused by a directory after a compaction, until a takeover', async (t) => {
+test('a directory destination keeps refusing a rolled-back server after a compaction, until a takeover', async (t) => {
   await assertRefusedUntilTakeover(t, commandsFor(MAIN, newPath()));
 });
 
-test('a rolled-back server stays refused by a bucket too', { skip: skipWithoutS3() }, async (t) => {
+test('a bucket destination also keeps refusing a rolled-back server', { skip: skipWithoutS3() }, async (t) => {
   await using server = await S3Server.start();
   await assertRefusedUntilTakeover(t, commandsFor(MAIN, `s3://${BUCKET}/shop`, server.env));
 });
 
-test('0.10 checks, restores and continues a backup that has refused a copy, which ends that refusal', async (t) => {
+test('0.10 can check, restore and continue a backup with a refusal record, and continuing clears the refusal', async (t) => {
   const to = newPath();
   const [current, released] = [commandsFor(MAIN, to), commandsFor((await unpackRelease('822f9756')).main, to)];
   const [original, staging] = await serveOriginalAndSnapshot(t, current);

@@ -1,4 +1,4 @@
-/** What the shop's processes and their test share. */
+/** Code shared by the example shop's processes and their test. */
 
 import type { OpenOptions, Store } from '../../src/exports/coterie.ts';
 import { leaseOrDeadline } from '../support/leases.ts';
@@ -10,7 +10,9 @@ export type ServiceSettings = { readonly hasRole?: boolean } & (
   | { readonly endpoints: readonly string[] }
 );
 
-/** Describes every key, at a revision or at the latest, with all that a restore must keep. */
+/**
+ * Returns a description of every key, at `revision` or the latest, with all the fields that a restore must preserve.
+ */
 export async function readKeys(store: Store, revision?: number): Promise<string[]> {
   const keys: string[] = [];
   for await (const kv of store.range({ from: Uint8Array.of(0) }, { revision })) {

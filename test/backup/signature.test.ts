@@ -12,7 +12,7 @@ import { ROOT } from '../support/paths.ts';
 
 const { cases } = JSON.parse(readFileSync(join(ROOT, 'test/backup/aws-signing-test-suite.json'), 'utf8'));
 
-/** Joins repeated headers with commas, as HTTP does. */
+/** Parses a test vector's HTTP request. Repeated headers are joined with commas, as in HTTP. */
 function parseRequest(text: string) {
   const [head = '', body = ''] = text.split('\n\n');
   const [first = '', ...lines] = head.trimEnd().split(/\n(?! )/);
@@ -44,7 +44,7 @@ test("the signer passes each of AWS's test vectors", () => {
   }
 });
 
-test('a request with awkward characters gets the signature that aws4fetch gives it', async () => {
+test('a request with special characters gets the same signature as from aws4fetch', async () => {
   const credentials = { accessKeyId: 'id', secretAccessKey: 'se/cr+et', sessionToken: 'to ken=' };
   const settings = bucketSettings({ to: 's3://shop', endpoint: 'http://127.0.0.1:9/base', ...credentials });
   const awkward = uriEncode(`a b+c&<d>'(é)*!~%2F#=@😀`);

@@ -1,4 +1,4 @@
-/** Release 0.10 writes no records of the users, and must not be disturbed by them. */
+/** Release 0.10 writes no users records, and must tolerate those that this version writes. */
 import assert from 'node:assert/strict';
 import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,13 +14,14 @@ import { Subprocess } from '../support/subprocess.ts';
 import { pathsIn, temporaryDirectory } from '../support/temporary-directory.ts';
 import { eventually } from '../support/until.ts';
 
-test('0.10 and this version take turns while the users change, and damage brings back no older users', async (t) => {
+test('when 0.10 and this version alternate as uploaders, damage never restores outdated users', async (t) => {
   const { main: released } = await unpackRelease('822f9756');
   const newPath = pathsIn(temporaryDirectory(t));
   const destination = newPath();
   const objects = (pattern, cwd = destination) => globSync(`chain-*/${pattern}`, { cwd }).sort();
   const restore = (main, source, ...flags) => execute(process.execPath, [main, 'restore', source, ...flags]);
-  // With a retention setting, this version would take another full backup after each of 0.10, which lacks it.
+  // With a retention setting, this version would follow each full backup of 0.10 with its own, because 0.10 does not
+  // record the setting.
   await using served = await serveMember({ directory: await directoryWithoutRetention(t) });
 
   for (const [turn, main] of [MAIN, released, MAIN].entries()) {
