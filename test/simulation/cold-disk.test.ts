@@ -12,12 +12,12 @@ const PAUSES = {
 };
 
 for (const [name, expected] of Object.entries(PAUSES))
-  test(`replicas that pause at different places hold the same rows and lose nothing, in ${name}`, () => {
+  test(`replicas that yield for the disk at different points have the same rows and lose nothing, in ${name}`, () => {
     const pauses = assertHoldsWithColdDisk(name, [1, 2, 3, 4]);
     assert.deepEqual([...pauses].sort(), expected);
   });
 
-test('a trace replays the places at which its steps have waited for the disk', () => {
+test('replaying a trace reproduces the points at which steps waited for the disk', () => {
   const trial = storeTrial({ ...scenarioOf('shards'), swarm: null, durationMs: 1_500, healsWithinMs: 10_000 });
   const plan = withColdDisk(trial.plan(1), 1);
   const { trace } = trial.run(plan, { record: true });
@@ -31,7 +31,7 @@ test('a trace replays the places at which its steps have waited for the disk', (
   assert.notEqual(replayTrace({ ...trace, steps }, nodes).type, 'same');
 });
 
-test('a start, which cannot yield, does not pause for the disk while it replays its log', () => {
+test('log replay at start-up does not yield when it waits for the disk', () => {
   const trial = storeTrial({ ...scenarioOf('everything'), durationMs: 5_000 });
   let restarts = 0;
   for (const seed of [2, 5, 8]) {

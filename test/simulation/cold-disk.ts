@@ -6,10 +6,13 @@ import { CoreMachine } from '../../src/store/sharding/core/machine.ts';
 import { findStore, GroupMachine } from '../../src/store/sharding/shard/machine.ts';
 import { shipped } from './shipped.ts';
 
-/** With 1, every loop pauses as early as it can, which shows one that makes no progress. */
+/**
+ * Probabilities of a simulated disk wait. With 1, every loop yields as early as it can, which exposes a loop that makes
+ * no progress.
+ */
 const WAIT_CHANCES = [0.1, 0.5, 1];
 
-/** The work within which a replica has paused. */
+/** The kinds of work during which a replica can yield. */
 type Pause = 'sweep of a command' | 'background sweep' | 'purge';
 
 /** Returns a seed's plan, in which steps end early at random, as they do when rows are not in memory. */
@@ -17,7 +20,7 @@ export function withColdDisk<Plan extends { readonly disk?: object }>(plan: Plan
   return { ...plan, disk: { ...plan.disk, waitChance: WAIT_CHANCES[seed % WAIT_CHANCES.length] } };
 }
 
-/** Returns the kinds of pause that the seeds have reached. */
+/** Asserts that all invariants hold in these seeds with a cold disk. Returns the kinds of pause that occurred. */
 export function assertHoldsWithColdDisk(name: string, seeds: readonly number[]): Set<Pause> {
   const trial = shipped(name);
   const pauses = new Set<Pause>();

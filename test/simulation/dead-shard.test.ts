@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { shipped } from './shipped.ts';
 
 const SEEDS_MIN = 2;
-/** The search ends long before this seed, however a change has shifted the seeds. */
+/** Upper bound of the seed search, with a wide margin for code changes that alter what each seed does. */
 const SEEDS_MAX = 30;
 
 /** `seeds.long.test.ts` runs more seeds. */
-test('a dead shard blocks nothing else, even if shards split or merge while a transaction is in doubt', () => {
+test('a dead shard blocks no other shard, even during a split or merge with a transaction in doubt', () => {
   const trial = shipped('dead-shard');
   let isReached = false;
   for (let seed = 1; seed <= SEEDS_MIN || (!isReached && seed <= SEEDS_MAX); seed += 1) {

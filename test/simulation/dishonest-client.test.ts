@@ -10,13 +10,13 @@ const SEEDS = 1;
 const MUTANT_SEEDS_MAX = 10;
 
 for (const [name, bounds] of Object.entries(STORES)) {
-  test(`a dishonest client cannot harm other clients or make replicas differ, in ${name}`, async (t) => {
+  test(`a dishonest client cannot harm other clients or make replicas diverge, in ${name}`, async (t) => {
     prepareMembers(t);
     for (let seed = 1; seed <= SEEDS; seed += 1) await simulateDishonestClient(seed, bounds);
   });
 }
 
-test('a dishonest client catches replicas that check the session again when a command resumes', async (t) => {
+test('the dishonest-client simulation catches replicas that recheck the session when a command resumes', async (t) => {
   prepareMembers(t);
   const { resume } = Sessions.prototype;
   const begun = new WeakSet<Sessions>();
@@ -27,7 +27,8 @@ test('a dishonest client catches replicas that check the session again when a co
     if (execution.type === 'unfinished') begun.add(this);
     return execution;
   });
-  t.mock.getter(StoreMachine.prototype, 'isMidCommand', () => undefined); // or the replica's assertion would fail first
+  // otherwise the replica's own assertion would fail first
+  t.mock.getter(StoreMachine.prototype, 'isMidCommand', () => undefined);
   await assert.rejects(async () => {
     for (let seed = 1; seed <= MUTANT_SEEDS_MAX; seed += 1) await simulateDishonestClient(seed, null);
   }, /must be linearizable|replicas of .* differ/);

@@ -40,7 +40,7 @@ const HONEST_KEYS = ['H', 'P'];
 const SPLIT_KEY = 'a4';
 const FAULTS_UNTIL_MS = 4_000;
 const PAUSE_MS = 20;
-/** Above the ids of the members' own jobs. */
+/** First job id of the dishonest client. It is above the ids of the members' own jobs. */
 const FIRST_JOB_ID = 2 ** 32;
 
 /** Requests that take several steps, span shards, or lock the honest clients' keys. */
@@ -57,7 +57,7 @@ type Bounds = readonly [string, string] | 'hashed';
 type Lie = { readonly session: number; readonly sequence: number; readonly acknowledged: number };
 
 class DishonestClient {
-  /** Number of commands that acknowledged themselves and still reached a leader or a router. */
+  /** Number of commands that acknowledged their own sequence number and still reached a leader or a router. */
   bypasses = 0;
   replies = 0;
   isStopped = false;
@@ -116,7 +116,7 @@ class DishonestClient {
     connection.send([message]);
   }
 
-  /** Passes a command on as the port of a member of 0.3 does, which does not check the acknowledgement. */
+  /** Forwards a command as the listener of a 0.3 member does, without validating its acknowledgement. */
   #bypass(member: NodeId, { session, sequence, acknowledged }: Lie, request: StoreRequest): void {
     this.bypasses += 1;
     const principal = UNAUTHENTICATED;

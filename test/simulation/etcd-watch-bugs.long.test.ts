@@ -10,12 +10,12 @@ import type { Change } from '../../src/store/machine/txn/transaction.ts';
 import type { Watch } from '../../src/store/machine/watch/watches.ts';
 import { type Heard, judgeWatch, Truth } from './watch-guarantees.ts';
 
-/** Follows the watch of a client that outlives its members, each event placed by hand. */
+/** A scripted run of one client's watch, which continues across member failures. */
 class Run {
   readonly truth = new Truth();
   readonly request = WatchCreate.of({ key: new Uint8Array(1), end: new Uint8Array(1), previous: true });
   readonly heard: Heard[] = [];
-  /** The client needs this revision next. */
+  /** Next revision that the client needs. */
   next = 2;
 
   member(storage: MemoryStorage = new MemoryStorage()): StoreMachine {
@@ -24,7 +24,7 @@ class Run {
     return machine;
   }
 
-  /** All members execute a request. */
+  /** Executes a request on each of the given members. */
   execute(request: StoreRequest, ...members: readonly StoreMachine[]): void {
     for (const machine of members) {
       const changes: Change[] = [];
@@ -48,7 +48,7 @@ class Run {
     return member.openWatch({ ...this.request, startRevision: this.next }, () => {});
   }
 
-  /** Reads until there is no more; false if what it needs is compacted. */
+  /** Reads all available events from a watch. Returns false if the next revision is compacted. */
   read(member: StoreMachine, watch: Watch): boolean {
     do {
       const slices = member.readWatch(watch);
@@ -70,7 +70,7 @@ class Run {
   }
 }
 
-/** A member that lags is sent what another has. */
+/** Copies one member's state to a lagging member, as a snapshot. */
 function sendSnapshot(from: StoreMachine, to: StoreMachine): void {
   const { storage } = to.versions;
   for (const [key] of [...storage.entries('', END)]) storage.delete(key);
@@ -80,17 +80,17 @@ function sendSnapshot(from: StoreMachine, to: StoreMachine): void {
 
 const END = '\u00ff';
 
-/** Only these tests may touch what a compaction knows of itself. */
+/** Returns a machine's private compaction state, which only these tests may modify. */
 function compactionOf(machine: StoreMachine): { revision: number } {
   return (machine as unknown as { readonly compaction: { revision: number } }).compaction;
 }
 
-/** Puts a bug in, where it has a place; without one the run is as it should be. */
+/** A hook that runs `broken` in the buggy variant of a run, and does nothing in the correct variant. */
 type Bug = <X>(broken: () => X) => X | undefined;
 
-/** Each was found in etcd since 2023, by its own tests or by its users. */
+/** Scripted runs, each of which reproduces a watch bug that etcd's tests or users have found since 2023. */
 const RUNS: Readonly<Record<string, (run: Run, bug: Bug) => void>> = {
-  'progress overtakes events that were not sent yet (etcd#15220)'(run, bug) {
+  'a progress notification overtakes unsent events (etcd#15220)'(run, bug) {
     const member = run.member();
     const watch = run.watch(member);
     run.read(member, watch);
@@ -112,7 +112,7 @@ const RUNS: Readonly<Record<string, (run: Run, bug: Bug) => void>> = {
     run.read(follower, watch);
   },
 
-  'a client that resumes gets again what it had last (etcd#17247)'(run, bug) {
+  'a resumed watch repeats its last event (etcd#17247)'(run, bug) {
     const [first, second] = [run.member(), run.member()];
     run.put(10, first, second);
     run.read(first, run.watch(first));
@@ -123,12 +123,12 @@ const RUNS: Readonly<Record<string, (run: Run, bug: Bug) => void>> = {
     run.read(second, run.watch(second));
   },
 
-  'a slow watch loses what is compacted, and is not told (etcd#17529)'(run, bug) {
+  'a slow watch silently loses compacted events (etcd#17529)'(run, bug) {
     const member = run.member();
     run.put(1, member);
     const watch = run.watch(member);
     run.read(member, watch);
-    run.put(2_000, member); // more than waits for a slow reader
+    run.put(2_000, member); // more events than are buffered for a slow reader
     run.execute(compact(1_500), member);
     bug(() => {
       watch.nextRevision = 1_500;
@@ -136,7 +136,7 @@ const RUNS: Readonly<Record<string, (run: Run, bug: Bug) => void>> = {
     assert.equal(run.read(member, watch), bug(() => true) ?? false);
   },
 
-  'a compaction takes the deletion at its own revision (etcd#18089)'(run, bug) {
+  'a compaction drops the delete event at its own revision (etcd#18089)'(run, bug) {
     const member = run.member();
     bug(() => {
       const { versions } = member;
@@ -147,11 +147,11 @@ const RUNS: Readonly<Record<string, (run: Run, bug: Bug) => void>> = {
     run.execute(remove(Buffer.from('k1')), member);
     run.next = member.stats().revision;
     run.execute(compact(run.next), member);
-    run.put(20, member); // each write sweeps
+    run.put(20, member); // each write advances the compaction sweep
     run.read(member, run.watch(member));
   },
 
-  'a member that crashed serves a watch from what it had compacted before (etcd#19179)'(run, bug) {
+  'a restarted member serves a watch from compacted revisions (etcd#19179)'(run, bug) {
     const storage = new MemoryStorage();
     const member = run.member(storage);
     run.put(5, member);
@@ -167,12 +167,12 @@ const RUNS: Readonly<Record<string, (run: Run, bug: Bug) => void>> = {
     assert.equal(run.read(restarted, run.watch(restarted)), bug(() => true) ?? false);
   },
 
-  'a watch from a later revision begins with what a member that lags is sent (etcd#20221)'(run, bug) {
+  'a watch from a future revision gets earlier events from a snapshot (etcd#20221)'(run, bug) {
     const [leader, follower] = [run.member(), run.member()];
     run.put(10, leader, follower);
     run.put(10, leader);
     run.read(leader, run.watch(leader));
-    const watch = run.watch(follower); // the client has had more than this member
+    const watch = run.watch(follower); // the client is ahead of this member
     bug(() => {
       watch.nextRevision = follower.stats().revision + 1;
     });
@@ -182,7 +182,7 @@ const RUNS: Readonly<Record<string, (run: Run, bug: Bug) => void>> = {
   },
 };
 
-describe("etcd's historic bugs of watches, one run each", () => {
+describe("regression runs for etcd's historic watch bugs", () => {
   for (const [name, play] of Object.entries(RUNS)) {
     it(name, (t) => {
       const run = new Run();

@@ -12,14 +12,14 @@ export const SEEDS: readonly number[] =
 export interface FaultyRun {
   readonly deployment: Deployment;
   readonly random: Random;
-  /** A client whose requests get no faults of their own. */
+  /** A client whose requests get no injected request faults. */
   readonly observer: Store;
   /**
-   * Resolves when the faults have ended, and all members are up. Delayed requests may still arrive.
-   * @param otherFaults  take turns with crashes and partitions
+   * Injects faults, and resolves when they have ended and all members are up. Delayed requests may still arrive.
+   * @param otherFaults  further faults, which alternate with crashes and partitions
    */
   injectFaults(durationMs: number, otherFaults?: readonly (() => Promise<unknown>)[]): Promise<void>;
-  /** Resolves when the requests that their callers have given up have arrived. */
+  /** Resolves when all delayed requests that their callers have abandoned have arrived. */
   lateRequests(): Promise<unknown>;
 }
 
@@ -67,7 +67,7 @@ async function isolate(deployment: Deployment, random: Random): Promise<void> {
   heal();
 }
 
-/** Prefers the leader. */
+/** Picks a random member, with a bias towards the leader. */
 function someMember({ leader, members }: Deployment, random: Random) {
   return random.pick([leader, ...members]);
 }

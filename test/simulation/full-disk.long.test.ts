@@ -5,14 +5,14 @@ import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { storeScenario } from './shipped.ts';
 
 const [FULL_MS, ROOM_MS] = [3_000, 7_000];
-/** All members learn of it within a heartbeat, and requests in flight complete. */
+/** Time within which all members learn of a change in free space, and requests in flight complete. */
 const HEARD_MS = 500;
 
-test('while the disks are full writes are refused, and reads and deletions go on; with free space everything works', () => {
+test('full disks refuse writes but allow reads and deletes, and everything works once space is freed', () => {
   const scenario = {
     system: 'store',
     nodes: 3,
-    randomize: false, // tiny queues and session tables refuse writes, too
+    randomize: false, // randomized limits, such as tiny queues and session tables, would also refuse writes
     faults: [{ type: 'fillDisk', atMs: FULL_MS, forMs: ROOM_MS - FULL_MS, nodes: ['*'] }],
     workload: { clients: 4, keys: 3, thinkMs: 20, mix: { get: 1, put: 1, delete: 1 } },
     durationMs: 10_000,

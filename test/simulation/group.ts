@@ -21,7 +21,10 @@ import type { Call, CallOutcome, Query } from '../../src/replication/sessions/se
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../src/replication/state-machine.ts';
 import { ChosenValues, multiPaxosSpec, oneLeaseholder } from '../../src/replication/verification/spec.ts';
 
-/** Keeps every command in order, a row for each; a query gives all of them. The simplest state machine that shows every mistake. */
+/**
+ * A state machine that stores each command in its own row, in order, and returns them all to a query. It is the
+ * simplest one that exposes every ordering bug.
+ */
 export class Journal implements StateMachine {
   readonly rows: string = 'j';
   readonly derived: string = 'k';
@@ -85,7 +88,7 @@ export class Journal implements StateMachine {
   }
 }
 
-/** Asks for membership changes and keeps the answers. */
+/** A process that requests membership changes and records the replies. */
 class Asker extends Process<PaxosMessage> {
   answers: (string | null)[] = [];
 
@@ -142,7 +145,7 @@ export class Group {
     };
   }
 
-  /** Adds a node that no membership names yet. */
+  /** Adds a node that is not a member yet. */
   join(node: NodeId): void {
     this.sim.add(node, this.definition(null));
   }
@@ -157,7 +160,7 @@ export class Group {
     return this.replica(node).learner.machine.read(null) as unknown[];
   }
 
-  /** Returns the node that leads, after letting the group find one. */
+  /** Runs until the group has a leader, and returns that node. */
   lead(): NodeId {
     this.run(30_000, () => this.leaders().length === 1);
     const [leader] = this.leaders();
@@ -173,12 +176,12 @@ export class Group {
     return this.sim.nodes.filter((node) => !than.includes(node));
   }
 
-  /** Lets time pass: so long, or until the condition holds. */
+  /** Advances the simulation by `ms`, or until the condition holds. */
   run(ms: number, until: () => boolean = () => false): void {
     this.sim.run({ untilMs: this.sim.nowMs + ms, until });
   }
 
-  /** Asks the client on a node to execute a command. */
+  /** Sends a command through the client on a node, and returns the request's id. */
   command(node: NodeId, body: unknown, timeoutMs = 10_000): number {
     return this.#ask(node, (id) => ({ type: 'call', id, body: encode(body), timeoutMs }));
   }
@@ -187,7 +190,7 @@ export class Group {
     return this.#ask(node, (id) => ({ type: 'query', id, query: null, consistency, timeoutMs }));
   }
 
-  /** Returns what becomes of a command or query, after letting it be answered. */
+  /** Runs until a command or query has an outcome, and returns it. */
   outcome(id: number): CallOutcome {
     this.run(60_000, () => this.outcomes.has(id));
     const outcome = this.outcomes.get(id);
@@ -195,7 +198,7 @@ export class Group {
     return outcome;
   }
 
-  /** Asks a node for a membership change; null when it is made, else why it was refused. */
+  /** Requests a membership change at a node. Returns null if it was made, or else the reason for the refusal. */
   change(node: NodeId, change: MembershipChange): string | null {
     const at = address(node, 'asker');
     const asker = this.sim.process(at);

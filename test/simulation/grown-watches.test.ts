@@ -28,7 +28,7 @@ import { WatchedCluster } from './watched-cluster.ts';
 
 const SEEDS = seedCount(1, 4);
 const [NODES, KEYS] = [[...'abcde'], [...'acfhkmpsuy']];
-/** Two nodes that fail take the quorum of some groups, and leave that of others. */
+/** Replica placement in which the failure of two nodes costs some groups their quorum, but not others. */
 const REPLICAS = [[...'abc'], [...'abc'], [...'cde'], [...'bde']];
 const STORM_MS = 12_000;
 
@@ -68,7 +68,10 @@ function faultsOf(random: Random): Fault[] {
   });
 }
 
-/** Returns what tells the truth, from the rows that any replica of any group has written meanwhile. */
+/**
+ * Starts recording the rows that any replica of any group writes. Returns a function that builds the reference history
+ * from them.
+ */
 function recordRows(): () => Truth {
   const revisions = new Map<number, KeyValue[]>();
   const { append } = Versions.prototype;
@@ -85,12 +88,15 @@ function recordRows(): () => Truth {
   };
 }
 
-/** Here a revision with deletes is one range delete. Its events are in key order, but its rows in that of the hash partitions. */
+/**
+ * Sorts rows into event order. In this test, a revision with deletes is one range delete, whose events are in key order
+ * while its rows are in hash partition order.
+ */
 function inEventOrder(rows: KeyValue[]): KeyValue[] {
   return rows.every(({ version }) => version === 0) ? rows.toSorted((a, b) => Buffer.compare(a.key, b.key)) : rows;
 }
 
-/** Writes at some node, and now and then compacts, moves, splits or merges. */
+/** Writes at a random node, and occasionally compacts, moves, splits or merges. */
 function act(cluster: WatchedCluster, random: Random): void {
   const run = cluster.runnerAt(random.pick(NODES));
   const [key, other] = [random.pick(KEYS), random.pick(KEYS)];
@@ -159,10 +165,10 @@ function storm(seed: number): {
   return { wrong, events: clients.flatMap(({ keys }) => keys).length, splits: map.shards.length - 3 + merges, merges };
 }
 
-test(`watches keep the nine guarantees while a store grows, splits, merges, moves, compacts and fails, in ${SEEDS} seeds`, (t) => {
+test(`watches keep etcd's nine guarantees through sharding, splits, merges, moves, compactions and faults, in ${SEEDS} seeds`, (t) => {
   let [events, splits, merges] = [0, 0, 0];
   const isCovered = () => events > 100 * SEEDS && splits >= SEEDS / 2 && merges >= SEEDS / 2;
-  // A change can shift the seeds so that the first ones finish no split or merge.
+  // Run extra seeds if needed, because after a code change the first seeds may complete no split or merge.
   for (let seed = 1; seed <= SEEDS || (!isCovered() && seed <= SEEDS + 8); seed += 1) {
     const run = storm(seed);
     assert.equal(run.wrong, null, `seed ${seed}: ${run.wrong}`);
@@ -177,7 +183,7 @@ test(`watches keep the nine guarantees while a store grows, splits, merges, move
 const { onExecuted } = LongPolls.prototype;
 const { incompleteWatchers } = Feed.prototype;
 const FLAWS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = {
-  'a replica that ignores what is prepared': (mock) =>
+  'a replica that ignores prepared transactions': (mock) =>
     mock.method(LongPolls.prototype, 'onExecuted', function (this: LongPolls, slot: number, machine: object) {
       onExecuted.call(this, slot, Object.create(machine, { participant: { value: new Participant() } }));
     }),
@@ -185,20 +191,20 @@ const FLAWS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = 
     mock.getter(Watcher.prototype, 'completeThrough', function (this: Watcher) {
       return Math.max(...this.feeds.map(({ through }) => through));
     }),
-  'a feed that passes over a stuck transaction, and tells nobody': (mock) =>
+  'a feed that silently skips a stuck transaction': (mock) =>
     mock.method(Feed.prototype, 'incompleteWatchers', function (this: Feed) {
       return this.uncovered;
     }),
-  'a new watch that trusts an answer to an older question': (mock) =>
+  'a new watch that trusts the response to an earlier poll': (mock) =>
     mock.method(Feed.prototype, 'incompleteWatchers', function (this: Feed, stuck: Feed['stuck']) {
       this.uncovered.clear();
       return incompleteWatchers.call(this, stuck);
     }),
 };
 
-/** These seeds caught a flaw when last looked at, so its search begins there. */
+/** The seed that last caught each injected bug. The search for that bug starts there. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
-  'a feed that passes over a stuck transaction, and tells nobody': 16,
+  'a feed that silently skips a stuck transaction': 16,
 };
 
 for (const [name, inject] of Object.entries(FLAWS)) {
@@ -211,7 +217,10 @@ for (const [name, inject] of Object.entries(FLAWS)) {
   });
 }
 
-/** When the shards merge, the watching node has received the upper shard's write, but not the lower shard's earlier one. */
+/**
+ * Returns the keys that a watch sees across a merge. At the merge, its node has received the upper shard's write, but
+ * not the lower shard's earlier write.
+ */
 function keysAcrossMerge(): string[] {
   const cluster = fiveNodes();
   cluster.begin(change({ type: 'grow', bounds: ['m'], replicas: [[...'abc'], ['e'], [...'abc']] }));
@@ -258,7 +267,7 @@ test('idle watches let groups quiesce, survive compactions, splits and merges, a
   for (const { keys, cancellations } of clients) assert.deepEqual([keys, cancellations], [['x'], 0]);
 });
 
-test('the feed of an idle shard follows the writes of other shards, and then lets the groups quiesce', () => {
+test("a watch on an idle shard advances with other shards' revisions, and the groups then quiesce", () => {
   const cluster = grown();
   const client = cluster.watch({ key: bytes('x') });
   cluster.wait(500);
@@ -276,7 +285,7 @@ test('the feed of an idle shard follows the writes of other shards, and then let
   assert.equal(cluster.simulation.run({ until: () => !rests(), untilMs: cluster.simulation.nowMs + 3_000 }), 'time');
 });
 
-test('a group without a quorum holds up only the watches of its keys, and of those that a transaction with it has locked', () => {
+test('a group without a quorum blocks only watches of its keys, and of keys locked by its transactions', () => {
   const cluster = grown();
   const clients = [{ key: bytes('a') }, { key: bytes('b') }, EVERYTHING].map((keys) => cluster.watch(keys));
   const heard = () => clients.map(({ keys }) => keys.join(''));
@@ -295,7 +304,7 @@ test('a group without a quorum holds up only the watches of its keys, and of tho
   assert.deepEqual(heard(), ['a', 'b', a.revision < b.revision ? 'abx' : 'bxa']);
 });
 
-test('a replica that was cut off with a stuck transaction holds up no watch at its node', (t) => {
+test('a replica that was partitioned with a stuck transaction blocks no watch at its node', (t) => {
   const cluster = grown();
   const [at, lagging] =
     cluster.simulation.all(GroupReplica).find(([, one]) => one.machine.shard.group === 2 && !one.isLeader) ??
@@ -317,7 +326,7 @@ test('a replica that was cut off with a stuck transaction holds up no watch at i
   cluster.until(() => client.keys.length === 1);
 });
 
-test('a write costs one small question however many watch, and other keys stay in their group', (t) => {
+test('a write costs one small query regardless of the number of watches, and unwatched keys are not fetched', (t) => {
   const cluster = grown();
   const clients = Array.from({ length: 2_000 }, (_, at) => cluster.watch({ key: bytes(`x${at}`) }));
   cluster.wait(1_000);
@@ -330,7 +339,7 @@ test('a write costs one small question however many watch, and other keys stay i
   assert.equal(pages.calls.flatMap(({ arguments: [, page] }) => (page === 'outdated' ? [] : page.events)).length, 20);
 });
 
-test('a slow watch drops an overflowing buffer without losing events, and a multi-page revision arrives whole', (t) => {
+test('a slow watch drops its overflowing buffer without losing events, and a multi-page revision arrives whole', (t) => {
   const cluster = grown();
   const [slow, fast] = [cluster.watch(EVERYTHING), cluster.watch(EVERYTHING)];
   cluster.wait(500);
@@ -347,7 +356,7 @@ test('a slow watch drops an overflowing buffer without losing events, and a mult
   }
 });
 
-test('a node gives out no event before it knows of the changes of users that came before it', (t) => {
+test('a node delivers no watch event until it has applied all earlier auth changes', (t) => {
   const cluster = grown();
   const node = ['d', 'e'].find((one) => !cluster.servers.at(one)?.core.isLeader);
   const client = cluster.watch({ key: bytes('x') }, node);

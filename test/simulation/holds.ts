@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { shipped } from './shipped.ts';
 
-/** A search ends long before this seed, however a change has shifted the seeds. */
+/** Upper bound of the seed search, with a wide margin for code changes that alter what each seed does. */
 const SEEDS_MAX = 100;
 
 /**
- * Asserts that the store holds in the first `count` seeds of a shipped scenario. With `mustReachAll` it goes on until
- * the seeds have led to every event that the scenario aims at: seeds that never lead to one prove nothing about it.
+ * Asserts that all invariants hold in the first `count` seeds of a shipped scenario. With `mustReachAll`, it continues
+ * until the seeds have covered every event that the scenario targets, because they prove nothing about an event that
+ * never occurs.
  */
 export function assertHolds(name: string, count: number, mustReachAll = false): void {
   const trial = shipped(name);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { defineMemberNode } from '../../src/store/server/member/node-definition.ts';
 import { SimulatedStore } from '../support/simulated-store.ts';
 
-test('status reports an idle group whose leader runs, but has lost its followers', async () => {
+test('status reports an idle group whose leader is running but has lost its followers', async () => {
   const store = new SimulatedStore({
     simulation: { seed: 1 },
     initialMembers: ['a', 'b', 'c'],

@@ -12,7 +12,7 @@ import { compact, put } from '../../src/store/machine/requests.ts';
 
 const VERSIONS = 20_000;
 
-test('a compacted store that is left alone removes its history, and then writes nothing', () => {
+test('an idle store finishes removing its compacted history, and then writes nothing', () => {
   const node = storeNode({ initial: { ...membershipOf(['a']), format: FORMAT } });
   const simulation = new Simulation({ seed: 1, nodes: new Map([['a', node]]), paranoid: false });
   const ask = (id: number, body: Uint8Array) =>

@@ -1,4 +1,4 @@
-/** Restarts a real member in the simulator while the leader's replies to it are on their way. */
+/** Restarts a real member in the simulator while the leader's replies to it are in flight. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '../../src/exports/coterie.ts';
@@ -40,17 +40,17 @@ async function acrossRestart(t, before, after) {
 
 const askForLease = (member, id) => many(() => member.call(LeaseTimeToLiveRequest.of({ id })));
 
-test('a late reply does not answer a read of the next incarnation', (t) =>
+test('a reply from before a restart does not answer a new read', (t) =>
   acrossRestart(t, askForLease, async (member) => {
     for (const { kvs } of await many(() => member.call(op.get('key')))) assert.equal(kvs?.length, 1);
   }));
 
-test('a late reply does not answer a lease query of the next incarnation', (t) =>
+test('a reply from before a restart does not answer a new lease query', (t) =>
   acrossRestart(t, askForLease, async (member) => {
     for (const { ttlSeconds } of await askForLease(member, 222n)) assert.equal(ttlSeconds, -1);
   }));
 
-test('a late reply does not confirm a membership change of the next incarnation', (t) =>
+test('a reply from before a restart does not confirm a new membership change', (t) =>
   acrossRestart(
     t,
     (member) => member.changeMembers({ type: 'move', node: member.name, to: { peer: null, client: '' } }),

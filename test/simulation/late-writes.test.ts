@@ -51,7 +51,10 @@ function connectClient(cluster: SimulatedStore, machine = 'client') {
   return Object.assign(client, { store: connectFrom(incarnation, names, options), loseTime });
 }
 
-/** Lets the records of all earlier writes to the key's shard expire. Returns the time that has passed. */
+/**
+ * Waits until the deduplication records of all earlier writes to the key's shard have expired. Returns the time that
+ * has passed.
+ */
 async function expireRecords(cluster: SimulatedStore): Promise<number> {
   const startMs = cluster.simulation.nowMs;
   await connectClient(cluster, 'other').store.put('key', 'other');
@@ -60,7 +63,7 @@ async function expireRecords(cluster: SimulatedStore): Promise<number> {
   return cluster.simulation.nowMs - startMs;
 }
 
-test("a native client's write that arrives after its retry's record has expired is not executed", () =>
+test('a delayed write is not executed after the deduplication record of its retry has expired', () =>
   runSharded(async (cluster) => {
     const client = connectClient(cluster);
     const sends = [];
@@ -75,7 +78,7 @@ test("a native client's write that arrives after its retry's record has expired 
   }));
 
 for (const stopped of [[], ['monotonic'], ['monotonic', 'wall']]) {
-  test(`the first writes of a native client succeed after a long gap, with stopped clocks: ${stopped.join(', ') || 'none'}`, () =>
+  test(`a native client's first writes succeed after a long pause, with stopped clocks: ${stopped.join(', ') || 'none'}`, () =>
     runSharded(async (cluster) => {
       const client = connectClient(cluster);
       await client.store.put('key', 'first');
@@ -83,12 +86,13 @@ for (const stopped of [[], ['monotonic'], ['monotonic', 'wall']]) {
       client.writes.length = 0;
       const counts = await Promise.all([1, 2, 3].map(() => client.store.increment('count')));
       assert.deepEqual(counts.toSorted(), [1, 2, 3]);
-      // Only a client that cannot notice the gap sends a write before it has a recent stamp.
+      // Only a client with both clocks stopped cannot detect the pause, and so first sends writes with an outdated
+      // timestamp.
       assert.equal(client.writes.length, stopped.length === 2 ? 6 : 3);
     }));
 }
 
-test('a native client takes no newer stamp for a write of which another copy may have been executed', () =>
+test('a native client does not retry with a newer timestamp if another copy of the write may have been executed', () =>
   runSharded(async (cluster) => {
     const client = connectClient(cluster);
     await client.store.put('key', 'first');

@@ -14,7 +14,7 @@ const LEASE = 7n;
 const KEYS = 5_500;
 const KEYS_PER_TXN = 100;
 
-/** Starts a store whose steps take time, with more keys on one lease than a step deletes. */
+/** Starts a store whose execution steps take time, with more keys on one lease than one step can delete. */
 function storeWithLease(ttlSeconds: number) {
   const replies = new Map<number, StoreResponse>();
   const simulation = new Simulation({
@@ -56,7 +56,7 @@ function storeWithLease(ttlSeconds: number) {
 
 type Store = ReturnType<typeof storeWithLease>;
 
-test('a lease that is being revoked is reported as gone only when its keys are', () => {
+test('a lease that is being revoked is reported as gone only once its keys are deleted', () => {
   const isGone = {
     leaseTimeToLive: ({ call }: Store) => call({ type: 'leaseTimeToLive', id: LEASE, keys: false }).ttlSeconds < 0,
     leaseKeepAlive: ({ call }: Store) => call({ type: 'leaseKeepAlive', id: LEASE }).ttlSeconds === 0,
@@ -70,7 +70,7 @@ test('a lease that is being revoked is reported as gone only when its keys are',
   }
 });
 
-test('a keep-alive that comes too late is answered when the keys are gone', () => {
+test("a keep-alive for an expired lease is answered only once the lease's keys are deleted", () => {
   const store = storeWithLease(2);
   while (store.call({ type: 'leaseTimeToLive', id: LEASE, keys: false }).ttlSeconds > 0);
   const { simulation } = store;

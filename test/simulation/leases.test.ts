@@ -26,7 +26,7 @@ import { scenarioOf } from './shipped.ts';
 const NODES: readonly NodeId[] = ['a', 'b', 'c'];
 const LEASES = 12;
 const TTL_SECONDS = 2;
-/** Two clocks may drift apart by 2%. */
+/** The TTL that a holder may rely on, given that two clocks may drift apart by 2%. */
 const TTL_MS = TTL_SECONDS * 1_000 * 0.97;
 const ASK_EVERY_MS = 300;
 const TIMEOUT_MS = 3_000;
@@ -35,15 +35,18 @@ type Hold = { readonly type: 'hold'; readonly lease: number; readonly untilMs: n
 type Stop = { readonly type: 'stop' };
 
 interface Held {
-  /** It must be there until then, by the holders' clock. */
+  /** Time until which the lease must exist, by the holder's clock. */
   safeUntilMs: number;
-  /** It is kept alive until then. */
+  /** Time until which the holder renews the lease. */
   readonly untilMs: number;
-  /** Its keys were put at this revision; null until that is known. */
+  /** Revision at which the lease's keys were put, or null until that is known. */
   revision: number | null;
 }
 
-/** Takes leases, puts two keys with each, and keeps them alive for a while: some by one member, some by all in turn. */
+/**
+ * A process that grants leases, attaches two keys to each, and renews them for a while: some through one member, and
+ * some through all in turn.
+ */
 class Holders extends Process<Hold | Stop | Call | Question | CallOutcome, 'ask', never, { isAnswered: boolean }> {
   readonly held: Map<number, Held> = new Map();
   readonly asked: Map<number, { readonly lease: number; readonly atMs: number }> = new Map();
@@ -119,7 +122,7 @@ function holders(world: SimulatedWorld): Holders {
   return process;
 }
 
-/** Returns the stores of all who have a state. */
+/** Returns the state machines of all members that have a valid state. */
 function machines(world: SimulatedWorld): StoreMachine[] {
   return NODES.flatMap((node) => {
     const replica = replicaAt(world, node);
@@ -188,7 +191,7 @@ function leaseTrial(world: StoreScenario, node: StoreNodeFactory = storeNode, as
   });
 }
 
-/** Each leader can be reached by clients, and by none of the others, until one of those leads. */
+/** A scenario in which each leader is partitioned from its peers, but not from clients, until another member leads. */
 const LEADERS_CUT_OFF: StoreScenario = {
   ...scenarioOf('clock-drift'),
   ...settingOf(
@@ -205,7 +208,7 @@ const LEADERS_CUT_OFF: StoreScenario = {
   ),
 };
 
-/** Every lease has a checkpoint by the time of its next renewal. */
+/** Limits under which every lease has a checkpoint before its next renewal. */
 const OFTEN = { leaseFirstCheckpointMs: 0, leaseRenewedCheckpointMs: 100, leaseClockIntervalMs: 100 };
 const CHECKPOINTS = [scenarioOf('everything'), LEADERS_CUT_OFF].map((world) => ({
   ...world,
@@ -216,7 +219,7 @@ const CHECKPOINTS = [scenarioOf('everything'), LEADERS_CUT_OFF].map((world) => (
 const SEEDS = seedCount(4, 25);
 
 for (const world of [scenarioOf('everything'), scenarioOf('clock-drift'), LEADERS_CUT_OFF, ...CHECKPOINTS]) {
-  test(`no lease ends early, each ends, and its keys at once, in ${SEEDS} seeds of ${world.name}`, (t) => {
+  test(`every lease expires, never early, and together with its keys, in ${SEEDS} seeds of ${world.name}`, (t) => {
     const trial = leaseTrial(world);
     let answered = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
@@ -230,7 +233,7 @@ for (const world of [scenarioOf('everything'), scenarioOf('clock-drift'), LEADER
 }
 
 const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
-  'a leader that ends leases by what it knew when it led before': {
+  'a leader that expires leases by deadlines from its earlier term': {
     leader: class extends Leader {
       override lead(candidate: Candidate, replica: Replica): void {
         const { machine } = replica.learner;
@@ -240,7 +243,7 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
       }
     },
   },
-  'a leader that keeps leases alive when another may lead': {
+  'a leader that renews leases without confirming its leadership': {
     reader: class extends Reader {
       override onConsult(from: Address, consult: Consult, replica: Replica): void {
         if (!replica.isLeader) return super.onConsult(from, consult, replica);
@@ -261,7 +264,7 @@ test('simulation catches a renewal that is acknowledged before its checkpoint is
       return true;
     }
   }
-  // With renewals this rare, a lease does not survive the loss of one.
+  // Renewals are so rare here that a lease expires if one is lost.
   const [sound, trial] = [StoreMachine, Hasty].map((machine) =>
     leaseTrial(CHECKPOINTS[1], (options) => storeNode({ ...options, machine }), 1_400),
   );

@@ -17,14 +17,14 @@ const KEYS = ['a', ...BOUNDS];
 
 export interface LinkCut {
   readonly members: number;
-  /** The two ends, as indexes into the members, of which the core's leader is the first. */
+  /** The two ends of the cut link, as indexes into the members. Member 0 is the core's leader. */
   readonly ends: readonly [number, number];
   readonly isOneWay?: boolean;
-  /** Whether the second end restarts behind the cut. */
+  /** Whether the member at the second end restarts while the link is cut. */
   readonly restarts?: boolean;
 }
 
-/** Cuts one link of an idle sharded store for good, and uses real members through the real client. */
+/** Permanently cuts one link of an idle sharded store, and checks it with real members and the real client. */
 export function survivesLinkCut({ members, ends, isOneWay = false, restarts = false }: LinkCut): Promise<void> {
   return simulate({ seed: 1, members, faults: [] }, async ({ store, simulation }) => {
     const { clock } = store;

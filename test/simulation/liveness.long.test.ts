@@ -31,7 +31,7 @@ const SCENARIOS = {
 };
 
 for (const [name, scenario] of everyNth(3, Object.entries(SCENARIOS))) {
-  test(`${name} makes progress, and the liveness phase fails without relays`, () => {
+  test(`${name} makes progress with message relays, and fails the liveness check without them`, () => {
     const seed = findViolation(scenario, 'progressUnderFaults', false);
     const trial = storeTrial(scenario);
     const { failure, world } = trial.run(trial.plan(seed));
@@ -40,19 +40,19 @@ for (const [name, scenario] of everyNth(3, Object.entries(SCENARIOS))) {
   });
 }
 
-test("'watches' catches a watch that does not wait for its other shards", (t) => {
+test("the 'watches' property catches a watch that does not wait for its other shards", (t) => {
   t.mock.getter(Watcher.prototype, 'completeThrough', function (this: Watcher) {
     return Math.max(...this.feeds.map(({ through }) => through));
   });
   findViolation(SHORT, 'watches');
 });
 
-test("'permissions' catches a store that denies nothing", (t) => {
+test("the 'permissions' property catches a store that denies nothing", (t) => {
   t.mock.method(Auth.prototype, 'authorize', () => null);
   findViolation(SHORT, 'permissions');
 });
 
-test("the liveness phase needs no link from the leader to a native client's machine", () => {
+test("the liveness check passes without a link from the leader to a native client's machine", () => {
   const trial = storeTrial({ ...SHORT, shards: null, workload: { ...SHORT.workload, through: 'native' }, reaches: [] });
   const plan = trial.plan(1);
   const links = plan.system.nodes.flatMap((member) => plan.system.nodes.map((other) => [member, `to-${other}`]));

@@ -18,7 +18,7 @@ const FREQUENT_MERGES = {
 const { onRows } = ReadPagesTask.prototype;
 const { onInheritedStates, onHandedOff } = TransferTask.prototype;
 
-/** Each bug affects merges only. The narrow races are in `store/sharding/merge/merge.test.ts`. */
+/** Injected bugs that affect only merges. Narrow races are tested in `store/sharding/merge/merge.test.ts`. */
 const BUGS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = {
   'copies the rows of one source only': (mock) =>
     mock.method(ReadPagesTask.prototype, 'onRows', function (context, pages) {
@@ -37,7 +37,7 @@ const BUGS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = {
     }),
 };
 
-/** These seeds caught a bug when last looked at, so its search begins there. */
+/** The seed that last caught each bug. The search for that bug starts there. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'copies the rows of one source only': 3,
   'opens the new group without the writes that followed the last copy pass': 21,

@@ -1,5 +1,5 @@
 // Needs its own process: it sets a flag of V8, and compares the globals before and after a simulation.
-/** How simulated programs load their modules. Real Node is the reference. */
+/** Tests how simulated programs load their modules, with real Node as the reference. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, realpathSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { PROGRAMS } from './modules.fixture.ts';
 const QUIET = { seed: 1, members: 0, faults: [] };
 const root = realpathSync(temporaryDirectory());
 
-/** Returns the path of the first file. */
+/** Writes the files, and returns the path of the first. */
 function write(files: Readonly<Record<string, string>>): string {
   const folder = mkdtempSync(join(root, 'program-'));
   for (const [name, text] of Object.entries(files)) {
@@ -37,7 +37,7 @@ async function outputs(entry: string, machines: readonly string[] = ['a']): Prom
 }
 
 for (const [title, files] of Object.entries(PROGRAMS)) {
-  test(`as in Node, and on each machine anew: ${title}`, async () => {
+  test(`modules load as in Node, separately on each simulated machine: ${title}`, async () => {
     const entry = write(files);
     const env = { ...process.env, NODE_OPTIONS: '' }; // a preloaded module would be in `require.cache`
     const { stdout } = await promisify(execFile)(process.execPath, [entry], { env });
@@ -72,7 +72,7 @@ test('a file that changes between simulations is compiled again', async () => {
   assert.deepEqual(await outputs(entry), ['22\n']);
 });
 
-test("Coterie's own modules are the test's", async () => {
+test("a simulated program shares Coterie's own module instances with the test", async () => {
   const url = new URL('../../src/exports/testing.ts', import.meta.url);
   const entry = write({
     'main.mjs': `import { simulate } from '${url}'; import { createRequire } from 'node:module';
@@ -89,7 +89,7 @@ test('an optional native addon is missing, and a required one fails the run', as
   await assert.rejects(outputs(required), /native addon .*fast\.node cannot be simulated/);
 });
 
-test("a finished run's modules are collected", async () => {
+test("a finished run's modules are garbage-collected", async () => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   const states: WeakRef<object>[] = [];

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deployment, TOPOLOGIES } from '../service-levels/deployment.ts';
 
-/** Long enough for a progress notification that comes after the writes of the round before. */
+/** Length of a round. It is long enough for a progress notification to follow the previous round's writes. */
 const ROUND_MS = 150_000;
 const SETTLE_MS = 5_000;
 
@@ -21,7 +21,7 @@ async function first(items) {
   for await (const item of items) return item;
 }
 
-/** Starts everything that waits. Each promise resolves with what `wakeAll` has sent. */
+/** Starts every kind of waiting operation. Each promise resolves with the value that `wakeAll` sends. */
 async function startWaiting(store) {
   const cronRuns = Promise.withResolvers();
   const leaders = store.leaders('y/boss')[Symbol.asyncIterator]();
@@ -43,7 +43,7 @@ async function startWaiting(store) {
 }
 
 for (const topology of TOPOLOGIES) {
-  test(`watches of quiet keys go on after a compaction and a failover (${topology})`, () =>
+  test(`watches of idle keys continue after a compaction and a failover (${topology})`, () =>
     Deployment.run(topology, 1, async (deployment) => {
       const [{ store }, { store: other }] = [deployment.addInstance(), deployment.addInstance()];
       const change = first(store.watch('x'));
@@ -54,7 +54,7 @@ for (const topology of TOPOLOGIES) {
       assert.equal((await change).kv.valueText, 'new');
     }));
 
-  test(`idle recipes go on after a compaction and a failover (${topology})`, () =>
+  test(`waiting recipes continue after a compaction and a failover (${topology})`, () =>
     Deployment.run(topology, 1, async (deployment) => {
       const [{ store }, { store: other }] = [deployment.addInstance(), deployment.addInstance()];
       await other.put('z', 'old');

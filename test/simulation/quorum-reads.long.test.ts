@@ -22,7 +22,7 @@ const SCENARIOS = {
     workload: { clients: 6, keys: 2, thinkMs: 30, timeoutMs: 500 },
     holds: ['linearizable', 'balances', 'revisions', 'agreement', 'answersWhenHealed'],
   },
-  // A stopped clock fires no timers, and routers need them.
+  // The clock is slowed and not stopped, because routers need their timers to fire.
   'a sharded store whose sequencer has a clock at a tenth of the speed': {
     ...COMMON,
     faults: [
@@ -44,7 +44,7 @@ for (const [name, scenario] of Object.entries(SCENARIOS)) {
     return trial.run(trial.plan(seed)).failure;
   };
 
-  test(`lease reads are caught stale in ${name}, and quorum reads are not`, (t) => {
+  test(`the checker finds stale lease reads in ${name}, but no stale quorum reads`, (t) => {
     let seed = 1;
     let failure = failureOf('lease', seed);
     while (failure === null && seed < SEEDS_MAX) failure = failureOf('lease', ++seed);

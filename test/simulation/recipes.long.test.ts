@@ -15,12 +15,15 @@ import { print } from '../../src/exports/kernel.ts';
 import { type Fault, type SimulatedCluster, type SimulateOptions, simulate } from '../../src/exports/testing.ts';
 import { seedCount } from '../support/seeds.ts';
 
-/** Clients of a store suffer every fault at once: what the recipes promise holds in each seed, and not if they are broken. */
+/**
+ * Runs a store's clients under all faults at once. The recipes' guarantees must hold in each seed, and broken recipes
+ * must be caught.
+ */
 
 const SEEDS = seedCount(1, 10);
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 10;
-/** Nobody waits for ever: everybody is done so long after the faults, or the simulation says so. */
+/** Liveness limit: every client must finish within this time after the faults end, or the simulation fails. */
 const DONE_WITHIN_MS = 120_000;
 const FAULTS_UNTIL_MS = 15_000;
 
@@ -34,7 +37,7 @@ async function under<R>(
 
 const EXPECTED: readonly string[] = ['unavailable', 'unknownOutcome', 'leaseLost', 'leaseNotFound', 'noSpace'];
 
-/** Goes on through whatever may come of a cluster that fails. */
+/** Retries `work` after any error that a failing cluster can cause. */
 async function insist<R>(store: Store, work: () => Promise<R>): Promise<R> {
   for (;;) {
     try {
@@ -64,14 +67,17 @@ interface Guard {
 const LOCK: Guard = { hold: (store) => store.lock('counter', { ttlSeconds: 2 }), isFenced: true };
 const SERVICES = ['ann', 'bob', 'cyd'];
 
-/** In every other seed nothing else happens than this, which makes many late holders: one after the other is paused. */
+/**
+ * Pauses one service after another, which makes many holders lose their locks unawares. Every second seed has only
+ * these faults.
+ */
 const PAUSES: readonly Fault[] = Array.from({ length: 12 }, (_, index) => {
   return { type: 'pause', atMs: 2_000 + 1_000 * index, forMs: 4_000, nodes: [SERVICES[index % 3] ?? ''] };
 });
 
 /**
- * Services count together: each reads a number under the lock, thinks, and writes the next one, with a mark of its own.
- * Returns what is wrong: a number that two have written.
+ * Has services increment a shared counter: each reads it under the lock, waits, and writes the next number with its own
+ * marker. Returns a description of a number that was written twice, or null.
  */
 async function countTogether(seed: number, { hold, isFenced }: Guard): Promise<string | null> {
   return under(
@@ -92,7 +98,7 @@ async function countTogether(seed: number, { hold, isFenced }: Guard): Promise<s
         });
         while (!isHealed) await insist(own, () => countOnce(own, name));
         await healing;
-        await insist(own, () => countOnce(own, name)); // whoever asks for it now gets it
+        await insist(own, () => countOnce(own, name)); // after the faults, the lock must be available to any client
       };
       await Promise.all(SERVICES.map((name) => run(name, (own) => service(own, name))));
       const marks: number[] = [];
@@ -106,13 +112,13 @@ async function countTogether(seed: number, { hold, isFenced }: Guard): Promise<s
   );
 }
 
-test(`nobody who lost a lock writes under it, and everybody gets it, under every fault in ${SEEDS} seeds`, async () => {
+test(`a client that lost a lock never writes under it, and every client gets it, under all faults in ${SEEDS} seeds`, async () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) assert.equal(await countTogether(seed, LOCK), null, `seed ${seed}`);
 });
 
 const BROKEN_LOCKS: Readonly<Record<string, Guard>> = {
-  'a write that does not ask whether the lock is still held': { ...LOCK, isFenced: false },
-  'a lock that lets the second in line pass': {
+  'a write that is not fenced by its lock': { ...LOCK, isFenced: false },
+  'a lock that also admits the second waiter': {
     ...LOCK,
     hold: (store) => store.semaphore('counter', 2).acquire({ ttlSeconds: 2 }),
   },
@@ -134,13 +140,16 @@ const JOBS = 15;
 
 type Handler = (own: Store, job: Job<number>) => Promise<void>;
 
-/** The result of a job counts the jobs that had it: it is written with the acknowledgement, or not at all. */
+/** A handler that increments its job's result counter atomically with the job's completion. */
 const handleJob: Handler = async (own, job) => {
   await own.clock.wait(own.clock.random() * 1_000);
   await job.done(op.put(`results/${job.id}`, String(job.value)));
 };
 
-/** Jobs are added and done on machines that fail. Returns what is wrong: a job that was lost, or has two results. */
+/**
+ * Adds and processes jobs on failing machines. Returns a description of a job that was lost or has two results, or
+ * null.
+ */
 async function workTogether(seed: number, handler: Handler): Promise<string | null> {
   return under(seed, async ({ connect, run, store }) => {
     const shop = connect('shop');
@@ -166,7 +175,7 @@ test(`no job is lost, and each has one result, under every fault in ${SEEDS} see
   for (let seed = 1; seed <= SEEDS; seed += 1) assert.equal(await workTogether(seed, handleJob), null, `seed ${seed}`);
 });
 
-test('simulation catches a job whose result is written before it is done', async (t) => {
+test("simulation catches a handler that writes its result separately from the job's completion", async (t) => {
   const careless: Handler = async (own, job) => {
     await own.put(`results/${job.id}`, String(job.value));
     await own.clock.wait(own.clock.random() * 1_000);
@@ -179,7 +188,7 @@ test('simulation catches a job whose result is written before it is done', async
   assert.fail(`${SEARCH_SEEDS} seeds did not catch it`);
 });
 
-test(`each run of a cron is done once, and they go on after the faults, in ${SEEDS} seeds`, async () => {
+test(`each cron run completes once, and runs resume after the faults, in ${SEEDS} seeds`, async () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     await under(seed, async ({ run, store, healed }) => {
       let isOver = false;
@@ -205,7 +214,7 @@ test(`each run of a cron is done once, and they go on after the faults, in ${SEE
 
 // ------------------------------------------------------------------------------------------------------------ leases
 
-test(`the keys of a lease are there while its holder may count on it, and not for ever, in ${SEEDS} seeds`, async () => {
+test(`a lease's keys exist while its holder may rely on it, and expire eventually, in ${SEEDS} seeds`, async () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     await under(seed, async ({ connect, store, healed }) => {
       const own = connect('holder');
@@ -221,7 +230,7 @@ test(`the keys of a lease are there while its holder may count on it, and not fo
           }
         });
       }
-      await own.close(); // nothing keeps them alive any more
+      await own.close(); // stops renewing the leases
       await healed();
       while ((await insist(store, () => store.count({ prefix: 'here/' }))) > 0) await store.clock.wait(1_000);
     });
@@ -230,7 +239,7 @@ test(`the keys of a lease are there while its holder may count on it, and not fo
 
 // ----------------------------------------------------------------------------------------------------------- watches
 
-/** Writes to a few keys and compacts, until the faults are over; then it goes on with one key, until it is told to stop. */
+/** Writes to a few keys and compacts until the faults end. Then keeps writing to one key until it is stopped. */
 async function write(
   own: Store,
   until: { readonly isHealed: boolean; readonly isOver: boolean },
@@ -250,7 +259,10 @@ async function write(
 
 const LAST = 'k/last';
 
-/** Collects a watch's events until the second write to the last key: the first may come in the midst of what is there. */
+/**
+ * Collects a watch's events until the second write to the last key, because the first may arrive within a resync of the
+ * current state.
+ */
 async function changesOf(own: Store, options: WatchOptions): Promise<Change[]> {
   const seen: Change[] = [];
   for await (const change of own.watch({ prefix: 'k/' }, options)) {
@@ -260,7 +272,10 @@ async function changesOf(own: Store, options: WatchOptions): Promise<Change[]> {
   return seen;
 }
 
-/** Finds how what changes lead to differs from what was there at the last of them; null if it does not. */
+/**
+ * Compares the state that the changes produce with the store's state at the last change. Returns the difference, or
+ * null.
+ */
 async function differenceFrom(store: Store, changes: readonly Change[]): Promise<string | null> {
   const held: Record<string, string> = {};
   for (const { keyText, kv } of changes) {
@@ -273,7 +288,7 @@ async function differenceFrom(store: Store, changes: readonly Change[]): Promise
   return isDeepStrictEqual(held, there) ? null : `told ${print(held)}, and there was ${print(there)} at ${revision}`;
 }
 
-test(`a watch gives every change once, or after a compaction what is there instead, in ${SEEDS} seeds`, async () => {
+test(`a watch delivers every change once, or the current state after a compaction, in ${SEEDS} seeds`, async () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     await under(seed, async ({ connect, store, healed }) => {
       const compacts = seed % 2 === 0;

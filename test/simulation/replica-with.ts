@@ -5,7 +5,7 @@ type Roles = Pick<
   'acceptor' | 'learner' | 'catchUp' | 'election' | 'leader' | 'reader' | 'reconfiguration' | 'quiescence'
 >;
 
-/** Makes a replica that plays some of its roles otherwise: each is given as a subclass, which breaks a rule on purpose. */
+/** Returns a replica class in which some roles are replaced by subclasses, which break a rule on purpose. */
 export function replicaWith(
   roles: { readonly [R in keyof Roles]?: { readonly prototype: Roles[R] } },
   Base: typeof Replica = Replica,

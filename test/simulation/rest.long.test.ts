@@ -21,7 +21,7 @@ function rests(group: Group, nodes = running(group)): boolean {
   return nodes.every((node) => group.replica(node).quiescence?.isQuiescent);
 }
 
-/** Returns a group that has executed a command, and has rested since for longer than any timeout. */
+/** Returns a group that has executed a command, and has since been quiescent for longer than any timeout. */
 function rested(options: GroupOptions = {}): { group: Group; leader: NodeId; one: NodeId; other: NodeId } {
   const group = new Group('abc', { rests: true, limits: { flushMs: 1_000 }, ...options });
   group.execute(group.lead(), 'first');
@@ -31,7 +31,7 @@ function rested(options: GroupOptions = {}): { group: Group; leader: NodeId; one
   return { group, leader: group.lead(), one, other };
 }
 
-/** Lets time pass, and returns the steps that processes took in it. */
+/** Advances the simulation by `ms`, and returns the steps that processes took meanwhile. */
 function stepsIn(group: Group, ms: number) {
   const before = group.sim.trace.steps.length;
   group.run(ms);
@@ -54,7 +54,7 @@ test('quiescent replicas take no steps and keep little state, also while a follo
   assert.deepEqual(busy(), []);
 });
 
-test('a write, a read, a probe or a change at a follower wakes the group, under the same leader', () => {
+test('a write, read, probe or membership change at a follower wakes a quiescent group without an election', () => {
   const { group, leader, one, other } = rested();
   const { promised } = group.replica(leader).acceptor;
   for (const ask of [
@@ -72,7 +72,7 @@ test('a write, a read, a probe or a change at a follower wakes the group, under 
   assert.deepEqual(group.replica(leader).acceptor.promised, promised);
 });
 
-test('a machine is woken at its time, and one that may not quiesce keeps its group awake', () => {
+test("a state machine's timer wakes a quiescent group, which stays awake while the machine forbids quiescence", () => {
   class Alarmed extends Journal {
     hasRung = false;
     override wakeAtMs(): number {
@@ -128,7 +128,7 @@ function readsNothingStale(replica: typeof Replica): void {
   assert.notEqual(group.outcome(group.query(leader, 'linearizable', 2_000)).type, 'answered');
 }
 
-test('node heartbeats replace a lost leader of an idle group, but only for followers that subscribe to them', () => {
+test('followers of a quiescent group replace a dead leader only if they subscribe to node heartbeats', () => {
   class Heedless extends Quiescence {
     override subscribe(): void {}
   }
@@ -136,7 +136,7 @@ test('node heartbeats replace a lost leader of an idle group, but only for follo
   assert.throws(() => failsOver(replicaWith({ quiescence: Heedless })), /nobody leads after/);
 });
 
-test('a follower that missed a write while quiescent catches up, unless its leader forgets who is behind', () => {
+test('a follower that missed a write catches up in a quiescent group only if its leader tracks missing followers', () => {
   class Forgetful extends Quiescence {
     override subscribe(over: Omit<HeartbeatSubscription, 'type'>): void {
       super.subscribe({ ...over, missing: [] });
@@ -146,7 +146,7 @@ test('a follower that missed a write while quiescent catches up, unless its lead
   assert.throws(() => catchesUp(replicaWith({ quiescence: Forgetful })), /sleeps on/);
 });
 
-test('a leader that was replaced while quiescent serves no reads, and one that keeps its lease is caught', () => {
+test('a leader replaced while quiescent serves no reads, and a mutant that keeps its lease is caught', () => {
   class Trusting extends Replica {
     override holdsLease(nowMs: number): boolean {
       return (this.isLeader && this.quiescence?.isQuiescent) || super.holdsLease(nowMs);
@@ -156,7 +156,7 @@ test('a leader that was replaced while quiescent serves no reads, and one that k
   assert.throws(() => readsNothingStale(Trusting), /hold the lease at once/);
 });
 
-test('listeners hear at once what is chosen and who leads, for a message a second, and can come to vote', () => {
+test('passive learners promptly learn values and leaders, get one message a second when idle, and can be promoted', () => {
   const learners = [...'defg'];
   const initial = { ...membershipOf([...'abc']), learners };
   const group = new Group('abcdefg', { initial, audienceFrom: 2, simulation: { record: true } });
@@ -177,7 +177,7 @@ test('listeners hear at once what is chosen and who leads, for a message a secon
 });
 
 for (const options of [{ rests: true }, { audienceFrom: 1 }]) {
-  test(`under all faults a group with ${Object.keys(options)} keeps the specification, and heals unasked`, () => {
+  test(`under all faults, a group with ${Object.keys(options)} meets the specification and recovers by itself`, () => {
     for (let seed = 1; seed <= SEEDS; seed += 1) suffer(seed, options);
   });
 }
@@ -220,7 +220,7 @@ function suffer(seed: number, options: GroupOptions): void {
   }
 }
 
-test('a listener comes and goes by a value that names no other, and such a value takes no voter away', () => {
+test('adding or removing a passive learner logs only that change, and never removes a voter', () => {
   const group = new Group('abcde', { initial: { ...membershipOf([...'abc']), learners: [...'de'] }, audienceFrom: 2 });
   group.execute('d', 'first');
   const { acceptor, learner, reconfiguration } = group.replica('e');

@@ -9,7 +9,7 @@ import { scenarioOf, shipped, storeScenario } from './shipped.ts';
 
 const SEEDS = Array.from({ length: 12 }, (_, index) => index + 1);
 
-test('every shipped scenario of the store without a fixed time limit draws every limit that it can reach', () => {
+test('every shipped store scenario without a fixed time limit randomizes all the limits that apply to it', () => {
   const names = readdirSync(new URL('../../scenarios/', import.meta.url)).map((file) => file.replace('.jsonc', ''));
   for (const name of names.filter((each) => each !== 'year-of-a-cluster' && each !== 'link-cut')) {
     const trial = storeTrial({ ...scenarioOf(name), durationMs: 1 });
@@ -20,7 +20,7 @@ test('every shipped scenario of the store without a fixed time limit draws every
   }
 });
 
-test('a scenario keeps the limits that it names, and all defaults with "randomize": false', () => {
+test('a scenario does not randomize the limits that it sets, or any limit with "randomize": false', () => {
   const fields = { system: 'store', nodes: 3, limits: { keysPerStep: 77 }, timing: { retryMs: 99 }, durationMs: 100 };
   const trialOf = (more) => storeTrial(storeScenario(JSON.stringify({ ...fields, ...more }), 'fixed'));
   for (const seed of SEEDS) {
@@ -31,7 +31,7 @@ test('a scenario keeps the limits that it names, and all defaults with "randomiz
   }
 });
 
-test('a message is held back while its receiver follows several other leaders', () => {
+test('the hold fault can delay a message until its receiver has followed several later leaders', () => {
   let electionsMax = 0;
   class Observed extends Replica {
     rounds = new Set<number>();

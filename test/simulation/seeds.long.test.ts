@@ -14,9 +14,13 @@ const SEEDS = {
   failover: seedCount(1, 20),
   'large-values': seedCount(1, 5),
 };
-/** `scenarios.long.test.ts` checks the same of the scenarios with one kind of fault. */
+/**
+ * Scenarios whose seeds must cover every targeted event. `scenarios.long.test.ts` checks that for the scenarios with
+ * one kind of fault.
+ */
 const MUST_REACH_ALL = ['everything', 'shards', 'partitions'];
 
 for (const [name, count] of Object.entries(SEEDS)) {
-  test(`the store holds in ${count} seeds of ${name}`, () => assertHolds(name, count, MUST_REACH_ALL.includes(name)));
+  test(`all invariants hold in ${count} seeds of the scenario ${name}`, () =>
+    assertHolds(name, count, MUST_REACH_ALL.includes(name)));
 }

@@ -18,12 +18,12 @@ import { instrumentedNode } from '../../src/store/verification/scenarios/shards/
 import { storeProtocol, storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { scenarioOf, shipped } from './shipped.ts';
 
-/** A search ends long before this seed, however a change has shifted the seeds. */
+/** Upper bound of the seed search, with a wide margin for code changes that alter what each seed does. */
 const SEEDS_MAX = 100;
 
 // `seeds.long.test.ts` runs more seeds.
 for (const name of ['shards', 'partitions']) {
-  test(`a store that grows is strictly serializable and loses nothing, while ${scenarioOf(name).about}`, () => {
+  test(`a store that becomes sharded is strictly serializable and loses nothing, while ${scenarioOf(name).about}`, () => {
     const trial = shipped(name);
     for (const seed of [1, 2]) {
       const { failure, answered } = trial.run(trial.plan(seed));
@@ -35,7 +35,7 @@ for (const name of ['shards', 'partitions']) {
 
 const SHORT = { ...scenarioOf('shards'), swarm: null, durationMs: 3_000, healsWithinMs: 10_000 };
 
-test('the trace of a store that grows is replayed step by step', () => {
+test('the trace of a store that becomes sharded replays step by step', () => {
   const trial = storeTrial({ ...SHORT, durationMs: 1_500 });
   const plan = trial.plan(1);
   const { trace, reached } = trial.run(plan, { record: true });
@@ -43,11 +43,14 @@ test('the trace of a store that grows is replayed step by step', () => {
   assert.equal(replayTrace(trace, nodesInTrace(storeProtocol(plan.system))).type, 'same');
 });
 
-/** Each checker must catch a planted bug by itself. The narrow races are in `store/sharding/rules.test.ts`. */
+/**
+ * Injected bugs, each of which one checker must catch on its own. Narrow races are tested in
+ * `store/sharding/rules.test.ts`.
+ */
 const MUTANTS = [
   [
     'serializable',
-    'a write that heeds no lock',
+    'a write that ignores locks',
     class extends InstrumentedGroup {
       override readonly admission = new (class extends Admission {
         protected override buildLockRequest(group: GroupMachine, intent: RoutedRequest, at: Moment) {
@@ -58,7 +61,7 @@ const MUTANTS = [
   ],
   [
     'serializable',
-    'a read that waits for no lock',
+    'a read that does not wait for locks',
     class extends InstrumentedGroup {
       override readonly participant = new (class extends Participant {
         override mayChange() {
@@ -69,7 +72,7 @@ const MUTANTS = [
   ],
   [
     'serializable',
-    'a group that keeps no receipts',
+    'a group that keeps no deduplication records',
     class extends InstrumentedGroup {
       override readonly deduplication = new (class extends DeduplicationTable {
         override find() {
@@ -80,7 +83,7 @@ const MUTANTS = [
   ],
   [
     'revisions',
-    'a watermark that passes what is prepared',
+    'a watermark that passes a prepared transaction',
     class extends InstrumentedGroup {
       override get watermark() {
         return this.state.revision;
@@ -100,7 +103,7 @@ const MUTANTS = [
   ],
   [
     'oneOwner',
-    'a group that keeps the keys which it has ceded',
+    'a group that keeps the keys which it has handed off',
     class extends InstrumentedGroup {
       override readonly splitState = new (class extends SplitState {
         override execute(order: SplitCommand) {
@@ -150,7 +153,7 @@ const GETS_IGNORE_LOCKS = {
   },
 };
 
-/** Lost messages delay commits and shard maps, so that reads overtake them. */
+/** A scenario in which lost messages delay commits and shard maps, so that reads overtake them. */
 const RACING = {
   ...SHORT,
   healsWithinMs: 60_000,
@@ -162,7 +165,7 @@ const RACING = {
 };
 
 function testCatches(property: string, name: string, mutant: Partial<ShardableNodeOptions>, scenario = SHORT): void {
-  test(`'${property}' catches ${name}`, (t) => {
+  test(`the '${property}' property catches ${name}`, (t) => {
     // The run must settle, because a history that ends in the middle of a commit fails without any bug.
     const checked = { ...scenario, holds: [property, 'answersWhenHealed'] };
     const trial = storeTrial(checked, { node: (options) => instrumentedNode({ ...options, ...mutant }) });
@@ -179,7 +182,7 @@ for (const [name, groupReplica] of Object.entries(READ_MUTANTS))
   testCatches('serializable', name, { groupReplica }, RACING);
 testCatches('serializable', 'a batch of gets that ignores locks', GETS_IGNORE_LOCKS, RACING);
 
-/** Records expire before a lost message is resent. */
+/** A scenario in which deduplication records expire before a lost message is resent. */
 const FORGETFUL = {
   ...RACING,
   workload: { ...RACING.workload, through: 'gateways' },
@@ -195,7 +198,7 @@ class WithoutHorizon extends InstrumentedGroup {
   })();
 }
 
-test("'serializable' catches a group that ignores its horizon, in a run that passes with the horizon", () => {
+test("the 'serializable' property catches a group that executes retries older than its deduplication horizon", () => {
   const checked = { ...FORGETFUL, holds: ['serializable', 'answersWhenHealed'] };
   const sound = storeTrial(checked);
   const broken = storeTrial(checked, {

@@ -1,4 +1,7 @@
-/** Sells a hot product with `tx.add` while requests, members and links fail, and compares every answer with the history. */
+/**
+ * Sells a hot product with `tx.add` while requests, members and links fail, and compares every response with the
+ * history.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isCoterieError, type Store } from '../../src/exports/coterie.ts';
@@ -8,7 +11,7 @@ import { Deployment, TOPOLOGIES } from '../service-levels/deployment.ts';
 import { type FaultyRun, runWithFaults, SEEDS } from './faults.ts';
 import { REQUEST_DELAY_MS_MAX } from './queue/request-faults.ts';
 
-/** In the sharded store, these are in three shards. */
+/** The keys of the test. In the sharded store, each is in a different shard. */
 const [STOCK, ORDERS, RETURNS] = ['stock', 'order/', 'account/returned'];
 const STOCK_MAX = 8;
 const BUYERS = 4;
@@ -45,7 +48,7 @@ class Shop {
     await this.#checkHistory(revision);
   }
 
-  /** Every order is returned by a job, so the stock keeps running out and filling up. */
+  /** Runs one buyer. A job returns every order, so the stock keeps running out and refilling. */
   async #buy(buyer: number): Promise<void> {
     const { store } = this.#deployment.addInstance();
     const returns = store.queue('returns', { attempts: 1_000, backoffMs: 10, backoffMaxMs: 100 });

@@ -5,7 +5,7 @@ import { BASE_FORMAT } from '../../src/kernel/version.ts';
 import { assertHolds } from './holds.ts';
 import { everything } from './shipped.ts';
 
-/** `seeds.long.test.ts` runs more of them. */
+/** Number of seeds. `seeds.long.test.ts` runs more. */
 const SEEDS = 3;
 
 test(`the store is linearizable and loses nothing under every fault at once, in ${SEEDS} seeds`, () => {
@@ -13,7 +13,7 @@ test(`the store is linearizable and loses nothing under every fault at once, in 
   assertHolds('everything', SEEDS);
 });
 
-test('a single group is simulated in the format of a new store, which its trace records', () => {
+test('a single-group simulation uses the data format of a new store, and records it in its trace', () => {
   assert.equal(everything().plan(1).system.format, BASE_FORMAT);
 });
 

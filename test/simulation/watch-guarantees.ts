@@ -5,24 +5,27 @@ import { includes, spanOf } from '../../src/store/api/span.ts';
 import type { Event, WatchCreate } from '../../src/store/api/watch_pb.ts';
 import type { Change } from '../../src/store/machine/txn/transaction.ts';
 
-/** A client has one response to a watch so. */
+/** One watch response, as a client received it. */
 export interface Heard {
-  /** The client has had everything before this revision. */
+  /** First revision that the response covers. The client already has all earlier revisions. */
   readonly from: number;
   readonly through: number;
   readonly events: readonly Event[];
-  /** The member had compacted up to here. */
+  /** The responding member's compaction revision. */
   readonly compacted: number;
 }
 
-/** The writes of the chosen log, and what each replaced. */
+/** The reference history: every committed write, and the value that it replaced. */
 export class Truth {
   readonly #revisions = new Map<number, readonly Change[]>();
   readonly #latest = new Map<string, KeyValue>();
-  /** Finds a key's value before a change by revision and key. */
+  /** The value that each change replaced, by revision and key. */
   readonly #before = new Map<string, KeyValue>();
 
-  /** Takes what a replica executed: each does so, and again after a crash. */
+  /**
+   * Records changes that a replica executed. Duplicates are expected, from other replicas and from replays after a
+   * crash.
+   */
   note(changes: readonly Change[]): void {
     const revision = changes[0]?.kv.modRevision;
     if (revision === undefined) return;
@@ -43,7 +46,7 @@ export class Truth {
     return this.#before.get(`${modRevision}/${toByteString(key)}`) ?? null;
   }
 
-  /** Returns what a watch should see of these revisions, both included. */
+  /** Returns the changes that a watch should see from revision `from` through `through`, inclusive. */
   matching(request: WatchCreate, from: number, through: number): Change[] {
     const found: Change[] = [];
     for (let revision = from; revision <= through; revision += 1) {
@@ -66,7 +69,10 @@ const revisionsOf = (heard: readonly Heard[]): number[] => eventsOf(heard).map(r
 const everyPair = <X>(list: readonly X[], holds: (a: X, b: X) => boolean): boolean =>
   list.every((b, at) => at === 0 || holds(list[at - 1] as X, b));
 
-/** etcd's own tests ask this of a watch, each judged over all that one client has heard, at whichever members. */
+/**
+ * The watch guarantees that etcd's own tests check. Each applies to all responses that one client received, from any
+ * member.
+ */
 const GUARANTEES: Readonly<Record<string, Guarantee>> = {
   filter: (heard, request) => eventsOf(heard).every((event) => isWatched(request, event)),
   ordered: (heard) => everyPair(revisionsOf(heard), (a, b) => a <= b),
@@ -108,7 +114,7 @@ const GUARANTEES: Readonly<Record<string, Guarantee>> = {
     ),
 };
 
-/** Names the guarantee that a client's responses break, and where; null if none. */
+/** Returns which guarantee a client's responses violate, and where, or null if they violate none. */
 export function judgeWatch(heard: readonly Heard[], request: WatchCreate, truth: Truth): string | null {
   for (const [name, holds] of Object.entries(GUARANTEES)) {
     if (holds(heard, request, truth)) continue;

@@ -3,7 +3,7 @@ import { WatchCreate } from '../../src/store/api/watch_pb.ts';
 import { SimulatedCluster } from '../../src/store/sharding/cluster.fixture.ts';
 import { WatchClient, WatchServers } from '../../src/store/verification/scenarios/shards/watch-client.ts';
 
-/** The nodes of this cluster serve watches, as members do. */
+/** A simulated cluster whose nodes serve watches, as real members do. */
 export class WatchedCluster extends SimulatedCluster {
   /** Highest revision for which a compaction has been requested. */
   compacted = -1;

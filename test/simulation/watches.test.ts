@@ -16,20 +16,26 @@ import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { scenarioOf } from './shipped.ts';
 import { type Heard, judgeWatch, Truth } from './watch-guarantees.ts';
 
-/** It outlives all members: it has what it heard, and the next revision that it needs. */
+/**
+ * A watching client, which survives member crashes. It keeps the responses received and the next revision that it
+ * needs.
+ */
 interface Client {
   readonly request: WatchCreate;
   readonly heard: Heard[];
   next: number;
-  /** It watches at this member, and heard from it last at that time, in readings of all clients. */
+  /**
+   * The member at which the client watches. `heardAt` is the time of its last response, counted in reads by all
+   * clients.
+   */
   at: string;
   heardAt: number;
 }
 
-/** Breaks a watch on purpose, before it is read. */
+/** Injects a bug into a watch before it is read. */
 type Flaw = (watch: Watch, client: Client) => void;
 
-/** Knows all that is outside of the simulated members. */
+/** Holds the test's state that lives outside the simulated members. */
 class Observer {
   readonly truth = new Truth();
   readonly clients: readonly Client[];
@@ -124,11 +130,13 @@ class Door extends Process<Call, 'read'> {
     client.next = part.through + 1;
   }
 
-  /** Compacts some way behind what is there now, so that some watches begin before it, and some after. */
+  /**
+   * Compacts to somewhat below the current revision, so that some watches start before the compaction and some after.
+   */
   private compact(): void {
     this.observer.compactions += 1;
     const body = StoreRequest.encode(compact(Math.max(1, this.machine.stats().revision - KEPT)));
-    const id = 1e9 + this.observer.readings; // none of the clients'
+    const id = 1e9 + this.observer.readings; // an id that no client uses
     this.send(address(this.node, GATEWAY), { type: 'call', id, body, timeoutMs: 3_000 });
   }
 }
@@ -165,7 +173,7 @@ function run(scenario: string, seed: number, flaw: Flaw = () => {}): Observer {
       return processes.set('door', new Door(boot.node, replica, machine, observer));
     };
   };
-  // These watchers compact the store, which the checker of the scenario's other requests would not know of.
+  // Disable the scenario's request checker, because it would not know of these watchers' compactions.
   const trial = storeTrial({ ...scenarioOf(scenario), requests: null }, { node });
   assert.equal(trial.run(trial.plan(seed)).failure, null, `${scenario}, seed ${seed}`);
   return observer;
@@ -191,13 +199,13 @@ test(`watches keep etcd's nine guarantees under every fault at once, in ${SEEDS}
 });
 
 const FLAWS: Readonly<Record<string, Flaw>> = {
-  'a watch that was too slow and goes on with what is new': (watch) => {
+  'a slow watch that skips the events that it missed': (watch) => {
     watch.buffer ??= [];
   },
-  'a client that resumes with the revision it had last': (watch, client) => {
+  'a client that resumes one revision too early': (watch, client) => {
     if (watch.nextRevision === client.next && client.heard.length % 10 === 9) watch.nextRevision -= 1;
   },
-  'a watch that takes no notice of deletions': (watch) => {
+  'a watch that drops delete events': (watch) => {
     watch.buffer = watch.buffer?.filter(({ type }) => type === 'put') ?? null;
   },
 };

@@ -20,14 +20,14 @@ class Store extends ByHand {
     for (const node of NODES) this.call(put(bytes('session'), bytes('')), node);
   }
 
-  /** Writes the key `k`, and returns the time before the request. */
+  /** Writes the key `k` with a TTL, and returns the time just before the request. */
   writeExpiring(node = 'a') {
     const { nowMs } = this.simulation;
     assert.equal(this.call(put(bytes('k'), bytes(''), { lease: ttlId(TTL_MS) }), node).type, 'put');
     return nowMs;
   }
 
-  /** Waits until the key `k` has ended, and returns the time. */
+  /** Waits until the key `k` has expired, and returns the time. */
   untilExpired() {
     const hasKey = (node) =>
       this.simulation.process(address(node, REPLICA))?.learner.machine.versions.index.find('k', Infinity);
@@ -38,8 +38,9 @@ class Store extends ByHand {
 }
 
 /**
- * The first leader is idle for ten seconds, and then proposes values that reach nobody. The second leader continues from
- * the last logged time, gives a deadline, and crashes. The third finds the first leader's votes in later slots.
+ * Returns a key's lifetime across two failovers. The first leader is idle for ten seconds, and then proposes values
+ * that no peer receives. The second leader continues from the last logged time, sets the key's deadline, and crashes.
+ * The third finds the first leader's votes in later slots.
  */
 function lifetimeAcrossTwoFailovers(machine) {
   const store = new Store({ machine });
@@ -59,12 +60,12 @@ function lifetimeAcrossTwoFailovers(machine) {
   return store.untilExpired() - writtenMs;
 }
 
-test('an old vote in a later slot does not move the clock past a deadline', () => {
+test("an old leader's vote in a later slot does not advance replicated time and expire a key early", () => {
   const lifetimeMs = lifetimeAcrossTwoFailovers(CoreMachine);
   assert.ok(lifetimeMs >= TTL_MS, `${lifetimeMs}`);
 });
 
-test('the key ends almost ten seconds early if a new leader does not fill the slots of earlier leaders', () => {
+test("a key expires almost ten seconds early if a new leader does not fill earlier leaders' slots", () => {
   class WithoutSteadyClock extends CoreMachine {
     needsSteadyClock() {
       return false;
@@ -74,7 +75,7 @@ test('the key ends almost ten seconds early if a new leader does not fill the sl
   assert.ok(lifetimeMs < TTL_MS - 8_000, `${lifetimeMs}`);
 });
 
-test('leadership transfers in an idle store delay a deadline by less than a second', () => {
+test("leadership transfers in an idle store delay a key's expiry by less than a second", () => {
   const store = new Store();
   const writtenMs = store.writeExpiring();
   for (let transfers = 0; transfers < 5; transfers += 1) {
@@ -87,7 +88,7 @@ test('leadership transfers in an idle store delay a deadline by less than a seco
   assert.ok(lateMs >= 0 && lateMs < 1_000, `${lateMs}`);
 });
 
-test('a crash of an idle leader delays a deadline by less than a second beyond the outage', () => {
+test("a crash of an idle leader delays a key's expiry by less than a second beyond the outage", () => {
   for (let idleMs = 2_000; idleMs < 3_100; idleMs += 100) {
     const store = new Store();
     store.wait(idleMs % 250);

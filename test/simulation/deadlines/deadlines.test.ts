@@ -3,5 +3,5 @@ import { assertDeadlinesHold } from './scenario.ts';
 
 const SEEDS = 4;
 
-test(`no key with a deadline ends early, stays for ever or ends apart from its index rows, in ${SEEDS} seeds`, () =>
+test(`no key with a deadline expires early, never expires, or expires apart from its index rows, in ${SEEDS} seeds`, () =>
   assertDeadlinesHold(SEEDS));

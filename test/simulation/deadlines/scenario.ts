@@ -30,7 +30,10 @@ const entryKey = (record) => bytes(`entry/${record}`);
 const rowKey = (record, index) => bytes(`row${index}/${record}`);
 const recordOf = ({ key }) => Number(text(key).split('/')[1]);
 
-/** Also updates records: it keeps the entry's deadline, and adds an index row with it, as a collection does. */
+/**
+ * Clients that also update records. An update keeps the entry's deadline, and adds an index row with that deadline, as
+ * a collection does.
+ */
 class RecordClients extends ShardClients {
   /** The TTL of each record, and the time at which it was first sent. */
   records = new Map();
@@ -118,7 +121,9 @@ function drawRecords(untilMs, random) {
   });
 }
 
-/** Every member is asked, because some may be down. */
+/**
+ * Returns the inputs that shard the store at a random time. The request goes to every member, because some may be down.
+ */
 function drawGrow(untilMs, random) {
   const settings = random.pick([{ bounds: ['m'] }, { bounds: ['m', 'row2'] }, { partitions: 3 }]);
   const job = { type: 'wish', wish: { type: 'grow', settings: { ...settings, reportMs: 200 } } };

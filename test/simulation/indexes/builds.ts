@@ -112,7 +112,7 @@ class Builds {
     ];
     if (indexes === NEW) await deployment.sleep(random.between(100, 1_000));
     await workload.repeat(100, this.#end.signal, async () => {
-      // Duplicates that older writers have stored fail the build of the first write.
+      // If older writers have stored duplicates, the index build that the first write triggers fails.
       const isRefused = (error) => (indexes === NEW && isCoterieError(error, 'indexNotReady')) || Promise.reject(error);
       if (
         !(await random

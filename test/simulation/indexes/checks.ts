@@ -7,7 +7,7 @@ import { encodeValue } from '../../../src/store/recipes/collection/indexes/encod
 export const PREFIX = 'users/';
 export const METADATA = '_coterie/index/users%2F/';
 
-/** What must hold for an index. An index is `unchecked` while writers may bypass it. */
+/** The guarantee that an index must meet. An index is `unchecked` while writers may bypass it. */
 type Promised = 'unchecked' | 'noWrongRows' | 'equalsScan';
 
 export async function checkRows(store: Store, promisedFor: (name: string, state: string) => Promised): Promise<void> {
@@ -85,7 +85,7 @@ function matching(definition, where, entries, indexedValueOf) {
     .map(({ entry }) => entry);
 }
 
-/** Null comes first. The other values of a field have one type. */
+/** Compares two values of an indexed field. Null sorts first, and all other values of a field have the same type. */
 function compareValues(a, b): number {
   if (a === null || b === null) return Number(b === null) - Number(a === null);
   return Number(a > b) - Number(a < b);

@@ -71,7 +71,7 @@ async function search(simulate, topology): Promise<void> {
   for (let seed = 1; seed <= SEARCH_SEEDS; seed += 1) await simulate(topology, seed);
 }
 
-/** Changes the transactions that write entries, or all others. */
+/** Applies `change` to the transactions that write entries (`writer`), or to all other transactions (`build`). */
 function changeCommits(t, role: 'writer' | 'build', change): void {
   const { prototype } = BackedKeyValueStore;
   const { commit } = prototype;

@@ -42,7 +42,7 @@ const ROLLED_BACK_MS = 700;
 const OVERLAP_MS = 1_000;
 const LAST_FAULTS_MS = 1_500;
 const BUILD_ATTEMPTS_MAX = 40;
-/** A run with less of any counted work has tested too little. */
+/** Minimum count for each kind of work. A run with less has tested too little. */
 const COUNT_MIN = 5;
 /** The only team whose entries `deleteMany` deletes. Nothing else deletes an entry with an even key. */
 const LEAVING = 'leaving';
@@ -102,7 +102,7 @@ class Rollout {
       await Promise.all([deployment.sleep(OVERLAP_MS), faults]);
       oldVersion.abort();
       await oldInstances;
-      // An old instance has not stopped while a write of it is still on its way.
+      // An old instance does not count as stopped while one of its writes is still in flight.
       await lateRequests();
       const lastBuilds = this.#buildAll(newVersion.signal, (name) => this.#complete.add(name));
       await Promise.all([workload.injectFaults(LAST_FAULTS_MS), lastBuilds]);
@@ -210,7 +210,7 @@ class Rollout {
 
   async #check(): Promise<void> {
     const { observer, random } = this.#run;
-    // A build may return during the check, whose snapshot is then older.
+    // Copy the set first, because a build may finish during the check, after the check's snapshot was taken.
     const complete = new Set(this.#complete);
     await checkRows(observer, (name) => (complete.has(name) ? 'equalsScan' : 'unchecked'));
     const lookups = [

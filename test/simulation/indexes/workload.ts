@@ -1,10 +1,10 @@
-/** What the scenarios of this folder share: the pace of their tasks, and the errors that faults may cause. */
+/** Shared by the scenarios in this folder: the pacing of their tasks, and the errors that faults may cause. */
 import { isCoterieError } from '../../../src/exports/coterie.ts';
 import { isTransient } from '../../../src/store/recipes/retry.ts';
 import type { FaultyRun } from '../faults.ts';
 import { METADATA, PREFIX } from './checks.ts';
 
-/** More than one batch of a build. */
+/** Number of entries, chosen to exceed one batch of an index build. */
 export const ENTRIES = 150;
 export const TAGS = ['x', 'y', 'z'];
 
@@ -21,14 +21,14 @@ export class Workload {
     await deployment.request({ type: 'split', at: random.pick([`${METADATA}v1/e`, `${METADATA}v2/`, `${PREFIX}3`]) });
   }
 
-  /** Compactions join the other faults. */
+  /** Injects the usual faults, and compactions as well. */
   injectFaults(durationMs: number): Promise<void> {
     const { observer, injectFaults } = this.#run;
     const compact = async () => observer.compact((await observer.put('marker', '')).revision);
     return injectFaults(durationMs, [() => compact().catch(ignoreExpected)]);
   }
 
-  /** All tasks start their steps at multiples of `periodMs`, so that they race. */
+  /** Repeats `step` until aborted. All tasks start their steps at multiples of `periodMs`, so that they race. */
   async repeat(periodMs: number, until: AbortSignal, step: () => Promise<unknown>): Promise<void> {
     const { deployment, observer } = this.#run;
     while (!until.aborted) {
@@ -37,7 +37,7 @@ export class Workload {
     }
   }
 
-  /** Returns a signal that interrupts a call soon or late, as the crash of its process would. */
+  /** Returns a signal that aborts a call after a random delay, as a crash of its process would. */
   interruption(): AbortSignal {
     const { deployment, random } = this.#run;
     const crash = new AbortController();
@@ -45,17 +45,17 @@ export class Workload {
     return crash.signal;
   }
 
-  /** Half of all calls go to a few keys. */
+  /** Picks a random key. Half of all calls go to a few hot keys. */
   someKey(): string {
     return String(this.below(this.#run.random.chance(0.5) ? 6 : ENTRIES));
   }
 
-  /** Concurrent writers want the same few addresses, which are still free. */
+  /** Picks one of a few unused email addresses, so that concurrent writers compete for it. */
   someEmail(): string {
     return `${Math.floor(this.#run.observer.clock.now() / 200) + this.below(2)}@example.com`;
   }
 
-  /** The fields of the indexes with `arrayField` and `includeMissing`. An array may repeat an element. */
+  /** Returns random values for the indexes with `arrayField` and `includeMissing`. An array may repeat an element. */
   someTagsAndDue() {
     const { random } = this.#run;
     const tags = Array.from({ length: this.below(4) }, () => random.pick(TAGS));

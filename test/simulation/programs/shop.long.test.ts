@@ -35,7 +35,7 @@ const SURVIVED =
   /^simulate: survived [^;]* of random faults; not tried: .*\nno order was charged .* no stock was lost\n$/;
 
 describe('the example shop', () => {
-  it('never charges or refunds twice, and loses no stock', () => {
+  it('the example shop never charges or refunds twice, and loses no stock', () => {
     const { stdout, stderr } = simulateCopy({
       'simulation.js': withOptions(`faultPoints: false, seeds: ${seedCount(1, 200)}`),
     });
@@ -43,7 +43,7 @@ describe('the example shop', () => {
     assert.match(stdout, SURVIVED);
   });
 
-  it('does so too when its instances hold the store', () => {
+  it('the example shop also stays correct when its instances embed the store', () => {
     const { stdout, stderr } = simulateCopy(
       { 'simulation.js': withOptions(`faultPoints: false, seeds: ${seedCount(1, 200)}`) },
       ['--embedded'],
@@ -52,7 +52,7 @@ describe('the example shop', () => {
     assert.match(stdout, SURVIVED);
   });
 
-  it('does so too at its fault points', () => {
+  it('the example shop also stays correct with faults injected at its fault points', () => {
     // The random faults above already have crashes and lost replies.
     const kinds = IS_WIDE ? '' : ', faultKinds: []';
     const { stdout, stderr } = simulateCopy(
@@ -67,7 +67,7 @@ describe('the example shop', () => {
     assert.match(stdout, /^simulate: survived .* a pause at [1-9].* a late call at [1-9].*\nno order was charged/);
   });
 
-  it('refuses an order id that an idempotency key cannot hold', () => {
+  it('the example shop refuses an order id that cannot be part of an idempotency key', () => {
     const scenario = `
       await simulate({ seed: 1, faults: [], setup }, async ({ start, endpoints }) => {
         await start('shop', new URL('shop.js', import.meta.url), { env: { COTERIE_ENDPOINTS: endpoints, HOST: '0.0.0.0' } });
@@ -79,7 +79,7 @@ describe('the example shop', () => {
     assert.deepEqual([status, stderr], [0, '']);
   });
 
-  it("counts a customer's orders, and deletes only her old ones", () => {
+  it("the example shop counts a customer's orders, and deletes only that customer's old orders", () => {
     const scenario = `
       const { orderCollection } = await import('./orders.js');
       await simulate({ seed: 1, faults: [], setup }, async () => {
@@ -99,7 +99,7 @@ describe('the example shop', () => {
     ['if it cancels an order twice', ['if (!from.includes(current?.value.state)) return false;', ''], /lamps are sold/],
   ] as const;
   for (const [mistake, edit, failure] of sample(mistakes, (_, index) => index === 0)) {
-    it(`fails with the default seeds ${mistake}`, () => {
+    it(`the shop's simulation fails with the default seeds ${mistake}`, () => {
       const { status, stderr } = simulateCopy({
         'orders.js': edit,
         'simulation.js': withOptions('faultPoints: false, shrink: false'),

@@ -1,6 +1,7 @@
 /**
- * A transaction that writes a booking, and cancels, moves and adds jobs. Each run of its body writes another key, which
- * shows whether and when that run committed. Its answers must be true at exactly that revision.
+ * A transaction that writes a booking, and cancels, moves and adds jobs. Each attempt of its body writes a different
+ * key, which shows whether and when that attempt committed. The results of its calls must be true at exactly that
+ * revision.
  */
 import assert from 'node:assert/strict';
 import type { NewJob, Queue, QueueInTransaction, Store } from '../../../src/exports/coterie.ts';
@@ -12,12 +13,12 @@ const CLOCK_SLACK_MS = 2;
 
 interface JobChange {
   readonly id: string;
-  /** Null to cancel the job. */
+  /** The job's new delay, or null to cancel the job. */
   readonly delayMs: number | null;
 }
 
 interface Answer extends JobChange {
-  /** Null if the call was not awaited. */
+  /** Whether the call reported that it changed the job, or null if the call was not awaited. */
   readonly isChanged: boolean | null;
   /** When the call began, on the producer's wall clock. */
   readonly fromMs: number;
@@ -56,7 +57,10 @@ export async function changeBooking(
   if (outcome !== 'declined') await committing;
 }
 
-/** A call that is not awaited gets no handler, so that its failure is the transaction's. Its answer stays unknown. */
+/**
+ * Cancels or moves a job. A call that is not awaited gets no rejection handler, so its failure fails the transaction,
+ * and its result stays unknown.
+ */
 async function call(
   { clock }: Store,
   jobs: QueueInTransaction<Value>,

@@ -1,4 +1,7 @@
-/** Runs workers whose handlers end their attempts in every possible way, and checks what the workers tell them. */
+/**
+ * Runs workers whose handlers end their attempts in every possible way, and checks what the workers report to the
+ * handlers.
+ */
 import assert from 'node:assert/strict';
 import { type Job, NonRetryableError, op, type Store, type Worker } from '../../../src/exports/coterie.ts';
 import { startFault } from '../../../src/runtimes/sim/faults.ts';
@@ -9,10 +12,10 @@ import { type Attempt, codeOf, padding, type Result, type Scenario, type Value }
 const PROGRESS_BYTES = 16_000;
 const RESULT_BYTES = 400_000;
 const HANG_MS = 3_000;
-/** The errors of `done()` that promise that nothing was written. */
+/** Error codes of `done()` that guarantee that nothing was written. */
 const NOT_WRITTEN = ['leaseLost', 'jobCancelled', 'jobTimedOut', 'workerClosed'];
 
-/** One boot of a worker's machine. */
+/** The workers of one machine, from one boot until its crash. */
 export class Consumer {
   readonly #scenario: Scenario;
   readonly #store: Store;
@@ -29,7 +32,7 @@ export class Consumer {
     this.#onProbe = onProbe;
   }
 
-  /** Resolves when the last workers have started, which are never closed. */
+  /** Starts and closes workers repeatedly. Resolves once the final workers, which are never closed, have started. */
   async run(concurrency: number): Promise<void> {
     const length = Math.min(this.#scenario.plan.workersPerMachine, concurrency);
     await Promise.all(Array.from({ length }, () => this.#runWorkersInTurn(concurrency / length)));
@@ -63,7 +66,10 @@ export class Consumer {
     }
   }
 
-  /** Code that was already running when its machine crashed continues until it waits. It must leave no trace. */
+  /**
+   * Whether this machine has crashed. Code that was running at the crash continues until its next `await`, and must
+   * have no effects.
+   */
   get #hasCrashed(): boolean {
     const { simulation } = this.#scenario.cluster;
     return !simulation.isUp(this.#machine) || simulation.life(this.#machine) !== this.#life;
@@ -149,7 +155,7 @@ export class Consumer {
         return result;
       });
     } catch (error) {
-      // Unlike `done()`, the function can still time out.
+      // Unlike after `done()`, the attempt can still time out while the function of `job.transact` runs.
       const attempt = this.#scenario.attempts.find((each) => each.serial === serial && each.token === job.token);
       if (codeOf(error) === 'jobTimedOut') attempt.ending = 'jobTimedOut';
       throw error;

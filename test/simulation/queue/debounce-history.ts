@@ -1,4 +1,4 @@
-/** What really happened to the values of each debounce key, rebuilt from the store's changes. */
+/** The actual history of each debounce key's values, rebuilt from the store's changes. */
 import assert from 'node:assert/strict';
 import type { Change } from '../../../src/exports/coterie.ts';
 import { QUEUE } from './history.ts';
@@ -6,7 +6,7 @@ import { QUEUE } from './history.ts';
 export interface DebouncedValue {
   readonly key: string;
   readonly producer: string;
-  /** Rises with each call. */
+  /** Serial number, which increases with each call. */
   readonly serial: number;
 }
 
@@ -20,7 +20,7 @@ export interface StoredValue extends DebouncedValue {
 const JOB_KEY = /^(body|x\/(?:waiting|delayed|active|failed|blocked))\/(?:.*\/)?(debounce:([^:]+):\w+)$/;
 
 export class DebounceHistory {
-  /** In the order of their revisions. */
+  /** The stored values, in revision order. */
   readonly values: StoredValue[] = [];
   revision = 0;
   /** The debounce key and the state of each job in the queue, by its state key. */

@@ -5,6 +5,6 @@ import { simulateDebounce } from './debounce-run.ts';
 const { SEED } = process.env;
 const SEEDS = SEED === undefined ? Array.from({ length: seedCount(2, 200) }, (_, index) => index + 1) : [Number(SEED)];
 
-test(`debounced jobs keep every property under faults, in ${SEEDS.length} seeds`, async () => {
+test(`debounced jobs satisfy every property under faults, in ${SEEDS.length} seeds`, async () => {
   for (const seed of SEEDS) await simulateDebounce(seed);
 });

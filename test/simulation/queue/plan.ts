@@ -1,4 +1,7 @@
-/** What a seed decides before its run. Each seed leaves out some features, so that the others meet more often. */
+/**
+ * The random configuration of a run, drawn from its seed. Each seed disables some features, so that the others interact
+ * more often.
+ */
 
 import type { QueueOptions } from '../../../src/exports/coterie.ts';
 import type { Random } from '../../../src/kernel/random.ts';
@@ -12,7 +15,7 @@ const CALLS = [
 ] as const;
 export type CallKind = (typeof CALLS)[number] | 'transact';
 
-/** What a handler does with an attempt. */
+/** The ways in which a handler can end an attempt. */
 const ACTIONS = ['return', 'done', 'doneWith', 'throw', 'throwFinal', 'release', 'retryAfter', 'hang'] as const;
 export type Action = (typeof ACTIONS)[number];
 
@@ -57,7 +60,10 @@ export interface Plan {
   readonly largeShare: number;
 }
 
-/** Even seeds also cancel and move jobs in transactions. That takes no draw, so an odd seed that finds a rare bug stays valid. */
+/**
+ * Draws a run's plan. Seeds with an even number also cancel and move jobs in transactions. That choice uses no random
+ * number, so an odd seed that finds a rare bug stays valid.
+ */
 export function drawPlan(random: Random, seed: number): Plan {
   const transactions: CallKind[] = seed % 2 === 0 ? ['transact', 'transact', 'transact'] : [];
   const some = <T>(items: readonly T[]): T[] => items.filter(() => random.chance(0.65));

@@ -1,4 +1,4 @@
-/** Calls every method of the queue at random, and checks that each answer was true at some revision during its call. */
+/** Calls every method of the queue at random, and checks that each result was true at some revision during its call. */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import type { NewJob, Queue, Store } from '../../../src/exports/coterie.ts';
@@ -32,7 +32,9 @@ export class JobSource {
     return this.#ids[index];
   }
 
-  /** Returns the id of an active or waiting job. No id comes twice, because a cancellation would free a stuck job. */
+  /**
+   * Returns the id of an active or waiting job. No id is returned twice, because a cancellation could hide a stuck job.
+   */
   unfinishedId(): string | undefined {
     const { random, history } = this.#scenario;
     const state = random.pick(this.#scenario.plan.replacedStates);
@@ -134,7 +136,7 @@ export class Producer {
       case 'discard':
         return this.#resolveFailed(kind, random.chance(0.7) ? id : undefined);
       case 'drain':
-        // Rarely, because a drain would free a stuck job.
+        // Drain only rarely, because a drain could hide a stuck job.
         return random.chance(0.1) ? this.#drain() : undefined;
       case 'get':
         return this.#get(id);
@@ -204,7 +206,10 @@ export class Producer {
     );
   }
 
-  /** Changes a job whose id others use too, and often a delayed one, an active one and the next to be claimed. */
+  /**
+   * Runs a transaction that changes a job whose id other producers also use, and often a delayed job, an active job and
+   * the next job to be claimed.
+   */
   #transact(id: string): Promise<void> {
     const source = this.#source;
     const ids = new Set(
@@ -214,7 +219,10 @@ export class Producer {
     return changeBooking(this.#scenario, this.#store, this.#queue, [...ids], added);
   }
 
-  /** Without an id it sometimes adds a job. The queue stays short, so that workers reach a replacement soon. */
+  /**
+   * Cancels a job and adds it again. Without an id, it only sometimes adds a job, so that the queue stays short and
+   * workers soon reach a replacement.
+   */
   async #replace(id: string | undefined): Promise<void> {
     if (id !== undefined) await this.#cancel(id);
     else if (this.#scenario.random.chance(0.85)) return;
@@ -338,7 +346,7 @@ export class Producer {
     return job && stateAt(job, revision);
   }
 
-  /** Requires that a claim is true at some revision from `from` until now. */
+  /** Registers a check that `isTrueAt` holds at some revision between `from` and now. */
   #expect(from: number, claim: string, isTrueAt: (revision: number) => boolean, id?: string): void {
     const { checks, faults, history } = this.#scenario;
     const to = faults.revision;

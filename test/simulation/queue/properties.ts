@@ -1,15 +1,15 @@
-/** What must hold for the complete history of a run. */
+/** Properties that must hold for the complete history of a run. */
 import assert from 'node:assert/strict';
 import { STALLS_BEFORE_ISOLATION } from '../../../src/store/recipes/queue/worker/recovery/isolation.ts';
 import { describeJob, isUnfinished, type Step, type StoredJob, stateAt, WRITES } from './history.ts';
 import type { Attempt, Scenario } from './scenario.ts';
 
-/** A job's time in the `active` state. */
+/** A period that a job spent in the `active` state. */
 interface Claim {
   readonly job: StoredJob;
   readonly step: Step;
   readonly next: Step;
-  /** Undefined if no handler was called. */
+  /** The handler call for this claim, or undefined if no handler was called. */
   readonly attempt: Attempt | undefined;
   /** Whether the worker's key was gone when the claim ended. */
   readonly isOrphan: boolean;
@@ -59,7 +59,7 @@ function checkClaim({ history }: Scenario, { job, step, next, attempt, isOrphan 
   assert.deepEqual(written, expected, `done() wrote at [${written}], but should have at [${expected}]: ${where}`);
 }
 
-/** A job leaves the queue only by completing, or because someone asked for it. */
+/** Checks that a job left the queue only by completing, or because a client requested its removal. */
 function checkRemoval({ removals }: Scenario, job: StoredJob): void {
   const [before, last] = job.steps.slice(-2);
   if (last.state === 'failed' || (last.state === 'completed' && before.state === 'active')) return;
@@ -70,7 +70,7 @@ function checkRemoval({ removals }: Scenario, job: StoredJob): void {
   assert.ok(wasAsked && [outcome, 'removed'].includes(last.state), `lost: ${describeJob(job)}`);
 }
 
-/** A job fails only by its own fault, and each failure adds one dead letter. */
+/** Checks that a job failed only through its own fault, and that each failure added one dead letter. */
 function checkFailures({ plan: { options } }: Scenario, job: StoredJob, claims: readonly Claim[]): void {
   const failures = job.steps.filter(({ state }) => state === 'failed').map(({ revision }) => revision);
   const expected = options.deadLetter === undefined ? [] : failures;
@@ -80,7 +80,7 @@ function checkFailures({ plan: { options } }: Scenario, job: StoredJob, claims: 
       (each) => each.job === job && each.step.revision > (failures[index - 1] ?? 0) && each.step.revision < revision,
     );
     if (own.some(({ attempt }) => attempt?.action === 'throwFinal')) continue;
-    // A job that also crashes in isolation is blamed for its earlier crashes.
+    // A job that also crashes when it runs alone is charged for its earlier crashes.
     const stalls = own.filter(({ isOrphan }) => isOrphan);
     const isCulprit = stalls.slice(STALLS_BEFORE_ISOLATION).some((claim) => mayUseAttempt(claim, claims));
     const used = own.filter((claim) => mayUseAttempt(claim, claims) || (isCulprit && claim.isOrphan)).length;
@@ -103,7 +103,10 @@ function mayUseAttempt(claim: Claim, claims: readonly Claim[]): boolean {
   );
 }
 
-/** When a job starts, fewer than `groupConcurrency` jobs are ahead of it. A retried job joins the end of its group. */
+/**
+ * Checks that fewer than `groupConcurrency` jobs were ahead of each job when it started. A retried job goes to the end
+ * of its group.
+ */
 function checkGroupOrder({ history, groups, plan }: Scenario, group: string): void {
   const jobs = [...history.jobs.values()].filter(({ serial }) => groups.get(serial) === group);
   const joinedAt = ({ steps }: StoredJob, revision: number): number =>

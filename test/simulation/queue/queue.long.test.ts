@@ -25,7 +25,7 @@ async function simulateSeeds(count: number, isWanted: (plan: Plan) => boolean = 
 const SEARCH_SEEDS = 30;
 const MORE_SEEDS = seedCount(1, 8);
 
-/** A backlog of plain jobs, and no faults but those of requests. It shows the bugs that few drawn plans would show. */
+/** A plan with a backlog of plain jobs and only request faults. It exposes bugs that few random plans would. */
 const BACKLOG: Partial<Plan> = {
   members: 1,
   placement: 'member',
@@ -53,14 +53,14 @@ async function simulateBacklog(features: Partial<Plan>): Promise<void> {
 }
 
 // `npm run hunt` runs hundreds of seeds of `queue.test.ts`.
-test(`a queue keeps every property under faults, in ${MORE_SEEDS} more seeds`, () => simulateSeeds(MORE_SEEDS));
+test(`a queue satisfies every property under faults, in ${MORE_SEEDS} more seeds`, () => simulateSeeds(MORE_SEEDS));
 
-test('simulation catches a worker that completes a job that it should hand back', async (t) => {
+test('simulation catches a worker that completes a job that it should requeue', async (t) => {
   const planted = t.mock.method(HeldJob.prototype, 'abandon', function () {
     this.done().catch(() => {});
   });
   const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.closesWorkers && plan.handlerMs > 100);
-  // The handler goes on after the planted completion, and the message names what it did then.
+  // The handler continues after the injected completion, so the error message depends on what it did next.
   await assert.rejects(
     search,
     /completed after (nothing|release|retryAfter)|taken from a live worker|done\(\) wrote at/,
@@ -78,7 +78,7 @@ test('simulation catches a done() that reports leaseLost for a write with an unk
       throw error.code === 'unknownOutcome' ? new LeaseLostError(0n, 'planted') : error;
     });
   });
-  // A worker that closes at its deadline ends its lease while a reply is missing.
+  // A worker that closes at its deadline revokes its lease while a reply is still missing.
   const search = simulateBacklog({
     requestFaults: ['lostReply'],
     actions: ['done'],
@@ -98,12 +98,12 @@ test('simulation catches a worker that does not rewrite its key after a broken s
     const result = await commit.call(this, { ...txn, success: txn.success.filter((each) => each !== rewrite) });
     return { ...result, revision: registered.modRevision };
   });
-  // A late step then claims a job of which the worker never hears, or completes one behind its back.
+  // A delayed dispatcher step then claims or completes a job without the worker's knowledge.
   const search = simulateBacklog({ requestFaults: ['lateRequest', 'slowRequest'], requestFaultShare: 0.3 });
   await assert.rejects(search, /stuck: job|reported jobCancelled/);
 });
 
-test('simulation catches a worker that ignores its receipt after a broken stream', async (t) => {
+test('simulation catches a worker that, after a broken stream, ignores the receipt for completions already written', async (t) => {
   const { settle } = DispatcherClient.prototype;
   t.mock.method(DispatcherClient.prototype, 'settle', function () {
     settle.call(this, undefined);
@@ -111,13 +111,13 @@ test('simulation catches a worker that ignores its receipt after a broken stream
   await assert.rejects(simulateBacklog({ requestFaults: ['lostReply'] }), /reported jobCancelled/);
 });
 
-test('simulation catches a transaction that misses the claim of the job that it cancels', async (t) => {
-  // Every other move also writes the job's body or its index key.
+test('simulation catches a transaction that cancels a job without noticing its concurrent claim', async (t) => {
+  // Every other state transition also writes the job's body or its index key.
   const { compares } = Attempt.prototype;
   t.mock.method(Attempt.prototype, 'compares', function () {
     return compares.call(this).filter(({ key }) => !Buffer.from(key).includes('/waiting/'));
   });
-  // The job must still run at the commit. That is rare, so the search starts at a seed that finds it.
+  // The job must still be running at the commit. That is rare, so the search starts at a seed known to reach it.
   const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.calls.includes('transact') && plan.handlerMs > 100, 64);
   await assert.rejects(search, /untrue: .* in the transaction at/);
 });

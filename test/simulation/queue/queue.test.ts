@@ -6,6 +6,6 @@ import { simulateQueue } from './run.ts';
 const { SEED } = process.env;
 const SEEDS = SEED === undefined ? Array.from({ length: seedCount(2, 400) }, (_, index) => index + 1) : [Number(SEED)];
 
-test(`a queue keeps every property under faults, in ${SEEDS.length} seeds`, async () => {
+test(`a queue satisfies every property under faults, in ${SEEDS.length} seeds`, async () => {
   for (const seed of SEEDS) await simulateQueue(seed);
 });

@@ -24,10 +24,10 @@ type RequestFault = (typeof REQUEST_FAULTS)[number];
 export const PLACEMENTS = ['member', 'worker', 'mixed'] as const;
 export type Placement = (typeof PLACEMENTS)[number];
 
-/** The client as which a member calls itself for the queues outside a namespace. */
+/** Prefix of the client name under which a member's dispatchers call that member, for queues outside a namespace. */
 const DISPATCHERS = 'queues of ';
 
-/** A client, known by its clock, or the dispatchers of a member. */
+/** The sender of a request, identified by its clock: a client, or a member's dispatchers. */
 type Caller = Pick<Clock, 'wait'>;
 
 const DELAYS_MS = [20, 200, 1_000, 4_000];
@@ -43,14 +43,14 @@ export class RequestFaults implements Disposable {
   share: number;
   /** The clock of the client that gets no faults. */
   exempt: Clock | null = null;
-  /** Resolves when the requests that have failed so far, but are still on their way, have arrived. */
+  /** Resolves when all requests that have failed for their callers, but are still in flight, have arrived. */
   lateRequests: Promise<unknown> = Promise.resolve();
   readonly #call = NativeBackend.prototype.call;
   readonly #openQueue = NativeBackend.prototype.openQueue;
   readonly #memberCall = RunningMember.prototype.call;
   readonly #random: Random;
   readonly #kinds: readonly RequestFault[];
-  /** Resolves when a caller gets replies again. */
+  /** For each caller whose replies are held back, a promise that resolves when they are released. */
   readonly #holds = new Map<Caller, Promise<void>>();
 
   constructor(random: Random, kinds: readonly RequestFault[], share: number, placement: Placement = 'member') {
@@ -121,7 +121,10 @@ export class RequestFaults implements Disposable {
     return { draw: () => this.#draw(caller), delay: () => this.#delay(caller), held: () => this.#holds.get(caller) };
   }
 
-  /** Returns the fault of the caller's next request or message. A hold needs nothing more from it, and starts here. */
+  /**
+   * Draws the fault for the caller's next request or message. `heldReplies` takes effect here, so null is returned for
+   * it.
+   */
   #draw(caller: Caller): RequestFault | null {
     if (caller === this.exempt || this.#kinds.length === 0 || !this.#random.chance(this.share)) return null;
     const fault = this.#random.pick(this.#kinds);

@@ -97,7 +97,7 @@ async function run(scenario: Scenario, calm: AbortController): Promise<void> {
     (_, index) => new Producer(scenario, source, skewed(cluster.connect(`producer-${index}`))),
   );
   const replacing = plan.replacesJobs && new Producer(scenario, source, store).run(['replace'], REPLACE_GAP_MS);
-  // Few transactions commit under request faults, so a client without them races with the workers too.
+  // Few transactions commit under request faults, so a client without such faults also races with the workers.
   const booking =
     plan.calls.includes('transact') && new Producer(scenario, source, store).run(['transact'], BOOKING_GAP_MS);
   const producing = Promise.all([
@@ -158,7 +158,9 @@ async function disturbStore({ cluster: { store }, plan, random, faults, history,
   faults.isFull = false;
 }
 
-/** The queue's totals count each ending once, and no transaction has overwritten another's increment. */
+/**
+ * Checks that the queue's totals count each finished job once, and that no transaction overwrote another's increment.
+ */
 async function checkCounts({ cluster: { store }, history }: Scenario): Promise<void> {
   const steps = [...history.jobs.values()].flatMap((job) => job.steps);
   for (const state of ['completed', 'failed']) {
@@ -174,7 +176,7 @@ async function checkCounts({ cluster: { store }, history }: Scenario): Promise<v
   assert.equal(increments, serials.filter((serial) => counterOf(serial) !== null).length, 'an increment was lost');
 }
 
-/** A worker of the dead-letter queue gets each failure once, with the job's value and origin. */
+/** Checks that a worker of the dead-letter queue gets each failure once, with the job's value and origin. */
 async function checkDeadLetters({ cluster: { store }, history }: Scenario): Promise<void> {
   const expected = [...history.jobs.values()].flatMap(({ id, serial, deadLetters }) =>
     deadLetters.map(() => `${QUEUE} ${id} ${serial}`),

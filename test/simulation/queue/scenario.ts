@@ -8,7 +8,7 @@ import type { RequestFaults } from './request-faults.ts';
 
 export interface Value {
   readonly serial: number;
-  /** A `probe` occupies its slot until every worker runs one. */
+  /** The kind of job. A `probe` occupies its concurrency slot until every worker is running one. */
   readonly kind: 'normal' | 'crash' | 'probe';
   readonly padding: string;
 }
@@ -22,11 +22,11 @@ export interface Result {
 export interface Attempt {
   readonly serial: number;
   readonly token: number;
-  /** Null while the handler has not acted. It acts even after its signal has aborted. */
+  /** The handler's action, or null until it has acted. It acts even after its signal has aborted. */
   action: Action | null;
   /** The first thing that ended the attempt: the handler's action, or the code with which its signal aborted. */
   ending: string | null;
-  /** The latest revision known at that moment. */
+  /** The latest revision known when the attempt ended. */
   endRevision: number;
 }
 
@@ -39,7 +39,7 @@ export interface Scenario {
   readonly attempts: Attempt[];
   /** The group of each job that has one, by serial number. */
   readonly groups: Map<number, string>;
-  /** The calls that may remove a job, and the latest revision known before each. A missing id stands for all. */
+  /** The calls that may remove a job, and the latest revision known before each. An undefined id means all jobs. */
   readonly removals: { readonly call: 'cancel' | 'discard'; readonly id: string | undefined; readonly from: number }[];
   /** Assertions about what the API has reported. They run at the end, when the history is complete. */
   readonly checks: (() => void)[];

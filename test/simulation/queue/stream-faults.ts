@@ -2,7 +2,7 @@
 import type { QueueStream, ToDispatcher, ToWorker } from '../../../src/store/api/calls/queue-messages.ts';
 import { UnknownOutcomeError } from '../../../src/store/client/kv/errors.ts';
 
-/** What the faults of a stream's client do to its next message. */
+/** The faults to apply to the next message on a client's stream. */
 export interface MessageFaults {
   /** Returns the name of the fault, or null. */
   draw(): string | null;
@@ -12,8 +12,9 @@ export interface MessageFaults {
 }
 
 /**
- * A stream keeps its order, so a slow message holds up those behind it. After a lost message nothing more arrives in that
- * direction, and the stream ends. The dispatcher hears of that only later, and may go on claiming jobs until then.
+ * A stream with injected faults. It keeps its order, so a slow message delays later ones. After a lost message nothing
+ * more arrives in that direction, and the stream ends. The dispatcher learns of that only later, and may keep claiming
+ * jobs until then.
  */
 export class FaultyStream implements QueueStream {
   readonly #stream: QueueStream;

@@ -24,7 +24,7 @@ import { type Data, SimulatedServer } from './server.ts';
 const READYZ = new URL('http://host/readyz');
 const PROBE_TIMEOUT_MS = 3_000;
 
-/** What the hosts of one run share. */
+/** State shared by the hosts of one run. */
 export interface World {
   readonly time: VirtualTime;
   readonly random: Random;
@@ -42,10 +42,10 @@ export class Host {
   readonly world: World;
   machine: HostingMachine;
   incarnation: Incarnation;
-  /** Null while the directory is empty. */
+  /** The host's data, or null while its directory is empty. */
   data: Data | null = null;
   state: 'stopped' | 'opening' | 'open' | 'closing' = 'stopped';
-  /** Null unless the host is stalled. */
+  /** Time at which the host's stall began, or null if it is not stalled. */
   stalledAtMs: number | null = null;
   longestStallMs = 0;
   /** Called if `open` rejects, or the member stops by itself before a close. */
@@ -54,7 +54,7 @@ export class Host {
   #opened: InstanceServer | null = null;
   #hasWarned = false;
 
-  /** The machine boots when time next advances. */
+  /** Creates a host. Its machine boots when the simulated time next advances. */
   constructor(name: string, instance: string, world: World) {
     this.name = name;
     this.instance = instance;
@@ -106,7 +106,9 @@ export class Host {
     return response?.status === 200;
   }
 
-  /** SIGTERM, and SIGKILL after the grace period. Until `open` has resolved, a service has no store to close. */
+  /**
+   * Sends SIGTERM, and SIGKILL after the grace period. Until `open` has resolved, the service has no store to close.
+   */
   async stop(graceMs: number): Promise<Exit> {
     let exit: Exit = 'killed';
     if (this.state === 'open' && graceMs > 0) {
@@ -136,7 +138,7 @@ export class Host {
     simulation.restart(this.name);
   }
 
-  /** Like SIGSTOP, and SIGCONT after `ms`. */
+  /** Pauses the process for `ms`, like SIGSTOP followed by SIGCONT. */
   stall(ms: number): void {
     const { time, network } = this.world;
     this.#log(`stalls for ${Math.round(ms)} ms`);
@@ -176,7 +178,7 @@ export class Host {
         return { close: async () => connections.closePort(CLIENT_PORT) };
       },
       startServer: async (options) => {
-        await environment.sleep(this.world.random.between(5, 200)); // opening the directory
+        await environment.sleep(this.world.random.between(5, 200)); // simulates the time to open the directory
         this.#server = new SimulatedServer({ ...options, directory: null }, this);
         this.member.subscribe({ onCoreEvent: () => this.#logMembership() });
         return this.#server;

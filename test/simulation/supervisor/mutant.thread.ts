@@ -1,4 +1,7 @@
-/** Changes one source file as it loads, and posts the first seed that then fails the expected check, or null. */
+/**
+ * Worker thread that mutates one source file as it loads, and posts the first seed that then fails the expected check,
+ * or null.
+ */
 import assert from 'node:assert/strict';
 import { registerHooks } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';

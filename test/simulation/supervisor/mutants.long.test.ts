@@ -7,7 +7,10 @@ import { sample } from '../../support/seeds.ts';
 
 const SEEDS = Array.from({ length: 1_000 }, (_, index) => index + 1);
 
-/** `likelySeed` only saves time. If it no longer catches the mutant, the test searches, and prints one that does. */
+/**
+ * The mutants. `likelySeed` only saves time: if it no longer catches its mutant, the test searches, and prints a seed
+ * that does.
+ */
 const MUTANTS = [
   {
     bug: 'a close takes silent successors as leave to go',
@@ -47,7 +50,7 @@ const MUTANTS = [
 ];
 
 for (const { bug, likelySeed, ...mutant } of sample(MUTANTS, (_, index) => index === 0)) {
-  test(`the supervisor notices that ${bug}`, { timeout: 3_600_000 }, async (t) => {
+  test(`the supervisor simulation catches that ${bug}`, { timeout: 3_600_000 }, async (t) => {
     const workerData = { ...mutant, seeds: [likelySeed, ...SEEDS] };
     const worker = new Worker(new URL('./mutant.thread.ts', import.meta.url), { workerData });
     t.after(() => worker.terminate());

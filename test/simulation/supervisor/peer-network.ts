@@ -1,6 +1,6 @@
 /**
- * Stands for the TCP transport between members, and for the monitor's pings. Two members are connected once one has the
- * other's address, and the real `admit` accepts both. There are no relays, and no copied directories.
+ * Simulates the TCP transport between members, and the monitor's pings. Two members are connected once one has the
+ * other's address, and the real `admit` accepts both. Relays and copied directories are not simulated.
  */
 import type { NodeId } from '../../../src/kernel/address.ts';
 import {
@@ -16,12 +16,12 @@ import { admit, unlistedCallerAt } from '../../../src/store/server/membership/ad
 import type { VirtualTime } from '../../support/virtual-time.ts';
 
 const CONNECT_MS = 5;
-/** The third unanswered ping is sent two to three seconds into a stall. */
+/** Time until a stalled peer is detected: the third unanswered ping is sent two to three seconds into a stall. */
 const MISSED_PINGS_MS = 2_500;
 /** For this long after its start, a member does not know whether a peer without a connection is down. */
 const CONNECTING_MS = 3_000;
 
-/** What a data directory stores for handshakes. */
+/** The data that a directory stores for peer handshakes. */
 export interface Credentials {
   readonly node: NodeId;
   clusterId: string;
@@ -36,7 +36,7 @@ export interface PeerPort {
   readonly options: MemberOptions;
   readonly startedAtMs: number;
   readonly connections: Map<NodeId, PeerPort>;
-  /** When this member notices the end of each former connection. */
+  /** Time at which this member detects the loss of each former connection, by peer. */
   readonly lostAtMs: Map<NodeId, number>;
   peers: ReadonlyMap<NodeId, readonly Endpoint[]>;
   removed: ReadonlySet<NodeId>;
@@ -67,7 +67,7 @@ export class PeerNetwork {
     port.connections.clear();
   }
 
-  /** Call it after any change that may allow a new connection. */
+  /** Reconnects the members. Call it after any change that may allow a new connection. */
   redial(): void {
     this.#time.simulation.after(CONNECT_MS, () => {
       const awake = [...this.#ports].filter(({ host }) => host.stalledAtMs === null);

@@ -1,4 +1,7 @@
-/** A case that few of the supervisor's seeds reach, since the crash must fall between two steps of a replacement. */
+/**
+ * Covers a case that few of the supervisor's seeds reach, because the crash must fall between two steps of a
+ * replacement.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Host } from './host.ts';
@@ -8,7 +11,7 @@ import { Supervisor } from './supervisor.ts';
 const PLAN = { instances: ['a', 'b', 'c'], waitsFor: 'open' };
 
 for (const seed of [1, 2, 3]) {
-  test(`a new host that restarts does not open while its stopped predecessor is a member: seed ${seed}`, async () => {
+  test(`open() on a restarted new host does not resolve while its stopped predecessor is still a member: seed ${seed}`, async () => {
     const log = [];
     const world = createWorld(seed, log);
     const until = async (condition: () => boolean) => {

@@ -1,4 +1,4 @@
-/** One seed: installs a service, deploys it under load, and checks the result. */
+/** Runs one seed: installs a service, deploys it under load, and checks the result. */
 import assert from 'node:assert/strict';
 import { Random } from '../../../src/kernel/random.ts';
 import { Simulation } from '../../../src/runtimes/sim/simulation.ts';
@@ -15,18 +15,18 @@ const RUN_MS_MAX = 3_600_000;
 export interface Violation {
   readonly check: 'lost write' | 'lost quorum' | 'refusal' | 'stuck deploy' | 'error';
   readonly details: string;
-  /** The name of the exception that covers it, or null. */
+  /** Name of the documented exception that allows this failure, or null. */
   readonly excuse: string | null;
 }
 
 export interface Outcome {
   readonly violations: readonly Violation[];
-  /** Number of acknowledged writes that were looked for at the end. */
+  /** Number of acknowledged writes that were verified at the end. */
   readonly checkedWrites: number;
   readonly log: readonly string[];
 }
 
-/** Every third seed has shards. */
+/** Returns whether a seed uses a sharded store, as every third seed does. */
 export function isSharded(seed: number): boolean {
   return seed % 3 === 0;
 }

@@ -35,7 +35,8 @@ export class SimulatedServer {
       lastSeen: new Map(),
       directory: new SimulatedDirectory(name, definition, host.machine, false),
     };
-    host.data.history = withNewIncarnation(host.data.history, 0); // its random name is only compared
+    // the incarnation's name is random, but it is only compared, so the run stays deterministic
+    host.data.history = withNewIncarnation(host.data.history, 0);
     const lifecycle = new Lifecycle(name, (error) => {
       this.member.onFailure(error);
       options.onFailed(error);

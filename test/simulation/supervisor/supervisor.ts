@@ -6,13 +6,16 @@ import type { Random } from '../../../src/kernel/random.ts';
 import { type Exit, Host, type World } from './host.ts';
 
 const POLL_MS = 100;
-/** Longer than the longest stall, and the minute after which a silent member is given up. */
+/**
+ * Timeout for a host to become ready. It exceeds the longest stall plus the minute after which a silent member is
+ * presumed dead.
+ */
 const READY_MS_MAX = 200_000;
 /** The grace period that the manual recommends. */
 const RECOMMENDED_GRACE_MS = 90_000;
-/** Time for the leader to act on the last stop. */
+/** Time allowed for the leader to react after the last host has stopped. */
 const SETTLE_MS = 4_000;
-/** Longer than a close waits, and than a silent successor is kept. */
+/** A stall that outlasts both the timeout of a close, and the time for which a silent successor is kept. */
 const LONG_STALL_MS = 70_000;
 const STRATEGIES = ['start first', 'start all first', 'stop first', 'restart'] as const;
 
@@ -21,7 +24,7 @@ export interface Plan {
   readonly strategies: readonly (typeof STRATEGIES)[number][];
   readonly waitsFor: 'open' | 'readyz';
   readonly graceMs: number;
-  /** Probabilities for each step of a deploy. */
+  /** Probability of a stall at each step of a deploy. The other chances are per step too. */
   readonly stallChance: number;
   readonly crashChance: number;
   readonly wipeChance: number;
@@ -58,7 +61,7 @@ export interface Refusal {
   readonly hasCrashed: boolean;
   /** Whether a newer host had been started for the instance. */
   readonly isOutdated: boolean;
-  /** Whether it is the instance's newest host, and was started beside a running one. */
+  /** Whether this is the instance's newest host, and was started while an older one was running. */
   readonly isSuccessor: boolean;
 }
 
@@ -66,12 +69,12 @@ export class StuckError extends Error {}
 
 export class Supervisor {
   readonly hosts: Host[] = [];
-  /** By member name. */
+  /** Why each stopped member no longer runs, by member name. */
   readonly departures = new Map<string, Departure>();
   readonly refusals: Refusal[] = [];
   readonly #plan: Plan;
   readonly #world: World;
-  /** The host of each instance in the `cluster` that a starting host gets. */
+  /** For each instance, the host that is listed in the `cluster` option of newly started hosts. */
   readonly listed = new Map<string, Host>();
   readonly #crashed = new Set<Host>();
   #hasFaults = false;
@@ -81,7 +84,7 @@ export class Supervisor {
     this.#world = world;
   }
 
-  /** The hosts that run, and have not been told to stop. */
+  /** The hosts that are running and have not been told to stop. */
   get running(): Host[] {
     return this.hosts.filter(({ state }) => state === 'opening' || state === 'open');
   }
@@ -173,7 +176,8 @@ export class Supervisor {
       const isSuccessor = older.length > 0 && !isOutdated;
       const hasCrashed = this.#crashed.has(host);
       this.refusals.push({ error, stallMs: host.longestStallMs, isOutdated, isSuccessor, hasCrashed });
-      void this.#world.time.sleep(0).then(() => this.#eraseAndRestart(host, 'refused')); // as the error advises
+      // erase and restart, as the error message advises
+      void this.#world.time.sleep(0).then(() => this.#eraseAndRestart(host, 'refused'));
     };
     this.hosts.push(host);
     await this.#world.time.sleep(1);
@@ -181,7 +185,10 @@ export class Supervisor {
     return host;
   }
 
-  /** A fault from which a host has recovered does not excuse its eviction by a later host. */
+  /**
+   * Clears a host's past faults, because a fault from which it has recovered does not justify its eviction by a later
+   * host.
+   */
   #forgetPastFaults(host: Host): void {
     if (host.state !== 'open' || host.stalledAtMs !== null) return;
     host.longestStallMs = 0;
@@ -197,7 +204,7 @@ export class Supervisor {
     await Promise.all(stops);
   }
 
-  /** A host for which another has been started stays down. */
+  /** Erases a host's data and restarts it. It stays down if a replacement host has been started. */
   #eraseAndRestart(host: Host, cause: 'wiped' | 'refused'): void {
     if (!this.running.includes(host)) return;
     this.#world.log(`${host.name} loses its data: ${cause}`);
@@ -218,7 +225,7 @@ export class Supervisor {
     }
   }
 
-  /** Faults strike soon after a start or a stop, when most can go wrong. */
+  /** Injects faults soon after a start or a stop, when they can do the most harm. */
   #injectFaults(): void {
     const { random, time } = this.#world;
     const soon = async (fault: () => void) => {
@@ -231,7 +238,7 @@ export class Supervisor {
     if (random.chance(this.#plan.wipeChance)) void soon(() => this.#wipeOne());
   }
 
-  /** Most crashes are those of the new release. The process restarts on its directory. */
+  /** Crashes one host, usually one of the new release. The process restarts with its directory. */
   #crashOne(): void {
     const { random } = this.#world;
     const host = random.chance(0.7) ? this.hosts.at(-1) : random.pick(this.hosts);
@@ -243,7 +250,7 @@ export class Supervisor {
     host.stall(random.chance(0.05) ? LONG_STALL_MS : random.exponential(500)); // the backoff before the restart
   }
 
-  /** Losing a second voter of three is fatal for any design, and shows little. So it is rare. */
+  /** Wipes one host's disk. It rarely wipes a second voter of three, because no design survives that. */
   #wipeOne(): void {
     const { random } = this.#world;
     const absent = [...this.listed.keys()].filter(

@@ -30,7 +30,7 @@ export class Writer {
       void this.#write(random.pick(PREFIXES));
   }
 
-  /** Whether every group takes a write: each shard, the group that holds the leases, and the core. */
+  /** Returns whether every group accepts a write: each shard, the lease group, and the core. */
   async writesEverywhere(): Promise<boolean> {
     while (this.#supervisor.hosts.some(({ stalledAtMs }) => stalledAtMs !== null)) await this.#world.time.sleep(100);
     for (const prefix of PREFIXES) if (!(await this.#retry(() => this.#write(prefix)))) return false;
@@ -52,7 +52,7 @@ export class Writer {
     return response;
   }
 
-  /** Returns null if the call fails. */
+  /** Sends a request, and returns its response, or null if it fails. */
   async #call(request) {
     const { random, time } = this.#world;
     const open = this.#supervisor.running.filter(({ state, stalledAtMs }) => state === 'open' && stalledAtMs === null);
