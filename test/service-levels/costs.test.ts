@@ -18,11 +18,11 @@ import { LARGE_VALUE, OPERATIONS } from './operations.ts';
 
 const CALLS = 10;
 const REPLICAS = 3;
-/** Long enough for the work that follows a response, so that no two calls share a batch. */
+/** Pause between calls. It outlasts the work that follows a response, so that no two calls share a batch. */
 const PAUSE_MS = 20;
 
 for (const topology of TOPOLOGIES) {
-  test(`${topology}: each operation stays within its requests, writes and bytes, heartbeats included`, (t) =>
+  test(`${topology}: each operation stays within its budget of requests, writes and bytes, heartbeats included`, (t) =>
     Deployment.run(topology, 2, async (deployment) => {
       const instance = deployment.addInstance();
       for (const [name, { run }] of Object.entries(OPERATIONS)) {
@@ -44,7 +44,7 @@ for (const topology of TOPOLOGIES) {
     }));
 }
 
-test('sharded: an order inside one shard stays within its queries and peer messages', (t) =>
+test('sharded: a checkout inside one shard stays within its budget of queries and peer messages', (t) =>
   Deployment.run('sharded', 1, async (deployment) => {
     const random = new Random(1);
     let peerMessages = 0;

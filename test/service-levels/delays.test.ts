@@ -1,4 +1,4 @@
-/** Delays that the events cause only with unlucky timing. Each test here arranges that timing. */
+/** Tests for delays that occur only with unlucky timing. Each test arranges that timing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { put, txn } from '../../src/store/machine/requests.ts';
@@ -17,7 +17,7 @@ function assertTakesUnder(ms, { simulation }, run) {
   assert(simulation.nowMs - startMs < ms, `it took ${simulation.nowMs - startMs} ms`);
 }
 
-test('a leader that outlasts an outage resends its large proposals without backoff', () => {
+test('a leader that survives an outage resends its large proposals without backoff', () => {
   const store = new ByHand({ timing: { toleratedStallMs: 10_000 } });
   const leader = store.leaderOf(GROUP);
   store.call(set('b'), leader);
@@ -40,7 +40,7 @@ test('a member that stops just after it has answered a transaction leaves no loc
     assert.deepEqual([...deployment.meter.fired], []);
   }));
 
-test('after its leader has moved away, a group is led by an old voter, and answers without a retry', () => {
+test("after a move removes a group's leader, an existing voter leads it, and writes need no retry", () => {
   const store = new PlacedCluster([...'abc'], ['d']).growBy({ movesMax: 0 });
   store.move(GROUP, [...'abc']);
   store.put('b');
@@ -56,7 +56,7 @@ test('after its leader has moved away, a group is led by an old voter, and answe
   assert.equal(store.replica('d', GROUP)?.isLeader, false);
 });
 
-/** Writes the keys for as long as `goesOn` holds, and checks that watches at the members get each event promptly. */
+/** Writes the keys while `goesOn` returns true, and checks that watches at the members get each event promptly. */
 async function assertPromptWatches(deployment, members, keys, goesOn) {
   const { simulation } = deployment;
   const { connectOverGrpc } = deployment.addInstance();
@@ -83,16 +83,16 @@ async function assertPromptWatches(deployment, members, keys, goesOn) {
   }
 }
 
-test('watches leave a replica that a move has removed, without waiting for the map', () =>
+test('watches fail over from a replica that a move has removed, without waiting for the shard map', () =>
   Deployment.run('sharded', 1, async (deployment) => {
     const isMoving = () => deployment.map.groups.values().some(({ move }) => move !== null);
-    await deployment.sleep(6_000); // the placer leaves a group alone after it has moved the group's leader
+    await deployment.sleep(6_000); // placement does not touch a group for a while after moving its leader
     await deployment.join({ isAdvertised: false });
     await deployment.until('a replica moves', isMoving);
     await assertPromptWatches(deployment, [...'abc'], ['a', 'k', 'w'], isMoving);
   }));
 
-test('while a move is stuck, the leaving replica serves its watches, although a replica that stays is dead', () =>
+test('while a move is stuck, the outgoing replica serves its watches, although a remaining replica is dead', () =>
   Deployment.run('sharded', 1, async (deployment) => {
     const { simulation } = deployment;
     const move = () => deployment.map.groups.get(GROUP).move;

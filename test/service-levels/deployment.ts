@@ -1,5 +1,5 @@
 /**
- * A simulated store of three members, with what an operator can do to them. Sizes and bandwidths are scaled down
+ * A simulated store of three members, with the actions that an operator can take. Sizes and bandwidths are scaled down
  * unless `isFullSize`, and times are not.
  */
 import assert from 'node:assert/strict';
@@ -26,7 +26,7 @@ import { Meter } from './meter.ts';
 export const TOPOLOGIES = ['single group', 'sharded'] as const;
 export type Topology = (typeof TOPOLOGIES)[number];
 
-/** Stands for a mebibyte. */
+/** A mebibyte, scaled down. */
 export const MIB = 2 ** 20 / 16;
 const LIMITS = {
   historyPageBytesMax: MIB,
@@ -50,7 +50,7 @@ export interface Instance {
   readonly name: string;
   /** The client that `connect()` returns. */
   readonly store: Store;
-  /** Returns a new gRPC client, like etcd's. Unlike `store`, it tells the member when it gives a request up. */
+  /** Returns a new gRPC client, like etcd's. Unlike `store`, it notifies the member when it cancels a request. */
   connectOverGrpc(timeoutMs: number, onlyMember?: NodeId): Store;
   /** Steps the wall clock, and leaves the monotonic clock alone. */
   stepWallClock(byMs: number): void;
@@ -67,7 +67,7 @@ export class Deployment extends SimulatedStore {
   readonly topology: Topology;
   readonly meter: Meter;
   readonly #unusedNames = NAMES.slice(FOUNDERS.length);
-  /** Null until `startHashChecks`. */
+  /** The members' consistency checks, or null until `startHashChecks`. */
   #checks: ConsistencyCheck[] | null = null;
   #instanceCount = 0;
 
@@ -174,7 +174,7 @@ export class Deployment extends SimulatedStore {
     for (const peer of this.members) peer.onDisconnected(member.name);
   }
 
-  /** Kills a member for good. Its machine refuses connections from now on. */
+  /** Kills a member permanently. Its machine refuses connections from now on. */
   async erase(member: RunningMember): Promise<void> {
     await this.kill(member);
     this.simulation.destroy(member.name);
@@ -195,7 +195,7 @@ export class Deployment extends SimulatedStore {
     refuseConnections(this.running.get(name).incarnation);
   }
 
-  /** Gives the hash check the side channel that a `Host` has. */
+  /** Connects a member's consistency check to its peers, through a side channel like that of a real `Host`. */
   #attachCheck(member: RunningMember, incarnation: Incarnation): ConsistencyCheck {
     const { name, core, lifecycle, environment } = member;
     const node = Object.assign(Object.create(member.node), {

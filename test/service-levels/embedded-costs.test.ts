@@ -1,4 +1,7 @@
-/** Holds the exact costs of the workloads of `npm run bench -- cost`. Time stands still, so no background task adds to them. */
+/**
+ * Pins the exact costs of the workloads of `npm run bench -- cost`. The clock is frozen, so no background task adds to
+ * them.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { coterieDatabase } from '../../bench/embedded/coterie-database.ts';
@@ -10,7 +13,10 @@ const ENTRIES = 1_000;
 const END_KEY = 'end';
 const realSetImmediate = setImmediate;
 
-/** For all of a workload's `calls` together. A row is a key that is put or deleted. Lower a budget when the cost falls. */
+/**
+ * Total cost of all `calls` of each workload. A row is a key that is put or deleted. Lower a budget when the cost
+ * falls.
+ */
 const BUDGETS = [
   { name: 'get', calls: 1, requests: 1, rows: 0, parses: 1 },
   { name: 'lookup', calls: 1, requests: 2, rows: 0, parses: 1 },
@@ -27,7 +33,7 @@ const BUDGETS = [
   { name: 'checkout', calls: 48, requests: 242, rows: 816, parses: 384 },
 ];
 
-test('each operation of an embedded store takes exactly its requests, rows written and JSON parses', async (t) => {
+test('each operation of an embedded store costs exactly its budget of requests, rows written and JSON parses', async (t) => {
   t.mock.timers.enable({ now: Date.UTC(2030, 0) });
   const backend = await EmbeddedBackend.start(null, 'a');
   await using store = new BackedStore(backend);

@@ -2,7 +2,8 @@ import { everyNth, IS_WIDE, seedCount } from '../support/seeds.ts';
 import { describeEvents } from './events.suite.ts';
 import { EVENTS } from './events.ts';
 
-// The suite has every second event, alone. The hunt has all, and then twice in a row. `events.test.ts` has seed 1.
+// By default, every second event runs once. With SEEDS=wide all events run, once and then twice in a row.
+// `events.test.ts` covers seed 1.
 const events = everyNth(2, Object.keys(EVENTS));
 const bursts = IS_WIDE ? [1, 2] : [1];
 

@@ -22,7 +22,7 @@ export function describeEvents(seed: number, events: readonly EventName[], burst
 
       for (const [event, where, budget] of BUDGETS) {
         if (!events.includes(event) || (where !== 'both' && where !== topology)) continue;
-        test(`"${event}" stays within its budget`, async () => {
+        test(`the errors, delays and costs caused by "${event}" stay within its budget`, async () => {
           assert.deepEqual(await runEvent(control, event, budget, bursts), []);
         });
       }

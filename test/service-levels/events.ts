@@ -1,4 +1,4 @@
-/** The events of an ordinary week. Each ends when an operator would say that it is over, and fails if it has no effect. */
+/** Routine operational events. Each ends when an operator would consider it over, and fails if it had no effect. */
 import assert from 'node:assert/strict';
 import { isMember } from '../../src/replication/membership/membership.ts';
 import { type Deployment, MIB } from './deployment.ts';
@@ -19,13 +19,16 @@ export const CLOCK_STEP_MS = 1_000;
 /** @param round  number of times that the event has happened before */
 type Event = (deployment: Deployment, load: Load, round: number) => Promise<void>;
 
-/** The node's 100 Mbit/s carry the load, but not also a copy that overtakes the load. */
+/**
+ * Returns an event that adds a node with a 100 Mbit/s link. That carries the load, but not also a replica copy fast
+ * enough to catch up.
+ */
 function addSlowerNode(isAdvertised: boolean): Event {
   return async (deployment, { instances: [{ store }] }, round) => {
     const { simulation, members, topology } = deployment;
     if (round === 0) {
       for (let key = 0; key < 32; key += 1) await store.put(`a/archive/${key}`, LARGE_VALUE);
-      await deployment.sleep(6_000); // the placer leaves a group alone after it has moved the group's leader
+      await deployment.sleep(6_000); // placement does not touch a group for a while after moving its leader
     }
     const node = await deployment.join({ isAdvertised });
     simulation.degrade(
@@ -50,7 +53,7 @@ export const EVENTS = {
     }
   },
 
-  /** The leader loses its disk. Its machine stays up: a watch would wait 2 s for each machine that is silent. */
+  /** The leader loses its disk. Its machine stays up, because a watch would wait 2 s for each unresponsive machine. */
   'replaced member': async (deployment) => {
     const lost = deployment.leader;
     await deployment.erase(lost);
@@ -84,22 +87,22 @@ export const EVENTS = {
     await deployment.until('the groups are compared', () => deployment.completedHashChecks >= wanted);
   },
 
-  /** No member reaches another, for just longer than a lease's TTL. */
+  /** All members are partitioned from each other, for slightly longer than a lease's TTL. */
   outage: async (deployment) => {
     const names = deployment.members.map(({ name }) => name);
     const cut = deployment.simulation.partition(names.flatMap((from) => names.map((to) => [from, to] as const)));
     await deployment.sleep(OUTAGE_MS);
     deployment.simulation.heal(cut);
-    await deployment.sleep(2_000); // longer than a failover, or two outages would be one
+    await deployment.sleep(2_000); // longer than a failover, so that consecutive outages stay separate
   },
 
-  /** Members read no wall clock, so this is the worse case: the leader's monotonic clock stands still meanwhile. */
+  /** Members read no wall clock, so this simulates the worse case: the leader's monotonic clock stops for a while. */
   'clock set back': async (deployment) => {
     deployment.simulation.jumpClock(deployment.leader.name, -CLOCK_STEP_MS);
     await deployment.sleep(CLOCK_STEP_MS);
   },
 
-  /** It watches and reads far more than its link carries, and then leaves. */
+  /** A client watches and reads far more than its link can carry, and then disconnects. */
   'slow caller': async (deployment) => {
     const { name, store } = deployment.addInstance();
     const links = deployment.members.map((member) => [member.name, name] as const);
@@ -113,7 +116,7 @@ export const EVENTS = {
     await deployment.sleep(10);
   },
 
-  /** It gives up transactions on another instance's keys, and sends requests that are refused. */
+  /** A client abandons transactions on another instance's keys, and sends requests that are refused. */
   'failing caller': async (deployment, { instances: [{ name }] }) => {
     const fail: Activity = async (instance, load) => {
       for (let copy = 0; copy < 5; copy += 1) await giveUpTransactions({ ...instance, name }, load);

@@ -7,7 +7,10 @@ import type { Cost } from './meter.ts';
 import type { Workload } from './operations.ts';
 
 const WARM_UP_MS = 1_500;
-/** Length of the period in which all must be as before. It outlasts the recovery of a transaction. */
+/**
+ * Length of the quiet period in which behaviour must be back to normal. It is longer than the recovery of a
+ * transaction.
+ */
 const QUIET_MS = 2_000;
 const CONTROL_PERIODS = 3;
 
@@ -83,7 +86,7 @@ export function runEvent(
   });
 }
 
-/** Returns the function that ends the period. */
+/** Starts a measurement period, and returns the function that ends it. */
 function beginPeriod({ meter }: Deployment, { samples }: Load): (title: string, budget: Budget) => Period {
   const first = samples.length;
   meter.fired.clear();

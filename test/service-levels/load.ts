@@ -6,9 +6,9 @@ import type { Workload } from './operations.ts';
 export interface Sample {
   readonly operation: string;
   readonly startMs: number;
-  /** Infinity until the operation has ended. */
+  /** Duration of the operation, or Infinity until it has ended. */
   tookMs: number;
-  /** Null unless the operation has failed. */
+  /** The operation's error, or null unless it has failed. */
   error: string | null;
 }
 
@@ -19,7 +19,7 @@ export class Load {
   readonly #random: Random;
   #isStopped = false;
 
-  /** @param samples  another load's, to be judged together with it */
+  /** @param samples  another load's samples, to which this load adds its own so that both are evaluated together */
   constructor(deployment: Deployment, { instances, operations, activities }: Workload, samples: Sample[] = []) {
     this.samples = samples;
     this.#deployment = deployment;
@@ -33,7 +33,7 @@ export class Load {
     }
   }
 
-  /** Starts once in each interval, at a random point, so that the load does not fall into step with a timer. */
+  /** Calls `start` once per interval, at a random offset, so that the load does not synchronize with a timer. */
   repeat(perSecond: number, start: (turn: number) => Promise<unknown>): void {
     void this.#repeat(perSecond, start);
   }

@@ -1,4 +1,4 @@
-/** Observes a run from outside: what it costs, and which safeguards fire. */
+/** Measures a run from outside: its cost, and which safeguards fire. */
 import { type Address, type NodeId, nodeOf } from '../../src/kernel/address.ts';
 import { decode } from '../../src/kernel/data/decode.ts';
 import type { SentMessage } from '../../src/kernel/node.ts';
@@ -12,7 +12,7 @@ import { decodeEnvelope } from '../../src/store/sharding/messages.ts';
 import { Router, type RouterMessage } from '../../src/store/sharding/router/router.ts';
 import { GroupReplica } from '../../src/store/sharding/shard/replica.ts';
 
-/** Whether a step of a process shows that the safeguard has fired. */
+/** For each safeguard, a predicate that detects from a process's step that it has fired. */
 const SAFEGUARDS = {
   'transaction recovery': (process, effects) =>
     process instanceof Router &&
@@ -43,7 +43,10 @@ export interface Cost {
   commands: number;
   /** Queries that routers send to shards, including the polls of watches. */
   queries: number;
-  /** Messages between members that carry a request, a log entry, or the reply to one. Heartbeats go by time instead. */
+  /**
+   * Messages between members that carry a request, a log entry, or a reply. Heartbeats are excluded, because they
+   * depend on time and not on load.
+   */
   peerMessages: number;
   /** Bytes on all links. */
   bytes: number;
@@ -52,7 +55,7 @@ export interface Cost {
 export class Meter implements RunObserver {
   /** The safeguards that have fired since this was last cleared. */
   readonly fired = new Set<string>();
-  /** Elections that have been won, in any group. */
+  /** Number of elections won, in any group. */
   elections = 0;
   readonly #total: Cost = { requests: 0, writes: 0, commands: 0, queries: 0, peerMessages: 0, bytes: 0 };
   readonly #members: readonly NodeId[];

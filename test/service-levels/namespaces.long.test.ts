@@ -4,7 +4,7 @@ import { simulateCheckouts } from '../../bench/scale/checkouts.ts';
 
 const COMMANDS_MAX = 4;
 
-test('a store with checkouts in 64 namespaces splits itself between them, and an order takes no more commands', async (t) => {
+test('a store with checkouts in 64 namespaces splits at namespace boundaries, so orders need no extra commands', async (t) => {
   const { bounds, commandsPerOrder } = await simulateCheckouts({
     nodes: 3,
     namespaces: 64,
@@ -19,7 +19,7 @@ test('a store with checkouts in 64 namespaces splits itself between them, and an
   assert(commandsPerOrder <= COMMANDS_MAX, `an order took ${commandsPerOrder} commands`);
 });
 
-test('a store with one shop stays whole', async () => {
+test('a store with checkouts in a single namespace does not split', async () => {
   const { bounds, commandsPerOrder } = await simulateCheckouts({
     nodes: 3,
     namespaces: 1,

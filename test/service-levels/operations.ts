@@ -1,4 +1,4 @@
-/** What the instances of the service do. In a sharded store, `a/`, `k/` and `t/` are in different shards. */
+/** The operations that the service's instances run. In a sharded store, `a/`, `k/` and `t/` are in different shards. */
 import assert from 'node:assert/strict';
 import { op } from '../../src/store/client/kv/operations.ts';
 import type { Store } from '../../src/store/facade/store.ts';
@@ -23,7 +23,7 @@ export const OPERATIONS = {
   'small put': { perSecond: 4, run: ({ store, name }) => store.put(`a/${name}/small`, 'x') },
   'large put': { perSecond: 8, run: ({ store, name }, turn) => store.put(`a/${name}/large/${turn % 64}`, LARGE_VALUE) },
   get: { perSecond: 4, run: ({ store, name }) => store.get(`k/${name}/account`) },
-  // One request. Each instance adds keys, so `store.range` would take more pages than in the control run.
+  // Use a single request. Each instance adds keys, so `store.range` would need more pages than in the control run.
   range: { perSecond: 1, run: ({ store }) => store.commit({ success: [op.get({ from: 'k/', to: 'u/' })] }) },
   transaction: { perSecond: 2, run: ({ store, name }) => transfer(store, name) },
   'leased put': {
@@ -31,15 +31,15 @@ export const OPERATIONS = {
     run: async ({ store, name }, turn) => {
       await using lease = await store.lease(60);
       await store.put(`t/${name}/leased/${turn}`, 'x', { lease });
-      await store.clock.wait(20); // the work that the key announces
+      await store.clock.wait(20); // simulates work done while the key exists
     },
   },
 } satisfies Record<string, Operation>;
 
-/** Work that lasts as long as its instance, and reports to the load by itself. */
+/** A task that runs for its instance's lifetime, and reports its own samples to the load. */
 export type Activity = (instance: Instance, load: Load) => Promise<void>;
 
-/** Measures the time from a put to its event. An event that never comes leaves its sample unfinished. */
+/** Measures the time from a put to its watch event. If the event never arrives, the sample stays unfinished. */
 export const watchChanges: Activity = async ({ store, name }, load) => {
   const key = `w/${name}`;
   const waiting = new Map<string, () => void>();
@@ -66,7 +66,9 @@ export const holdLease: Activity = async ({ store, name }, load) => {
   }
 };
 
-/** Gives up transactions on keys that others use, at every stage: by cancelling, timing out, or disconnecting. */
+/**
+ * Abandons transactions on keys that other clients use, at every stage: by cancelling, timing out, or disconnecting.
+ */
 export const giveUpTransactions: Activity = async ({ name, connectOverGrpc }, load) => {
   load.repeat(2, async (turn) => {
     const how = ['cancel', 'time out', 'disconnect'][turn % 3];
@@ -85,7 +87,7 @@ export interface Workload {
   readonly activities: readonly Activity[];
 }
 
-/** Writes 8 MiB/s, a fifteenth of what a link carries. */
+/** A mixed workload that writes 8 MiB/s, a fifteenth of a link's capacity. */
 export const MIXED: Workload = {
   instances: 2,
   operations: OPERATIONS,

@@ -1,6 +1,6 @@
 /**
- * A leader's machine is suspended, and its clock with it. The others elect a leader and write. When the machine resumes,
- * its leader lease seems to have time left, and a client reads there before it hears from any peer.
+ * A leader's machine is suspended, and its clock with it. The others elect a leader and write. When the machine
+ * resumes, its leader lease appears to have time left, and a client reads there before any peer's message arrives.
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
@@ -32,7 +32,7 @@ function readAfterSuspension(topology: Topology, options: DeploymentOptions): Pr
     await read();
 
     const cut = simulation.partition([...'ab'].flatMap((peer) => [[peer, 'c'] as const, ['c', peer] as const]));
-    simulation.clockMs('c'); // a clock that is set back stands still at its last reading
+    simulation.clockMs('c'); // a simulated clock that is set back stays at its last reading
     simulation.jumpClock('c', -SUSPENSION_MS);
     simulation.pause('c', SUSPENSION_MS);
     await Promise.all([atFollower.put('key', 'new'), deployment.sleep(SUSPENSION_MS)]);
@@ -48,11 +48,11 @@ function readAfterSuspension(topology: Topology, options: DeploymentOptions): Pr
 
 for (const topology of TOPOLOGIES) {
   describe(`a leader that was suspended, ${topology}`, () => {
-    test('returns no old value by default', async () => {
+    test('by default, a resumed leader serves no stale value', async () => {
       assert.equal(await readAfterSuspension(topology, {}), 'unavailable');
     });
 
-    test('returns an old value with lease reads', async () => {
+    test('with lease reads, a resumed leader serves a stale value', async () => {
       assert.equal(await readAfterSuspension(topology, { reads: 'lease' }), 'old');
     });
   });

@@ -4,16 +4,18 @@ import { IS_WIDE, sample, seedCount } from '../../support/seeds.ts';
 import { Deployment, TOPOLOGIES, type Topology } from '../deployment.ts';
 import { COST_FACTOR_MAX } from './budgets.ts';
 
-/** A backlog's jobs are added at once. Each handler takes 5 ms. */
+/** The load patterns. A backlog's jobs are added all at once. Each handler takes 5 ms. */
 const LOADS = {
   quiet: { jobs: 10, intervalMs: 300 },
   busy: { jobs: 100, intervalMs: 20 },
   backlog: { jobs: 200, intervalMs: 0 },
 };
-/** A job without a group needs these only if the queue is not quiet: one before its claim, and one beside each write. */
+/** Reads that a job without a group needs only if the queue is busy: one before its claim, and one with each write. */
 const READS_SAVED_BY_WATCH = 3;
 
-/** Returns the requests for each job under each load, including its `add`, less what idle workers send anyway. */
+/**
+ * Returns the requests per job under each load, including its `add`, minus the requests that idle workers send anyway.
+ */
 function measure(topology: Topology, seed: number, workers: number, groups: number): Promise<Record<string, number>> {
   return Deployment.run(topology, seed, async (deployment) => {
     const { meter, simulation } = deployment;
@@ -38,7 +40,7 @@ function measure(topology: Topology, seed: number, workers: number, groups: numb
           await deployment.sleep(intervalMs);
         }
         await deployment.until('the jobs have completed', () => completed === jobs);
-        await deployment.sleep(1_000); // the turns of the other workers pass
+        await deployment.sleep(1_000); // let the other workers' turns to claim pass
       });
       costs[load] = (requests - idlePerMs * (simulation.nowMs - startMs)) / jobs;
     }
@@ -49,7 +51,7 @@ function measure(topology: Topology, seed: number, workers: number, groups: numb
 for (let seed = 1; seed <= seedCount(1, 2); seed += 1) {
   for (const topology of TOPOLOGIES) {
     for (const groups of sample([0, 10], (count) => (count === 0) === (topology === 'sharded'))) {
-      test(`seed ${seed}, ${topology}, ${groups} groups: a job's requests do not grow with the workers`, async (t) => {
+      test(`seed ${seed}, ${topology}, ${groups} groups: requests per job do not grow with the number of workers`, async (t) => {
         const costs = [];
         for (const workers of IS_WIDE ? [1, 10, 50] : [1, 10])
           costs.push(await measure(topology, seed, workers, groups));
@@ -57,7 +59,7 @@ for (let seed = 1; seed <= seedCount(1, 2); seed += 1) {
           (load) => `${load}: ${costs.map((cost) => cost[load].toFixed(1)).join(', ')}`,
         );
         t.diagnostic(found.join('; '));
-        // A busy single worker shares requests among its jobs, so the reference is a job on its own.
+        // A single busy worker batches the requests of its jobs, so the baseline is an isolated job.
         for (const load of Object.keys(LOADS)) {
           const reads = load === 'quiet' || groups > 0 ? 0 : READS_SAVED_BY_WATCH;
           const allowed = COST_FACTOR_MAX * (costs[0].quiet + reads);

@@ -22,7 +22,7 @@ export interface Scenario {
 
 export function testScenario({ seed, topology, instances, event, times }: Scenario): void {
   const budget = event === 'killed instance' && times > 1 ? KILLED_TWICE : BUDGETS[event];
-  test(`seed ${seed}, ${topology}, ${instances} instances: ${times} × "${event}" stays within its budget`, (t) =>
+  test(`seed ${seed}, ${topology}, ${instances} instances: the impact of ${times} × "${event}" stays within its budget`, (t) =>
     Deployment.run(topology, seed, async (deployment) => {
       const warnings = collectWarnings(t);
       const service = new Service(deployment);

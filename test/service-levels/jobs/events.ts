@@ -1,4 +1,4 @@
-/** The events of an ordinary week for the service. */
+/** Routine operational events for a service that runs jobs. */
 import assert from 'node:assert/strict';
 import type { Store } from '../../../src/exports/coterie.ts';
 import type { Deployment } from '../deployment.ts';
@@ -6,7 +6,7 @@ import { EVENTS as STORE_EVENTS } from '../events.ts';
 import { type Service, type ServiceInstance, TTL_MS } from './service.ts';
 
 export const OUTAGE_MS = 1.2 * TTL_MS;
-/** Long enough for the jobs to start again, and too short for the long ones to end. */
+/** Time between two outages: long enough for the jobs to restart, and too short for the long jobs to finish. */
 export const BETWEEN_OUTAGES_MS = 4_000;
 export const REPORT_MS = 200;
 export const GRACE_MS = 200;
@@ -35,7 +35,7 @@ async function shutDown(service: Service, instance: ServiceInstance): Promise<vo
   await instance.store.close();
 }
 
-/** Each way in which `store` sends a job to the end of a queue must get it through a backlog that never ends. */
+/** Checks that a job which `store` moves to the end of a queue, in any way, still runs despite a permanent backlog. */
 async function moveJobsInBacklog(deployment: Deployment, producer: Store, store: Store): Promise<void> {
   const name = `backlog-${deployment.simulation.nowMs}`;
   const [produced, queue] = [producer.queue<string>(name), store.queue<string>(name, { attempts: 1 })];
@@ -83,9 +83,9 @@ export const EVENTS = {
 
   'rolling restart': STORE_EVENTS['rolling restart'],
 
-  /** No member reaches another, so the store expires no lease meanwhile. */
+  /** All members are partitioned from each other, so no lease expires meanwhile. */
   outage: (deployment) => cut(deployment, deployment.members, deployment.members),
-  /** The store keeps running, and expires the workers' leases. */
+  /** The instances are partitioned from the store, which keeps running and expires the workers' leases. */
   'network cut': (deployment, { instances }) => cut(deployment, instances, deployment.members),
   'one instance cut off': (deployment, service) => cut(deployment, [busiest(service)], deployment.members),
 
@@ -99,7 +99,7 @@ export const EVENTS = {
     await moveJobsInBacklog(deployment, load.instances[0].store, store);
   },
 
-  /** All clocks are ahead for as long as they are then set back. */
+  /** All clocks jump ahead, stay ahead for as long as that jump, and are then set back. */
   'clocks ahead and set back': async (deployment, { instances }) => {
     for (const sign of [1, -1]) {
       for (const { stepWallClock } of instances) stepWallClock(sign * CLOCK_AHEAD_FOR_MS);
@@ -107,7 +107,7 @@ export const EVENTS = {
     }
   },
 
-  /** A slow report of the stock, which another client changes during every run. */
+  /** A slow transaction reads the stock, which another client changes during every attempt. */
   'losing transaction': async (deployment, { instances: [{ store }], load }) => {
     const abort = new AbortController();
     const report = async (tx) => {

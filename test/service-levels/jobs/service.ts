@@ -9,21 +9,21 @@ import { Load } from '../load.ts';
 export const TTL_MS = 3_000;
 export const CRON_INTERVAL_MS = 2_000;
 const CRON_RUN_MS = 1_000;
-/** Long enough for two events in a row to interrupt the same job. */
+/** Duration of a long job, chosen so that two consecutive events interrupt the same job. */
 export const LONG_JOB_MS = 6_000;
 const SHORT_JOB_MS = 20;
 const BACKOFF_MS = 100;
 const ITEMS = ['a/stock/0', 'a/stock/1'];
 const WORKER = { ttlSeconds: TTL_MS / 1_000, onError: () => {} };
 
-/** How long each operation takes by itself. A job's time runs from `add` to the commit of its completion. */
+/** Baseline duration of each operation. A job's time runs from `add` to the commit of its completion. */
 export const OWN_MS = {
   checkout: 0,
   job: SHORT_JOB_MS,
   'grouped job': SHORT_JOB_MS,
   'retried job': BACKOFF_MS + SHORT_JOB_MS,
   'long job': LONG_JOB_MS,
-  // From any moment until the next run ends.
+  // Measured from any moment until the next run ends.
   cron: CRON_INTERVAL_MS,
 };
 
@@ -43,7 +43,7 @@ export class Service {
   /** The instances that get requests. */
   readonly instances: ServiceInstance[] = [];
   readonly load: Load;
-  /** What no event excuses. */
+  /** Correctness violations, which no event's budget allows. */
   readonly violations: string[] = [];
   readonly #deployment: Deployment;
   readonly #random: Random;
@@ -105,13 +105,16 @@ export class Service {
     this.instances.push(instance);
   }
 
-  /** Like a load balancer: sends the instance no more requests, and waits for those that it has. */
+  /** Removes an instance as a load balancer would: sends it no more requests, and waits for those in flight. */
   async deregister(instance: ServiceInstance): Promise<void> {
     this.instances.splice(this.instances.indexOf(instance), 1);
     await Promise.allSettled(instance.requests);
   }
 
-  /** The oldest instance gets half of the requests, so that an event there is noticed. */
+  /**
+   * Sends a request to an instance. The oldest instance gets half of all requests, so that an event there has a visible
+   * effect.
+   */
   #request(call: (store: Store) => Promise<unknown>): Promise<unknown> {
     const { store, requests } = this.instances[this.#random.integer(2) * this.#random.integer(this.instances.length)];
     const request = call(store).finally(() => requests.delete(request));
@@ -143,7 +146,7 @@ export class Service {
   }
 
   async #watchResults(revision: number): Promise<void> {
-    // No job has an attempt to spare, so each used-up attempt leaves a dead letter.
+    // Each job has only one attempt, so every attempt that is used up leaves a dead letter.
     this.#observer.queue<Task>('refunds').work(({ value }) => {
       this.#deployment.meter.fired.add('used-up attempt');
       this.#endings.get(value.number).resolve();
@@ -167,7 +170,7 @@ function queueFor(store: Store, kind: Task['kind']) {
   return store.queue<Task>(name, { attempts, backoffMs: BACKOFF_MS, deadLetter: 'refunds' });
 }
 
-/** In a sharded store, it writes to two shards. */
+/** Runs a checkout transaction. In a sharded store, it writes to two shards. */
 function checkout(store: Store, turn: number): Promise<void> {
   return store.transact(async (tx) => {
     await tx.increment(ITEMS[turn % ITEMS.length], -1);

@@ -5,14 +5,17 @@ import { Deployment } from '../deployment.ts';
 
 const ORDERS = 120;
 /**
- * A checkout costs three commands in each of three shards. Alone, its job would cost as many again, three more in the
- * lease group, and a claim.
+ * Budget of commands per order. A checkout costs three commands in each of three shards. Without batching, its job
+ * would cost as many again, three more in the lease group, and a claim.
  */
 const COMMANDS_MAX = 15;
-/** Relative to `batchCompletions`. Both vary by seed. With one counter for all completions, they are about 0.15 and 5. */
+/**
+ * Limits on the order rate and the log entries, relative to a run with `batchCompletions`. Both vary by seed. With one
+ * counter for all completions, they are about 0.15 and 5.
+ */
 const RELATIVE_RATE_MIN = 0.75;
 const RELATIVE_LOG_ENTRIES_MAX = 2;
-/** A batch in flight holds up the next one for about a quarter of a second. This adds the job's own requests. */
+/** Maximum delay of a job: about 250 ms of waiting for the batch in flight, plus the job's own requests. */
 const DELAY_MS_MAX = 500;
 
 const pay = (job) =>
@@ -65,7 +68,7 @@ for (const [ending, handler, batchCompletions] of [
   });
 }
 
-test("completions that commit one by one do not wait for each other's locks", async (t) => {
+test("job completions that commit individually do not wait for each other's locks", async (t) => {
   const load = { instances: 3, callers: 16, orders: 2 * ORDERS };
   const alone = await measureOrders(pay, load);
   const batched = await measureOrders(pay, { ...load, batchCompletions: true });
@@ -79,7 +82,8 @@ for (const moment of ['before', 'during']) {
   test(`each job of a batch completes once, if a shard that one of them needs fails ${moment} the commit`, () =>
     Deployment.run('sharded', 2, async (deployment) => {
       const { group } = deployment.map.shards.find(({ from }) => from === 'h');
-      await deployment.request({ type: 'grow', settings: { movesMax: 0 } }); // or the placer adds replicas again
+      // otherwise placement would add replicas again
+      await deployment.request({ type: 'grow', settings: { movesMax: 0 } });
       await deployment.request({ type: 'move', group, to: ['c'] });
       await deployment.until('the shard has moved', () => deployment.map.groups.get(group).move === null);
       const { store } = deployment.addInstance();

@@ -1,4 +1,7 @@
-/** Pressure must not multiply work, successes must stay near the capacity, and afterwards all must be as before. */
+/**
+ * Under pressure, the cost per call must not multiply, and throughput must stay near the capacity. Afterwards,
+ * behaviour must return to normal.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sample } from '../../support/seeds.ts';
@@ -11,9 +14,12 @@ const NETWORKS = {
   'two sites': { links: { roundTripsMs: [2, 70, 70], megabits: 25 }, leader: 'a' },
 } satisfies Record<string, Pick<Setting, 'links' | 'leader'>>;
 
-/** Limits on the cost of a success, as multiples of the calm run's. In an overload, refused requests travel too. */
+/**
+ * Limits on the cost per successful call, as multiples of the baseline run's. In an overload, refused requests also use
+ * the network.
+ */
 const COST_FACTORS = { withinCapacity: { bytes: 2, writes: 2 }, overload: { bytes: 4, writes: 2.5 } };
-/** The part of the capacity that must succeed in an overload. */
+/** Minimum throughput in an overload, as a fraction of the capacity. */
 const CAPACITY_SHARE = 0.9;
 /** A small write after the pressure may wake an idle group, which takes this many more round trips. */
 const WAKE_ROUND_TRIPS = 4;
@@ -29,13 +35,22 @@ const SEQUENCER_ROUND_TRIPS_MS = new Map([
   ['gets at three times the capacity: sharded, grpc, three continents', 220],
 ]);
 
-/** On such a link, one run's successes depend on chance: over eight seeds, those of the puts were between 25 and 45. */
+/**
+ * Extra seeds for a link shared with the sequencer, where the result varies widely: over eight seeds, 25 to 45 puts
+ * succeeded.
+ */
 const FURTHER_SEEDS = [2, 3, 4, 5];
 
-/** Of 24 seeds, this case has one needless election in 7, and in 3 with lease reads. No call fails in any. */
+/**
+ * Cases that use another seed. Of 24 seeds, this case has a spurious election in 7, and in 3 with lease reads. No call
+ * fails in any.
+ */
 const SEEDS = new Map([['a 1 MB put a second: sharded, native, two sites', 2]]);
 
-/** Allows for the idle link, and requires the usual share once the sequencer is on b, which takes fetches off that link. */
+/**
+ * Checks a case in which values and sequencer fetches share a link, allowing for the link's idle time. Requires the
+ * usual share once the sequencer is on b, which takes the fetches off that link.
+ */
 async function checkSharedLink(roundTripMs: number, setting: Setting, load: PressureLoad, successes: number) {
   let total = successes;
   for (const seed of FURTHER_SEEDS) total += (await measure({ ...setting, seed }, load)).successes;
@@ -57,7 +72,7 @@ const CASES = TOPOLOGIES.flatMap((topology) =>
 );
 
 function isUsual({ topology, protocol, network, load }: (typeof CASES)[number]): boolean {
-  // Each load meets one topology, and they alternate.
+  // Each load runs in only one topology, alternating between them.
   if (topology !== TOPOLOGIES[Object.keys(LOADS).indexOf(load) % 2]) return false;
   if (load === 'a 1 MB put a second') return true;
   if (network === 'two sites') return false;
@@ -85,7 +100,7 @@ for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)
     }
     const factors = load.capacity === undefined ? COST_FACTORS.withinCapacity : COST_FACTORS.overload;
     assert(pressed.bytesPerSuccess <= factors.bytes * calm.bytesPerSuccess, `too many bytes: ${figures}`);
-    // A load of reads has only the bystander's writes, so the floor is one log entry on each member.
+    // In a read load, only the bystander client writes, so the minimum budget is one log entry on each member.
     const writesMax = factors.writes * Math.max(calm.writesPerSuccess, 3);
     assert(pressed.writesPerSuccess <= writesMax, `too many log entries: ${figures}`);
     const { before, after } = pressed.slowestMs;

@@ -1,19 +1,19 @@
-/** The loads of the pressure tests, and what is measured of them. */
+/** The loads of the pressure tests, and their measurements. */
 import { type Call, REGIONS, Regions, type Setting } from './regions.ts';
 
 export const MEGABYTE = new Uint8Array(1e6);
 const SECONDS = 10;
-/** Time from the end of the last call until all must be as before. */
+/** Time after the last call within which behaviour must return to normal. */
 const RECOVERY_MS = 3_000;
 
 export interface PressureLoad {
   readonly prepare?: (regions: Regions) => Promise<unknown>;
-  /** Applies the pressure that is not in the links, and returns a function that ends it. */
+  /** Applies any pressure other than slow links, and returns a function that removes it. */
   readonly press?: (regions: Regions) => () => void;
   readonly run: (regions: Regions) => Promise<Call[]>;
-  /** Successes that the links allow while the load lasts, if that is fewer than it asks for. */
+  /** Number of successful calls that the links allow during the load, if that is fewer than the load offers. */
   readonly capacity?: number;
-  /** Small writes of the bystander that may fail, because they wait behind large ones. Default: 0. */
+  /** Number of the bystander client's small writes that may fail because they queue behind large ones. Default: 0. */
   readonly bystanderErrorsMax?: number;
 }
 
@@ -57,7 +57,7 @@ export const LOADS = {
       return regions.offer(3 * LINK_RATE, SECONDS, (turn) => stores[turn % 30].put('a/large', MEGABYTE));
     },
     capacity: LINK_RATE * SECONDS,
-    // Over five seeds, none to four failed, in either read mode.
+    // Over five seeds, between zero and four writes failed, in either read mode.
     bystanderErrorsMax: 1,
   },
   'gets at three times the capacity': {
@@ -67,7 +67,10 @@ export const LOADS = {
   },
 } satisfies Record<string, PressureLoad>;
 
-/** Runs a load beside a bystander, which makes a small write every second. Without slow links, it is the calm run. */
+/**
+ * Runs a load alongside a bystander client, which makes a small write every second. Without slow links, this is the
+ * baseline run.
+ */
 export function measure(setting: Setting, load: PressureLoad) {
   return Regions.run(setting, async (regions) => {
     const { deployment, stores } = regions;

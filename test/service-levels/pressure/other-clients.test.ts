@@ -1,4 +1,4 @@
-/** A member's gateway and its router send for many clients. One client's backlog must not become another's. */
+/** A member's gateway and its router send requests for many clients. One client's backlog must not delay the others. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OWN_PROCESS } from '../../../src/store/api/calls/pending-calls.ts';
@@ -9,7 +9,10 @@ import { Regions, TIMEOUT_MS } from './regions.ts';
 
 const LINKS = { roundTripsMs: [80, 150, 220], megabits: 10 } as const;
 const VALUE = new Uint8Array(200_000);
-/** On shards a quorum must first confirm the write's revision, over the same full links. The worst of 12 seeds took 2.7 s. */
+/**
+ * Timeout of a small write. On shards, a quorum must first confirm its revision over the same saturated links. The
+ * worst of 12 seeds took 2.7 s.
+ */
 const SMALL_TIMEOUT_MS = { 'single group': TIMEOUT_MS / 2, sharded: 3_000 };
 const KEY = Buffer.from('a/key');
 
@@ -17,7 +20,7 @@ for (const topology of TOPOLOGIES) {
   const run = (body: (regions: Regions) => Promise<void>) =>
     Regions.run({ topology, protocol: 'grpc', seed: 2, leader: 'a', links: LINKS }, body);
 
-  test(`small writes do not wait behind another gRPC client's excess of large ones: ${topology}`, () =>
+  test(`small writes do not wait behind another gRPC client's backlog of large ones: ${topology}`, () =>
     run(async (regions) => {
       const other = regions.deployment.addInstance().connectOverGrpc(SMALL_TIMEOUT_MS[topology], 'b');
       const [large, small] = await Promise.all([
@@ -34,7 +37,7 @@ for (const topology of TOPOLOGIES) {
       );
     }));
 
-  test(`a watch's first read is not held behind the reads of a member's own process: ${topology}`, () =>
+  test(`a watch's first read is not queued behind reads from the member's own process: ${topology}`, () =>
     run(async ({ deployment }) => {
       const follower = deployment.members.find(({ name }) => name === 'c');
       const options = { client: OWN_PROCESS, timeoutMs: 60_000 };

@@ -23,7 +23,7 @@ for (const protocol of ['native', 'grpc'] as const) {
     }));
 }
 
-test('a gRPC client leaves a member whose machine is silent, even if each dial uses up a timeout', () =>
+test('a gRPC client fails over from an unresponsive machine, even if each connection attempt times out', () =>
   Deployment.run('single group', 1, async (deployment) => {
     const store = deployment.addInstance().connectOverGrpc(1_000);
     await deployment.kill(deployment.members[0]);
@@ -34,7 +34,7 @@ test('a gRPC client leaves a member whose machine is silent, even if each dial u
 
 const CALM = { topology: 'single group', protocol: 'native', seed: 1, leader: 'a', links: null } as const;
 
-/** Offers gets until the outage has ended, and fails if one does that has two seconds left at that time. */
+/** Sends gets until the outage has ended. Asserts that every get with two seconds left at that time succeeds. */
 async function assertWaitedOut(regions: Regions, endMs: number): Promise<void> {
   const calls = await regions.offer(300, (endMs - regions.nowMs) / 1_000 + 2, () => regions.stores.a.get('a/a'));
   const inTime = calls.filter(({ startMs }) => startMs + TIMEOUT_MS > endMs + 2_000);

@@ -6,17 +6,17 @@ export const REGIONS = ['a', 'b', 'c'] as const;
 export type Region = (typeof REGIONS)[number];
 
 export interface Links {
-  /** Between a and b, a and c, and b and c. */
+  /** Round-trip times between a and b, a and c, and b and c. */
   readonly roundTripsMs: readonly [number, number, number];
   readonly megabits: number;
 }
 
 export interface Setting {
   readonly topology: Topology;
-  /** A gRPC client knows only the member in its region. */
+  /** The clients' protocol. A gRPC client knows only the member in its own region. */
   readonly protocol: 'native' | 'grpc';
   readonly seed: number;
-  /** Null for one fast network. */
+  /** The links between the regions, or null for a single fast network. */
   readonly links: Links | null;
   /** The member that leads the core. */
   readonly leader: Region;
@@ -27,7 +27,7 @@ export interface Setting {
 export interface Call {
   readonly startMs: number;
   readonly endMs: number;
-  /** Null unless the call has failed. */
+  /** The call's error, or null if it succeeded. */
   readonly error: string | null;
 }
 

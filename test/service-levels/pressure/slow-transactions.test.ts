@@ -1,4 +1,7 @@
-/** Long round trips are no overload, although a commit ends a round later than its caller's wait. */
+/**
+ * Long round trips must not be mistaken for an overload, although a commit finishes one round after its caller gets the
+ * reply.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Regions } from './regions.ts';

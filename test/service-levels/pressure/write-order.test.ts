@@ -11,7 +11,7 @@ const LINKS = { roundTripsMs: [80, 150, 220], megabits: 10 } as const;
 
 for (const topology of TOPOLOGIES) {
   for (const isOwnLoad of [true, false]) {
-    test(`a delete stays behind a put that waits for ${isOwnLoad ? 'its own' : 'another'} client's load: ${topology}`, () =>
+    test(`a delete does not overtake a put that is queued behind ${isOwnLoad ? 'its own' : 'another'} client's load: ${topology}`, () =>
       Regions.run(
         { topology, protocol: 'native', seed: 2, leader: 'a', links: LINKS },
         async ({ deployment, stores }) => {

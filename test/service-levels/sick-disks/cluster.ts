@@ -13,9 +13,9 @@ import { simulatePings } from '../../support/simulated-pings.ts';
 import { SimulatedStore } from '../../support/simulated-store.ts';
 
 const SCALE = 64;
-/** Stands for a mebibyte. */
+/** A mebibyte, scaled down. */
 export const MIB = 2 ** 20 / SCALE;
-/** Long enough for the placer and the leader domain to move all leaders. */
+/** Time for placement and the leader domain to finish moving leaders. */
 const SETTLE_MS = 12_000;
 
 /** Added latencies and the throughput, which syncs and flushes share. */
@@ -32,16 +32,21 @@ export const FAULTS = {
   slow: { syncMs: 50, flushMs: 1_000, mibPerSecond: 2 },
 } satisfies Record<string, DiskFault>;
 
-/** The member that gets the fault. A `preferred` leader is in the leader domain, and a `router` leads neither busy group. */
+/**
+ * Roles that the faulty member can have. A `preferred` leader is in the leader domain, and a `router` leads neither
+ * busy group.
+ */
 export const ROLES = ['leader', 'follower', 'preferred', 'core', 'shard', 'leases', 'router'] as const;
 export type Role = (typeof ROLES)[number];
 
 export interface ClusterOptions {
   readonly role: Role;
   readonly seed: number;
-  /** Default: 5 for a sharded store, and otherwise 3. */
+  /** Number of members. Default: 5 for a sharded store, and otherwise 3. */
   readonly size?: number;
-  /** False keeps every member from learning of its peers' disks, so that none cuts itself off, as on 0.9. */
+  /**
+   * If false, members get no reports about their peers' disks, so a stalled member never isolates itself, as in 0.9.
+   */
   readonly hasRemedy?: boolean;
 }
 
@@ -49,7 +54,7 @@ export class SickCluster extends SimulatedStore {
   readonly isSharded: boolean;
   /** The members that have won an election, in order. */
   readonly elected: { readonly member: NodeId; readonly atMs: number }[];
-  /** When each member first cut itself off. */
+  /** Time at which each member first isolated itself. */
   readonly cutOffAtMs = new Map<NodeId, number>();
   readonly #role: Role;
 
@@ -95,7 +100,7 @@ export class SickCluster extends SimulatedStore {
     return this.simulation.nowMs;
   }
 
-  /** The member that has the role now, and then the others. */
+  /** All members, starting with the one that currently has the chosen role. */
   get byRole(): RunningMember[] {
     const chosen = this.#findRole();
     return [chosen, ...this.members.filter((member) => member !== chosen)];
@@ -116,13 +121,13 @@ export class SickCluster extends SimulatedStore {
     return this.running.get(name).incarnation.clock;
   }
 
-  /** Like a power failure. */
+  /** Crashes a member, as in a power failure. */
   crash({ name }: RunningMember): void {
     this.simulation.crash(name);
     this.running.delete(name);
   }
 
-  /** Returns the function that ends the fault. */
+  /** Injects a disk fault into a member, and returns the function that removes it. */
   sicken(member: RunningMember, { syncMs = 0, flushMs = 0, mibPerSecond }: DiskFault): () => void {
     const { simulation } = this;
     const { disk } = this.#machineOf(member);
@@ -141,7 +146,8 @@ export class SickCluster extends SimulatedStore {
       queuedBytes += encode(record).length;
       return append.call(disk, process, record);
     };
-    // Operations take effect at once, and only their ends are reported late. No member with a fault ever crashes.
+    // Disk operations take effect at once, and only their completion is delayed. That is enough, because no faulty
+    // member ever crashes.
     disk.sync = (done) => {
       const endMs = endOfWrite(queuedBytes) + syncMs;
       queuedBytes = 0;
@@ -160,7 +166,7 @@ export class SickCluster extends SimulatedStore {
     };
   }
 
-  /** What a member keeps in memory because of its disk. */
+  /** Returns the sizes of the buffers in which a member holds data that waits for its disk. */
   buffersOf(member: RunningMember): { logMib: number; unsyncedRecords: number; heldMessages: number } {
     const { node } = this.#machineOf(member);
     const bytes = replicasOf(member).map(({ acceptor, learner }) =>

@@ -1,4 +1,4 @@
-/** Stalls in which no member may cut itself off, or in which that must harm nobody. */
+/** Disk stalls in which no member may isolate itself, or in which its isolation must do no harm. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { put } from '../../../src/store/machine/requests.ts';
@@ -21,7 +21,7 @@ for (const role of ['follower', 'shard'] as const) testPassingStall(role, 'disk'
 
 for (const role of ['leader', 'shard'] as const) {
   for (const fault of FAULT_NAMES)
-    test(`if all disks have the fault "${fault}", nobody is cut off, and all stay ready (${role})`, () =>
+    test(`if all disks have the fault "${fault}", no member isolates itself, and all stay ready (${role})`, () =>
       withLoad({ role, seed: 1 }, async (cluster, members) => {
         const cures = members.map((member) => cluster.sicken(member, FAULTS[fault]));
         await cluster.sleep(40_000);
@@ -47,7 +47,7 @@ for (const role of ['leader', 'shard'] as const) {
     ));
 }
 
-test('if all disks hang in turn, the first member returns, and reads go on everywhere', () =>
+test('if all disks hang in turn, the first member ends its isolation, and every member serves reads', () =>
   withLoad(
     { role: 'leader', seed: IN_TURN_SEED },
     async (cluster, members) => {
@@ -61,7 +61,7 @@ test('if all disks hang in turn, the first member returns, and reads go on every
   ));
 
 for (const seed of [1, 2, 8])
-  test(`a second disk that hangs in a quiet store stops no reads (seed ${seed})`, () =>
+  test(`a second disk that hangs in an idle store stops no reads (seed ${seed})`, () =>
     SickCluster.run({ role: 'leader', seed }, async (cluster) => {
       const members = cluster.byRole;
       cluster.sicken(members[0], FAULTS.disk);
@@ -72,7 +72,7 @@ for (const seed of [1, 2, 8])
       for (const member of members) assert.deepEqual((await probes(member)).slice(0, 3), [200, 200, 200]);
     }));
 
-test('a member does not count on a quarantined peer', () =>
+test('a member with a stalled disk does not isolate itself if the quorum would then need a quarantined peer', () =>
   withLoad(
     { role: 'leader', seed: 1 },
     async (cluster, [sick, healthy, quarantined]) => {
@@ -89,7 +89,7 @@ test('a member does not count on a quarantined peer', () =>
   ));
 
 // The first member cannot catch up from peers whose logs hang. The manual states this limit.
-test('if the other disks stall while a member is cut off, only the clients that know no other member lose reads', () =>
+test('if the other disks stall while a member is isolated, only clients that know no other member lose reads', () =>
   withLoad(
     { role: 'leader', seed: 1 },
     async (cluster, [first, ...others], load) => {
@@ -108,7 +108,7 @@ test('if the other disks stall while a member is cut off, only the clients that 
     0.5,
   ));
 
-test('a defragmentation for which writes wait cuts nobody off', () =>
+test('a defragmentation that blocks writes does not make a member isolate itself', () =>
   withLoad({ role: 'leader', seed: 1 }, async (cluster, [leader]) => {
     leader.node.reclaim = async () => {
       const resumeFlushes = cluster.sicken(leader, FAULTS.flush);
@@ -121,7 +121,7 @@ test('a defragmentation for which writes wait cuts nobody off', () =>
     assert.deepEqual([...cluster.cutOffAtMs], []);
   }));
 
-test('a member returns once another is down, and reads go on', () =>
+test('an isolated member rejoins once another member is down, and reads continue', () =>
   withLoad({ role: 'follower', seed: 1 }, async (cluster, [sick, ...others]) => {
     cluster.sicken(sick, FAULTS.flush);
     await cluster.until('the member is cut off', () => sick.node.isCutOff);
@@ -132,7 +132,7 @@ test('a member returns once another is down, and reads go on', () =>
     assert(await leader.catchUp(5_000));
   }));
 
-test('two members of five cut themselves off together', () =>
+test('two of five members with stalled disks can isolate themselves at the same time', () =>
   withLoad({ role: 'leader', seed: 1, size: 5 }, async (cluster, [first, second], load) => {
     for (const member of [first, second]) cluster.sicken(member, FAULTS.disk);
     await cluster.sleep(10_000);

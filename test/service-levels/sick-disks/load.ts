@@ -1,4 +1,4 @@
-/** A fixed-rate load that fills every buffer, with clients that start at the sick member. */
+/** A fixed-rate load that fills every buffer, with clients that first connect to the member with the faulty disk. */
 import { mock } from 'node:test';
 import { Random } from '../../../src/kernel/random.ts';
 import { MemberChoice } from '../../../src/store/client/backends/member-choice.ts';
@@ -13,9 +13,9 @@ import { SimulatedEndpoint } from '../../../src/store/simulated/grpc-transport.t
 import { clientAddress } from '../../../src/store/simulated/member.ts';
 import { MIB, type SickCluster } from './cluster.ts';
 
-/** The clients that know a healthy member. The first two start at the sick one. */
+/** Clients that know a healthy member. The first two initially connect to the faulty member. */
 export const ROAMING = ['native', 'gRPC', 'gRPC at a healthy member'] as const;
-/** The clients that know only the sick member. */
+/** Clients that know only the faulty member. */
 export const PINNED = ['pinned native', 'pinned gRPC', 'embedded'] as const;
 export type ClientName = (typeof ROAMING)[number] | (typeof PINNED)[number];
 
@@ -23,7 +23,7 @@ export interface Sample {
   readonly client: ClientName;
   readonly operation: string;
   readonly startMs: number;
-  /** Infinity until the operation has succeeded. */
+  /** Time at which the operation succeeded, or Infinity until then. */
   doneMs: number;
   error: Error | null;
 }
@@ -38,7 +38,7 @@ export class Load {
   readonly #random = new Random('load');
   #isStopped = false;
 
-  /** Starts the load, and lets it warm up. The first of `members` is the one that will be sick. */
+  /** Starts the load, and lets it warm up. The first of `members` will get the disk fault. */
   static async run<R>(
     cluster: SickCluster,
     members: readonly RunningMember[],
@@ -97,7 +97,7 @@ export class Load {
       );
     measure('watch', 1, this.#watch(`a/watched/${client}`, store, writer));
     measure('job', 0.5, this.#work(`a/${client}`, store));
-    // Locks that are taken at different times are renewed at different times.
+    // Take the locks at different times, so that their renewals are staggered.
     for (const index of [0, 1, 2, 3, 4])
       void this.#cluster.sleep(index * 660).then(() => this.#hold(client, store, index));
   }
@@ -156,7 +156,7 @@ export class Load {
   }
 }
 
-/** A native client chooses its router by a hash. */
+/** Makes a native client use `member` as its router, which it otherwise chooses by a hash. */
 function preferAsRouter(member: string) {
   const { shuffled } = MemberChoice.prototype;
   return mock.method(MemberChoice.prototype, 'shuffled', function (items, nameOf) {

@@ -1,13 +1,19 @@
-/** Flow control should shed nothing that the store could serve without it. The three maps list where it still does. */
+/**
+ * Flow control should not shed requests that the store could serve without it. The three maps below list the cases in
+ * which it still does.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Cell, measure, measureWithoutWindow, WORKLOADS } from './measure.ts';
 
 const BUDGET = {
-  /** Applies if the control serves `controlPercentMin`, with a median under half the timeout. */
+  /**
+   * Required success rate. It applies if the run without flow control serves `controlPercentMin`, with a median latency
+   * under half the timeout.
+   */
   percentMin: 95,
   controlPercentMin: 99,
-  /** How far any cell may fall below its recorded percentage. */
+  /** Percentage points by which any case may fall below its recorded success rate. */
   pointsLostMax: 5,
 };
 
@@ -16,8 +22,9 @@ const CALLS_PER_SECOND = { 'single group': [50, 200], sharded: [40, 120] };
 type Row = readonly [change: Cell['change'], ms: number, timeoutMs: number, releasedPercent: readonly number[]];
 
 /**
- * The last column has what the best of 0.8, 0.9 and 0.10 serves, with `measure.ts` run on their sources, which have
- * lease reads: at the lower and the higher rate through `connect()`, and then at both over gRPC.
+ * The cases by workload. The last column has the best success rates of 0.8, 0.9 and 0.10, from running `measure.ts` on
+ * their sources, which use lease reads: at the lower and the higher rate through `connect()`, and then at both over
+ * gRPC.
  */
 const ROWS: Record<Cell['workload'], readonly Row[]> = {
   puts: [
@@ -83,8 +90,8 @@ const ROWS: Record<Cell['workload'], readonly Row[]> = {
 };
 
 /**
- * The cells that miss their budget, with the percentage that they are held to instead. Their calls take at
- * least a third of the timeout. Wider windows served more of them, but lost capacity in `overload.long.test.ts`.
+ * Cases that miss their budget, with the success rate required of them instead. Their calls take at least a third of
+ * the timeout. Wider windows served more of them, but lost capacity in `overload.long.test.ts`.
  */
 const MISSES = new Map([
   ['puts, round trips of 2000 ms, timeout 7000 ms, 50 a second, grpc', 50],
@@ -102,8 +109,8 @@ const MISSES = new Map([
 const SEED_COUNT = 12;
 
 /**
- * Further misses, in which the result depends on the seed by 20 points or more. One more message anywhere changes the
- * run of a seed, so these are held to what 0.10 serves in the mean of the seeds from 1 to `SEED_COUNT`.
+ * Further cases that miss their budget, and whose result varies by 20 points or more between seeds. One extra message
+ * anywhere changes a seed's run, so these must match 0.10's mean success rate over the seeds from 1 to `SEED_COUNT`.
  */
 const MEANS = new Map([
   ['puts, round trips of 2000 ms, timeout 7000 ms, 200 a second, native', 55],
@@ -113,15 +120,15 @@ const MEANS = new Map([
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, native', 24],
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 93],
   ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 65],
-  // A seed serves either about 30% or 100%, so even the mean varies. That of 0.10 was 55.
+  // Each seed serves either about 30% or 100%, so even the mean varies. The mean for 0.10 was 55%.
   ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 38],
   ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 66],
 ]);
 
 /**
- * The cells that quorum reads slow down, with the lowest percentage of the seeds that were tried. A node that leads the
- * core gets a revision at once under a lease, but now waits for up to two round trips. These calls then take more than two
- * thirds of their timeout. With lease reads, these cells keep the budgets above.
+ * Cases that quorum reads slow down, with the lowest success rate of the seeds tried. Under a lease, a node that leads
+ * the core gets a revision at once. With quorum reads it waits for up to two round trips, so these calls take more than
+ * two thirds of their timeout. With lease reads, these cases meet the budgets above.
  */
 const QUORUM_MISSES = new Map([
   ['puts in a shard, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 51],
@@ -135,8 +142,8 @@ const QUORUM_MISSES = new Map([
 ]);
 
 /**
- * The cells that run with another seed than 1. They meet their budget with only some seeds, so one more message or log
- * entry can fail them. Compare several seeds before and after such a change. `MEANS` ignores this map.
+ * Cases that run with a seed other than 1. They meet their budget with only some seeds, so one extra message or log
+ * entry can make them fail. Compare several seeds before and after such a change. `MEANS` ignores this map.
  */
 const SEEDS = new Map([
   // The mean of 24 seeds is 63%.
@@ -171,7 +178,7 @@ function cellsOf(workload: Cell['workload'], [change, ms, timeoutMs, releasedPer
 
 const CELLS = Object.entries(ROWS).flatMap(([workload, rows]) => rows.flatMap((row) => cellsOf(workload, row)));
 
-/** The cells that `npm run check` runs. Release 0.9 fails each of them. */
+/** The cases that `npm run check` runs. Release 0.9 fails each of them. */
 const SAMPLE = [
   'puts, failover of 150 ms, timeout 1000 ms, 200 a second, native',
   'puts, round trips of 2000 ms, timeout 7000 ms, 50 a second, native',

@@ -1,4 +1,4 @@
-/** One client offers a fixed rate of small calls, and its path becomes slow and stays so. */
+/** Measures one client that offers a fixed rate of small calls, after its path has become permanently slow. */
 import { SendQueue } from '../../../src/replication/flow-control/send-queue.ts';
 import { DEFAULT_DISK } from '../../../src/runtimes/sim/options.ts';
 import type { Store } from '../../../src/store/facade/store.ts';
@@ -6,7 +6,7 @@ import { quantile } from '../../support/quantile.ts';
 import type { Deployment, DeploymentOptions, Topology } from '../deployment.ts';
 import { REGIONS, Regions } from '../pressure/regions.ts';
 
-/** The load goes on for this time after the change, and its last part is judged. */
+/** Duration of the load after the path becomes slow, and of its final part, which is evaluated. */
 const SECONDS = { slow: 60, judged: 10 };
 const VALUE = new Uint8Array(10);
 
@@ -29,16 +29,16 @@ interface Path {
   readonly deployment: Deployment;
   /** The client's machine. */
   readonly client: string;
-  /** The simulator draws the latency of each sync from this object. */
+  /** The distribution from which the simulator draws the latency of each disk sync. */
   readonly sync: object;
 }
 
 const CHANGES = {
-  /** Of every link, the client's too. */
+  /** Sets the round-trip time of every link, including the client's. */
   'round trips': ({ deployment, client }, ms) => setRoundTrip(deployment, [...REGIONS, client], ms),
-  /** Of every member, give or take a fifth. */
+  /** Sets every member's disk sync latency, with a spread of 20% either way. */
   syncs: ({ sync }, ms) => Object.assign(sync, { minMs: 0.8 * ms, meanMs: ms, maxMs: 1.2 * ms }),
-  /** The leader beside the client dies, and the other two members are each in a region of their own. */
+  /** Kills the leader near the client. The other two members are each in a separate region. */
   async failover({ deployment, client }, ms) {
     await deployment.erase(deployment.leader);
     setRoundTrip(deployment, [...deployment.members.map(({ name }) => name), client], ms);
@@ -55,10 +55,10 @@ export interface Cell {
   readonly reads?: DeploymentOptions['reads'];
 }
 
-/** What the callers saw at the end of the load. */
+/** The success rate and latency that callers saw at the end of the load. */
 interface Service {
   readonly percent: number;
-  /** Of the calls that succeeded, or Infinity if none did. */
+  /** Median latency of the successful calls, or Infinity if none succeeded. */
   readonly medianMs: number;
 }
 
@@ -88,7 +88,7 @@ export function measure(cell: Cell, seed = 1): Promise<Service> {
   });
 }
 
-/** The control: the same run, in which no client, gateway or router holds or sheds a request. */
+/** Measures the control run, in which no client, gateway or router queues or sheds a request. */
 export async function measureWithoutWindow(cell: Cell, seed?: number): Promise<Service> {
   const { add } = SendQueue.prototype;
   SendQueue.prototype.add = function (request, nowMs) {

@@ -5,7 +5,7 @@ import { measure, measureWithoutWindow } from './measure.ts';
 
 testSample();
 
-test('the control serves calls that take most of their timeout, which a send window takes for an overload', async () => {
+test('without flow control, the store serves slow calls that a send window mistakes for an overload', async () => {
   const cell = { workload: 'puts', change: 'syncs', ms: 400, timeoutMs: 1_000, perSecond: 200, protocol: 'native' };
   const [control, store] = [await measureWithoutWindow(cell), await measure(cell)];
   assert(control.percent >= 95, `the control served ${control.percent}%`);
