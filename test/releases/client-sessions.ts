@@ -1,4 +1,7 @@
-/** The fixture `client-sessions`: writes whose replies their clients have not acknowledged, and so may send again. */
+/**
+ * The fixture `client-sessions`: writes whose replies the clients have not acknowledged, and which they may therefore
+ * retry.
+ */
 import { connect as dial } from 'node:net';
 import { op } from '../../src/exports/coterie.ts';
 import { Channel } from '../../src/runtimes/host/net/channel.ts';
@@ -41,7 +44,9 @@ function untilAnswered(address: string, message: ToMember): Promise<ToClient> {
   );
 }
 
-/** Only a store of one group opens sessions. The client of a sharded store picks its own id. */
+/**
+ * Returns a new session id. Only a single-group store opens sessions: the client of a sharded store picks its own id.
+ */
 export async function openSession(address: string, nonce: string): Promise<number> {
   const [, { session }] = await untilAnswered(address, ['open', nonce]);
   return session;

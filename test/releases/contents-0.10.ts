@@ -1,4 +1,4 @@
-/** What releases from 0.10 on write in addition to `contents-0.9.ts`: the sessions of express-session. */
+/** Fixture data that releases from 0.10 on write in addition to `contents-0.9.ts`: express-session sessions. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -7,7 +7,10 @@ import type { Namespace } from '../../src/exports/coterie.ts';
 import { ROOT } from '../support/paths.ts';
 
 const OPTIONS = { ttlSeconds: Number.POSITIVE_INFINITY };
-/** A session ends by the clock of its reader, so these dates lie far ahead. */
+/**
+ * Returns a cookie that expires in `year`. Sessions expire by the reader's clock, so the fixtures use dates far in the
+ * future.
+ */
 const cookieUntil = (year: number) => ({ expires: `${year}-01-01T00:00:00.000Z`, httpOnly: true, path: '/' });
 const SESSIONS = {
   expiring: { cookie: cookieUntil(2110), user: 'ann', cart: ['größe', 2] },
@@ -33,7 +36,7 @@ export async function writeContents010(view: Namespace, checkout: string): Promi
   await call('destroy', 'destroyed');
 }
 
-/** Checks all that `writeContents010` wrote, and ends a session. */
+/** Verifies the data that `writeContents010` wrote, and destroys a session. */
 export async function verifyContents010(view: Namespace, checkout: string = ROOT): Promise<void> {
   const call = await sessionStoreOf(checkout, view);
   assert.deepEqual(await call('all'), SESSIONS);

@@ -1,4 +1,7 @@
-/** What releases from 0.4 on write in addition to `later-contents.ts`: grouped jobs, dead letters and collections. */
+/**
+ * Fixture data that releases from 0.4 on write in addition to `later-contents.ts`: grouped jobs, dead letters and
+ * collections.
+ */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
 import type { Store } from '../../src/exports/coterie.ts';
@@ -31,7 +34,7 @@ export async function writeContents04(store: Store): Promise<void> {
   await tickets.put('3', { title: 'Draft' }, { ttlMs: MONTH_MS });
 }
 
-/** Checks all that `writeContents04` wrote, and works off the jobs. */
+/** Verifies the data that `writeContents04` wrote, and processes the jobs. */
 export async function verifyContents04(store: Store): Promise<void> {
   await verifyGroups(store);
   await verifyDeadLetters(store);

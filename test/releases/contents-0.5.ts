@@ -1,4 +1,6 @@
-/** What releases from 0.5 on write in addition to `contents-0.4.ts`: indexes in each state, and cursors. */
+/**
+ * Fixture data that releases from 0.5 on write in addition to `contents-0.4.ts`: indexes in each state, and cursors.
+ */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
 import type { Store } from '../../src/exports/coterie.ts';
@@ -18,11 +20,11 @@ const PEOPLE = {
   eve: { email: 'eve@example.com', address: { city: 'Oslo' }, balance: 7, isActive: true },
 };
 const ACTIVE_IN_COLOGNE = { where: { 'address.city': 'Köln', isActive: true } } as const;
-/** Holds the cursors that the release returned, as a service's users would. */
+/** Key under which the cursors that the release returned are saved, as a service's clients would save them. */
 const CURSORS = 'cursors';
 
 const Part = z.object({ serial: z.number() });
-/** More than one batch of a build. */
+/** Number of entries, chosen to exceed one batch of an index build. */
 const PARTS = 125;
 const PARTS_PROGRESS = '_coterie/index/parts%2F/progress/serial';
 const partKey = (serial: number) => String(serial).padStart(3, '0');
@@ -58,7 +60,9 @@ export async function writeContents05(store: Store): Promise<void> {
   await writeInterruptedBuild(store);
 }
 
-/** The build saves the progress of its first batch, and is interrupted when it reports a duplicate in the second. */
+/**
+ * Leaves an unfinished index build, which has saved its first batch and was interrupted by a duplicate in the second.
+ */
 async function writeInterruptedBuild(store: Store): Promise<void> {
   const unindexed = store.collection('parts/', Part);
   await store.transact(async (tx) => {
@@ -70,7 +74,7 @@ async function writeInterruptedBuild(store: Store): Promise<void> {
   await unindexed.delete('duplicate');
 }
 
-/** Checks all that `writeContents05` wrote, and finishes the build. */
+/** Verifies the data that `writeContents05` wrote, and finishes the interrupted index build. */
 export async function verifyContents05(store: Store): Promise<void> {
   await verifyCursors(store);
   await verifyReadyIndexes(store);

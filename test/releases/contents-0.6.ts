@@ -1,6 +1,6 @@
 /**
- * What releases from 0.6 on write in addition to `contents-0.5.ts`: sums of `tx.add`, indexes of arrays and of missing
- * values, and namespaces.
+ * Fixture data that releases from 0.6 on write in addition to `contents-0.5.ts`: sums of `tx.add`, indexes of arrays
+ * and of missing values, and namespaces.
  */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
@@ -22,7 +22,10 @@ const TASKS = {
 const AT_WORK = { where: { tags: 'work' } } as const;
 const OF_ANN = { where: { owner: 'ann' } } as const;
 
-/** Each view gets the same keys, unique values and job ids. In the sharded fixtures, the tenants are in different shards. */
+/**
+ * Returns the namespaces to fill. Each gets the same keys, unique values and job ids. In the sharded fixtures, the
+ * tenants are in different shards.
+ */
 function viewsOf(store: Store): [string, Namespace][] {
   const acme = store.namespace('acme/');
   return Object.entries({ store, acme, nested: acme.namespace('eu/'), umbrella: store.namespace('umbrella/') });
@@ -56,7 +59,7 @@ export async function writeContents06(store: Store): Promise<void> {
   }
 }
 
-/** Checks all that `writeContents06` wrote, and works off the jobs. */
+/** Verifies the data that `writeContents06` wrote, and processes the jobs. */
 export async function verifyContents06(store: Store): Promise<void> {
   for (const [name, view] of viewsOf(store)) {
     await verifyIndexes(view);

@@ -1,4 +1,7 @@
-/** What releases from 0.7 on write in addition to `contents-0.6.ts`: the cursors of watches, as a service would save them. */
+/**
+ * Fixture data that releases from 0.7 on write in addition to `contents-0.6.ts`: watch cursors, as a service would save
+ * them.
+ */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
 import type { Store } from '../../src/exports/coterie.ts';
@@ -7,7 +10,7 @@ import { firstOf } from './contents.ts';
 const CURSORS = 'watch-cursors';
 const Ticket = z.object({ title: z.string() });
 
-/** Each feed watches the keys 1, 2 and 3, which one transaction has written. */
+/** Returns the kinds of watch to test. Each covers the keys 1, 2 and 3, which one transaction has written. */
 function feedsOf(store: Store) {
   const tenant = store.namespace('umbrella/');
   return Object.entries({

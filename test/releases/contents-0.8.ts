@@ -1,6 +1,6 @@
 /**
- * What releases from 0.8 on write in addition to `contents-0.7.ts`: debounced jobs in every state, jobs whose delay was
- * changed, a traced job, and the cursors of a filtered page and of a watch's progress.
+ * Fixture data that releases from 0.8 on write in addition to `contents-0.7.ts`: debounced jobs in every state, jobs
+ * whose delay was changed, a traced job, and the cursors of a filtered page and of a watch's progress.
  */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
@@ -38,7 +38,10 @@ export async function writeContents08(view: Namespace): Promise<void> {
   }
 }
 
-/** Each debounce key is named after the state in which its job is left. The worker returns `interrupted` to the queue. */
+/**
+ * Writes debounced jobs, each with a debounce key named after the state in which it is left. The worker requeues
+ * `interrupted`.
+ */
 async function writeDebouncedJobs(view: Namespace): Promise<void> {
   const reindex = view.queue<string>('reindex', REINDEX);
   const add = (debounceKey: string, number: number, options = {}) =>
@@ -59,7 +62,7 @@ async function writeDebouncedJobs(view: Namespace): Promise<void> {
   await view.put('reindex-ids', JSON.stringify({ failed, interrupted, successor, waiting, delayed }));
 }
 
-/** Stands in for the OpenTelemetry SDK, which cannot be unregistered. */
+/** Runs `work` with a fake tracer, because the real OpenTelemetry SDK cannot be unregistered. */
 async function withTracer(work: () => Promise<unknown>): Promise<void> {
   const span = { spanContext: () => SPAN_CONTEXT, setAttribute() {}, setStatus() {}, end() {} };
   const tracer = { startActiveSpan: (_name, _options, inSpan) => inSpan(span) };
@@ -70,7 +73,7 @@ async function withTracer(work: () => Promise<unknown>): Promise<void> {
   });
 }
 
-/** Checks all that `writeContents08` wrote but the watch's cursor, and works off the jobs. */
+/** Verifies the data that `writeContents08` wrote, except for the watch cursor, and processes the jobs. */
 export async function verifyContents08(view: Namespace): Promise<void> {
   await verifyDebouncedJobs(view);
 

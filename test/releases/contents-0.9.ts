@@ -1,4 +1,7 @@
-/** What releases from 0.9 on write in addition to `contents-0.8.ts`: jobs that a transaction has cancelled or moved. */
+/**
+ * Fixture data that releases from 0.9 on write in addition to `contents-0.8.ts`: jobs that a transaction has cancelled
+ * or moved.
+ */
 import assert from 'node:assert/strict';
 import type { Namespace } from '../../src/exports/coterie.ts';
 import { MONTH_MS } from './later-contents.ts';
@@ -17,7 +20,7 @@ export async function writeContents09(view: Namespace): Promise<void> {
   await view.put('booking-due', (await bookings.get('postponed')).dueAt.toISOString());
 }
 
-/** Checks all that `writeContents09` wrote, and works off the jobs. Release 0.8 can do that too. */
+/** Verifies the data that `writeContents09` wrote, and processes the jobs. This also works with release 0.8. */
 export async function verifyContents09(view: Namespace, { hasDueAt = true } = {}): Promise<void> {
   const bookings = view.queue<string>('bookings', BOOKINGS);
   await using _worker = bookings.work(({ value }) => value);

@@ -1,4 +1,4 @@
-/** What a release writes into its data fixtures, and what this version must find in them. */
+/** Writes a release's fixture data, and verifies that data with this version. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { mock } from 'node:test';
@@ -15,11 +15,11 @@ export const ANN = { user: 'ann', password: 'ann-password' } as const;
 export const SHORT_LIVED = 'otp/1';
 
 const LEASE_SECONDS = 30 * 86_400;
-/** Large enough for a member to move its log into the database file when it stops. */
+/** A value large enough to make a member flush its log to the database file when it stops. */
 const LARGE = new Uint8Array(300_000).fill(7);
 const CRON = { name: 'report', pattern: '0 0 1 1 *', registeredAt: '2020-06-01', dueAt: '2021-01-01' } as const;
 
-/** What the release itself read back from a fixture. It is stored beside the data as `expected.json`. */
+/** The data that the release itself read back from a fixture. It is stored with the fixture as `expected.json`. */
 export interface Expected {
   readonly keys: readonly KeyDescription[];
   /** History below this revision is compacted. `shop/apples` was 2 at this revision. */
@@ -109,7 +109,7 @@ export async function firstOf<T>(all: AsyncIterable<T>, count: number): Promise<
   return first;
 }
 
-/** Works off the jobs and the cron. */
+/** Runs the fixture's jobs and its cron, and verifies them. */
 export async function verifyJobs(store: Store): Promise<void> {
   const mail = store.queue<{ readonly to: string }>('mail');
   assert.deepEqual(await mail.counts(), { waiting: 2, delayed: 1, active: 0, failed: 1 });
@@ -129,7 +129,7 @@ export async function verifyJobs(store: Store): Promise<void> {
 
   const run = Promise.withResolvers<Date>();
   await using _cron = await store.cron(CRON.name, CRON.pattern, async ({ at }) => run.resolve(at));
-  // The latest missed time runs. The stored due time is the first of those that are skipped.
+  // Only the latest missed time runs. The stored due time is the first of the skipped times.
   assert.match((await run.promise).toISOString(), /^\d{4}-01-01T00:00:00.000Z$/);
   const skipped = await until(
     async () => (await store.crons()).find(({ name }) => name === CRON.name)?.skipped?.at(-1),
@@ -138,7 +138,7 @@ export async function verifyJobs(store: Store): Promise<void> {
   assert.deepEqual([skipped.from, skipped.reason], [new Date(CRON.dueAt), 'missed']);
 }
 
-/** Revokes the lease, which must still own its keys. */
+/** Revokes the lease, and verifies that its keys were still attached. */
 export async function verifyLease(store: Store, leases: Backend): Promise<void> {
   const id = (await store.get('alive/1'))?.lease ?? assert.fail('the leased key is gone');
   const { ttlSeconds, grantedTtlSeconds, keys } = await leases.call(
@@ -161,7 +161,10 @@ export async function verifyUsers(connectAs: (login: { user?: string; password?:
   assert.equal(await outcomeOf(() => impostor.get('shop/plums')), 'wrongPassword');
 }
 
-/** Returns `ok` or the error's code. On a busy machine, hashing a password takes longer than a login waits for a member. */
+/**
+ * Returns `ok` or the error's code. It retries, because on a busy machine hashing a password can exceed the login
+ * timeout.
+ */
 function outcomeOf(call: () => Promise<unknown>): Promise<string> {
   let unavailable: unknown;
   return until(

@@ -1,6 +1,6 @@
 /**
- * A program of a release that dies in the middle of a job, while it is the only instance of a cron that has run once.
- * Its leases last so long that only a test ends them.
+ * A program that runs on a release, and dies in the middle of a job while it is the only instance of a cron that has
+ * run once. Its leases are so long that they end only when a test ends them.
  *
  *     node test/releases/crash-at-work.ts CHECKOUT ENDPOINTS
  */

@@ -10,7 +10,7 @@ export const CRON = { name: 'old/report', pattern: '0 0 0 1 1 * 2199' } as const
 const HOUR_MS = 3_600_000;
 const YEARS_MS = 50 * 365 * 24 * HOUR_MS;
 const OPTIONS = { timeoutMs: 60_000 };
-/** Only a test ends the leases of the workers. */
+/** Worker options with a lease so long that it ends only when a test ends it. */
 const WORK = { ttlSeconds: 30 * 86_400, onError: () => {} };
 
 export async function writeEarlyJobs(release: Release, endpoints: readonly string[]): Promise<void> {

@@ -1,4 +1,7 @@
-/** What releases from 0.3 on write in addition to `contents.ts`: keys with a TTL, and jobs and crons in every state. */
+/**
+ * Fixture data that releases from 0.3 on write in addition to `contents.ts`: keys with a TTL, and jobs and crons in
+ * every state.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { Store } from '../../src/exports/coterie.ts';
@@ -27,7 +30,7 @@ const JOBS = {
   high: { state: 'waiting', priority: 5 },
 };
 
-/** Writes keys that outlast any test, and the jobs and crons. Authentication must be off. */
+/** Writes keys whose TTLs outlast any test, and the jobs and crons. Authentication must be off. */
 export async function writeLaterContents(release: Release, endpoints: readonly string[]): Promise<void> {
   await using store = release.connect(endpoints, { timeoutMs: 60_000 });
   for (const key of ['codes/1', 'tokens/1']) await store.put(key, 'expiring', { ttlMs: MONTH_MS });
@@ -77,11 +80,11 @@ async function verifyStates(store: Store): Promise<void> {
   ]);
 }
 
-/** Checks all that `writeLaterContents` wrote, and works off the jobs and the cron's trigger. */
+/** Verifies the data that `writeLaterContents` wrote, and processes the jobs and the cron's trigger. */
 export async function verifyLaterContents(store: Store, leases: Backend): Promise<void> {
   await verifyTtls(store, leases);
   await verifyStates(store);
-  // As if the leases of the crashed program had expired.
+  // Simulates the expiry of the crashed program's leases.
   for (const prefix of ['queue/video/workers/', `cron/${AUDIT.name}/workers/`]) {
     for (const { lease } of await Array.fromAsync(store.range({ prefix })))
       await leases.call({ type: 'leaseRevoke', id: lease }, undefined);

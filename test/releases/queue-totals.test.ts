@@ -1,4 +1,7 @@
-/** During a deploy, members and consoles of the previous release read the totals that today's workers write. */
+/**
+ * During a deploy, members and consoles of the previous release read the queue totals that this version's workers
+ * write.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -17,7 +20,7 @@ const READERS = [
   ['0.10', '822f9756', 'client/recipes/queue/records/throughput.ts'],
 ];
 
-test('a queue that uses every key of its totals', async (t) => {
+test('a queue whose totals are spread over every counter key', async (t) => {
   await using store = await open(':memory:');
   const [queue, keys] = [store.queue('q'), queueKeys('q')];
   const ids = await queue.addMany(Array.from({ length: JOBS }, (_, value) => ({ value })));
@@ -44,7 +47,7 @@ test('a queue that uses every key of its totals', async (t) => {
   }
 
   for (const [name, commit, throughputPath] of READERS) {
-    await t.test(`is counted whole by the code of ${name}`, async () => {
+    await t.test(`the queue's totals are summed over all counter keys by the code of ${name}`, async () => {
       const checkout = commit === null ? ROOT : (await unpackRelease(commit)).checkout;
       const load = (path) => import(pathToFileURL(join(checkout, 'src/store', path)).href);
       const { readQueue } = await load('api/calls/queue-stats.ts');

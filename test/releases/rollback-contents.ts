@@ -1,6 +1,6 @@
 /**
- * What each deploy of `test/e2e/upgrades/rollback.test.ts` writes, and the next one checks. When this version stores something
- * new, be it a record, a stamp or a file, add an entry to `CONTENTS`.
+ * The data that each deploy of `test/e2e/upgrades/rollback.test.ts` writes, and the next deploy checks. When this
+ * version stores anything new, such as a record, a stamp or a file, add an entry to `CONTENTS`.
  */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ export interface Deploy {
   readonly checkout: string;
   readonly store: Store;
   readonly directory: string;
-  /** Whether an earlier deploy has left the stamp of its last flush. */
+  /** Whether an earlier deploy left a flush stamp in the directory. */
   readonly foundFlushStamp: boolean;
 }
 
@@ -31,20 +31,26 @@ export function hasFlushStamp(directory: string): boolean {
 }
 
 interface Contents {
-  /** The first version that writes these contents. Default: all do. */
+  /** First minor version that writes these contents. Default: all versions. */
   readonly writtenSince?: number;
-  /** The first version that checks them. The keys are compared in any case. Default: all do. */
+  /** First minor version that verifies these contents. The keys are compared in any case. Default: all versions. */
   readonly verifiedSince?: number;
-  /** Gets an empty namespace. The process may be killed as soon as the last entry has resolved. */
+  /**
+   * Writes the contents into an empty namespace. The process may be killed as soon as the last entry's `write` has
+   * resolved.
+   */
   write(view: Namespace, deploy: Deploy): Promise<void>;
-  /** Runs once, in the first later deploy that can, and may change the contents. */
+  /** Verifies the contents, and may change them. Runs once, in the first later deploy whose version supports it. */
   verify(view: Namespace, deploy: Deploy): Promise<void>;
 }
 
-/** Large enough for a member to move its log into the database file when it stops. */
+/** A value large enough to make a member flush its log to the database file when it stops. */
 const LARGE = new Uint8Array(300_000).fill(7);
 
-/** What 0.10 keeps once its backup has been refused. The deploys have no backup, so they write it themselves. */
+/**
+ * The file that 0.10 writes once its backup has been refused. These deploys have no backup, so they write the file
+ * themselves.
+ */
 const DIFFERING = { name: 'coterie-backup-differing.json', text: '{"chains":["0123456789abcdef0123456789abcdef"]}\n' };
 
 export const CONTENTS: Readonly<Record<string, Contents>> = {
@@ -97,7 +103,7 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
       await view.put('leased', '', { lease: await view.lease(MONTH_MS / 1_000, { keepAlive: false }) });
     },
     async verify(view) {
-      // A put to a lease that the store has lost is refused.
+      // These puts would be refused if the store had lost the leases.
       for (const key of ['expiring', 'leased']) await view.put(key, 'again', { lease: (await view.get(key)).lease });
     },
   },
@@ -106,7 +112,7 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
     async write(view, { version, store, directory, foundFlushStamp }) {
       await view.put('flushed', 'yes');
       await store.backup(`${directory}.flushed`); // a backup flushes first
-      // From 0.9 on, a start that skips its check because of that stamp writes no new one.
+      // From 0.9 on, a start that skips its data check because of a flush stamp writes no new stamp.
       if (version === 8 || !foundFlushStamp) assert.ok(hasFlushStamp(directory));
     },
     async verify(view) {

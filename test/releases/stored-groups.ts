@@ -4,7 +4,7 @@ import { decode } from '../../src/exports/kernel.ts';
 
 const CHECKSUM_BYTES = 4;
 
-/** How far a group is in a split or merge, and how many transactions it has prepared and not committed. */
+/** A group's progress in a split or merge, and its number of prepared but uncommitted transactions. */
 export interface StoredGroup {
   readonly from: string;
   readonly phase: string;

@@ -26,22 +26,25 @@ export interface RecordedMoment {
   readonly name: string;
   readonly chain: number;
   readonly revision: number;
-  /** A time at which the backup had this revision, and the store had no later one. */
+  /** A time at which this revision was both backed up and the store's latest. */
   readonly time: string;
   readonly hasUsers: boolean;
   readonly keys: Expected['keys'];
 }
 
 export interface RecordedBackup {
-  /** In order. The last is the end of the newest chain. */
+  /** The recorded restore points, in order. The last is the end of the newest chain. */
   readonly moments: readonly RecordedMoment[];
-  /** As the release's `restore --check --json` printed them. */
+  /** The chains, as the release's `restore --check --json` printed them. */
   readonly chains: readonly {
     readonly cause: string;
     readonly fullBackups: readonly unknown[];
     readonly ageMs?: number;
   }[];
-  /** Of the lease of the key `century` in an embedded store: a time before its grant, and one after the last close. */
+  /**
+   * For the lease of the key `century` in an embedded store: its TTL, a time before its grant, and a time after the
+   * last close.
+   */
   readonly century?: { readonly ttlSeconds: number; readonly beforeGrantMs: number; readonly afterCloseMs: number };
 }
 
@@ -50,7 +53,7 @@ type Run = (line: string, options?: { readonly input?: string }) => Promise<stri
 
 const CENTURY_SECONDS = 100 * 365 * 86_400;
 const INTERVAL_MS = 50;
-/** Separates a moment's time from the changes before and after it. */
+/** Pause that separates a restore point's time from the changes before and after it. */
 const PAUSE_MS = 200;
 
 class Recorder {
@@ -65,7 +68,7 @@ class Recorder {
     this.#run = run;
   }
 
-  /** Waits until the backup has all that the store holds, and notes that. */
+  /** Waits until the backup has caught up with the store, and records that restore point. */
   async mark(store: Store, name: string, { chain, fullBackups, hasUsers }): Promise<RecordedMoment> {
     const { revision } = await store.put('moment', name);
     const keys = await describeKeys(store);
@@ -120,7 +123,7 @@ export async function writeEmbeddedBackup(out: string, { checkout, main, open }:
     await recorder.mark(store, 'contents', { chain: 1, fullBackups: 1, hasUsers: false });
   }
   {
-    // Only a server takes the commands for users.
+    // The commands that manage users need a server.
     const client = `127.0.0.1:${(await freePorts(1))[0]}`;
     await using server = new TestNode({ name: 'a', client, calls: 0 }, original, []);
     server.program = main;
@@ -154,8 +157,8 @@ export async function writeEmbeddedBackup(out: string, { checkout, main, open }:
 }
 
 /**
- * `backup --follow` follows a sharded store through its filling, its users and a split. Then it is down during a
- * compaction, and starts a second chain.
+ * Writes the backup of a sharded store. `backup --follow` runs while the store is filled, gets users and splits. It is
+ * then down during a compaction, and starts a second chain.
  * @param fill  writes all contents but the users
  */
 export async function writeShardedBackup(

@@ -23,7 +23,7 @@ const RELEASES = [
   ['0.1', 'd0d8ec7'],
   ['0.10', '822f9756'],
 ] as const;
-/** The first two are in the flushed state, and the last is only in the log. */
+/** The list's items. The first two are in the flushed state, and the last is only in the log. */
 const ITEMS = ['first', 'x'.repeat(3_000), 'last'];
 
 async function unpackCase(t: TestContext, commit: Commit, name: string): Promise<string> {
@@ -73,7 +73,7 @@ class Notes extends Process {
   }
 }
 
-/** The list of `program.ts`, ported to today's `StateMachine`. */
+/** The list state machine of `program.ts`, ported to the current `StateMachine` interface. */
 class List {
   rows = 'unused/';
   derived = 'unused~/';
@@ -160,7 +160,7 @@ async function assertOpensWhole(root: string, items: readonly string[]): Promise
 }
 
 for (const [version, commit] of RELEASES) {
-  describe(`a program's directories of ${version}`, () => {
+  describe(`directories that a user's program wrote on ${version}`, () => {
     for (const [name, title, process, records, row] of [
       [
         'records',
@@ -185,7 +185,7 @@ for (const [version, commit] of RELEASES) {
       });
     }
 
-    test('start an RpcServer, and an RpcClient that keeps its name', async (t) => {
+    test("an RpcServer and an RpcClient start on an old release's directories, and the client keeps its name", async (t) => {
       const root = await unpackCase(t, commit, 'rpc');
       const wal = join(root, 'till/wal');
       const namesIn = (file: string) => readFileSync(join(wal, file), 'latin1').match(/till.[\w-]{16}/g) ?? [];
@@ -204,12 +204,12 @@ for (const [version, commit] of RELEASES) {
     });
   });
 
-  describe(`a six-argument Replica of ${version}`, () => {
-    test('keeps its flushed state and the tail of its log', async (t) => {
+  describe(`migration of data from the six-argument Replica constructor of ${version}`, () => {
+    test('a migrated replica keeps its flushed state and the tail of its log', async (t) => {
       await assertOpensWhole(await unpackCase(t, commit, 'one'), ITEMS);
     });
 
-    test('sends its migrated state to a lagging replica', async (t) => {
+    test('a migrated replica sends its state to a lagging replica', async (t) => {
       const root = await unpackCase(t, commit, 'three');
       if (version === '0.1') {
         const { code, stderr } = await runRecorded(['migrate', ...readdirSync(root).map((node) => join(root, node))]);
@@ -218,8 +218,11 @@ for (const [version, commit] of RELEASES) {
       await assertOpensWhole(root, ITEMS);
     });
 
-    test('keeps its sessions, with the replies that a retry gets', async (t) => {
-      /** Stays at the flushed state, because the tail of the log acknowledges the reply that this state holds. */
+    test('a migrated replica keeps its sessions, and the stored replies for retries', async (t) => {
+      /**
+       * A replica that does not replay its log, because the log's tail would acknowledge and drop the reply stored in
+       * the flushed state.
+       */
       class Flushed extends Replica {
         onRecord(record) {
           super.onRecord(record.type === 'accepted' ? { type: 'promised', ballot: record.vote.ballot } : record);
@@ -232,7 +235,7 @@ for (const [version, commit] of RELEASES) {
       assert.deepEqual(machine.answer(null, retry.outcome), { length: 2 });
     });
 
-    test('is migrated again after a crash before the first flush, and not after that flush', async (t) => {
+    test('the migration is repeated after a crash before the first flush, but not after that flush', async (t) => {
       const root = await unpackCase(t, commit, 'one');
       {
         await using group = await startGroup(root, { Class: NeverFlushes });
@@ -254,7 +257,7 @@ for (const [version, commit] of RELEASES) {
       );
     });
 
-    test('loses no command of its log to the limits on sessions, which it did not have', async (t) => {
+    test('a migrated replica loses no logged command to session limits, which the old release did not have', async (t) => {
       const root = await unpackCase(t, commit, 'one');
       {
         await using group = await startGroup(root, { Class: NeverFlushes });
@@ -265,7 +268,7 @@ for (const [version, commit] of RELEASES) {
     });
 
     for (const taken of ['r', 'rd']) {
-      test(`is refused until its state machine gives up the key "${taken}"`, async (t) => {
+      test(`the migration is refused while the state machine uses the reserved key "${taken}"`, async (t) => {
         const root = await unpackCase(t, commit, 'one');
         const move = (storage, from, to) => {
           storage.set(to, storage.get(from));
@@ -288,7 +291,7 @@ for (const [version, commit] of RELEASES) {
   });
 }
 
-test('a six-argument Replica of 0.10 that crashed while it received a snapshot gets a new one', async (t) => {
+test('a migrated replica of 0.10 that crashed while receiving a snapshot gets a new snapshot', async (t) => {
   const root = await unpackCase(t, '822f9756', 'crashed');
   let marked = 0;
   {
@@ -299,6 +302,6 @@ test('a six-argument Replica of 0.10 that crashed while it received a snapshot g
   await assertOpensWhole(root, ITEMS);
 });
 
-test('a six-argument Replica that ran on 0.1 and then on 0.10 keeps the commands of both', async (t) => {
+test('a migrated replica that ran on 0.1 and then on 0.10 keeps the commands of both', async (t) => {
   await assertOpensWhole(await unpackCase(t, '822f9756', 'upgraded'), [...ITEMS, 'y'.repeat(3_000), 'later']);
 });

@@ -90,7 +90,7 @@ class List {
   reload() {}
 }
 
-/** Never gets the rows of a snapshot, and flushes its storage while it waits for them. */
+/** A replica that never receives a snapshot's rows, and flushes its storage while it waits for them. */
 class Stalled extends Replica {
   onMessage(from, message) {
     if (message.type !== 'snapshotRows') super.onMessage(from, message);
@@ -136,7 +136,7 @@ const cases = {
   staged: () => notes('notes', [{ note: 1 }], true),
   one: () => replicas(['a'], 'test'),
   three: () => replicas(['a', 'b', 'c'], 'a,b,c'),
-  // These two are for 0.10. The second continues with a copy of what 0.1 wrote for `one`.
+  // The next two cases are for 0.10. The second continues from a copy of the data that 0.1 wrote for the case `one`.
   crashed: () => replicas(['a', 'b', 'c'], 'a,b,c', { crashesInSnapshot: true }),
   upgraded: () => replicas(['a'], 'test', { items: ['y'.repeat(3_000), 'later'] }),
   async rpc() {

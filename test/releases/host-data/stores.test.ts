@@ -9,7 +9,7 @@ import { startMember } from '../../../src/store/server/member/start-member.ts';
 import { unpack } from '../archives.ts';
 
 for (const commit of ['d408555', 'bb9b3f3', '822f9756'] as const) {
-  test(`the migration changes nothing in a store of ${commit}, and reads one row of it`, async (t) => {
+  test(`the Replica migration changes nothing in a store of ${commit}, and reads only one row`, async (t) => {
     const onRecord = t.mock.method(Replica.prototype, 'onRecord');
     const reads: string[] = [];
     // Any other use of the storage throws.
