@@ -105,7 +105,9 @@ export class ApiServer {
     return response.body;
   }
 
-  /** Creates a ConfigMap, and retries while the store fails over. An earlier try may have created it. */
+  /**
+   * Creates a ConfigMap, and retries while the store fails over. Tolerates that an earlier attempt may have created it.
+   */
   async createConfigMap(name: string): Promise<void> {
     let last: unknown;
     await until(

@@ -61,7 +61,7 @@ test('curl gets responses and early errors, however it sends its request', {
   }
 });
 
-test('over TLS any host name is served, and a client certificate names no user', {
+test('over TLS the gateway serves any host name, and a client certificate does not identify a user', {
   skip: skipWithout('curl'),
 }, async (t) => {
   const directory = temporaryDirectory(t);

@@ -15,7 +15,10 @@ import { Program } from '../support/program.ts';
 import { skipWithout, tool } from '../support/tools.ts';
 import { until } from '../support/until.ts';
 
-/** kubeadm refuses to advertise a loopback address. This one is reserved for documentation, and is never dialed. */
+/**
+ * An address for kubeadm, which refuses to advertise a loopback address. It is reserved for documentation, and is never
+ * dialed.
+ */
 const PLACEHOLDER = '192.0.2.1';
 
 describe("kubeadm's static pods", { skip: skipWithout('kubeadm', 'etcdctl') }, () => {
@@ -38,7 +41,7 @@ describe("kubeadm's static pods", { skip: skipWithout('kubeadm', 'etcdctl') }, (
     rmSync(root, { recursive: true });
   });
 
-  /** Has kubeadm write a node's certificates and manifest, and returns the manifest's container. */
+  /** Runs kubeadm to write a node's certificates and manifest, and returns the manifest's container. */
   async function generate({ name, host, ports, home }, extraArgs) {
     const pki = join(home, 'pki');
     mkdirSync(join(pki, 'etcd'), { recursive: true });
@@ -159,7 +162,7 @@ describe("kubeadm's static pods", { skip: skipWithout('kubeadm', 'etcdctl') }, (
   const initialCluster = (some) => some.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
   const valueAt = (node) => etcdctl(node.clientUrl, 'get', '/registry/key', '--print-value-only');
 
-  it('form a cluster of three that passes its probes', async () => {
+  it("kubeadm's static pods form a cluster of three that passes its probes", async () => {
     const three = nodes.slice(0, 3);
     for (const node of three) node.container = await generate(node, { 'initial-cluster': initialCluster(three) });
     for (const node of three) start(node);
@@ -181,7 +184,7 @@ describe("kubeadm's static pods", { skip: skipWithout('kubeadm', 'etcdctl') }, (
     assert.match(anonymous.stderr, /requires a client certificate/);
   });
 
-  it('are joined by a fourth, first as a learner', async () => {
+  it('a fourth static pod joins, first as a learner', async () => {
     const [, , , fourth] = nodes;
     const { id, flags } = await add(fourth, '--learner');
     assert.deepEqual(flags['initial-cluster'].split(',').sort(), initialCluster(nodes).split(','));
@@ -194,7 +197,7 @@ describe("kubeadm's static pods", { skip: skipWithout('kubeadm', 'etcdctl') }, (
     assert.equal(await valueAt(fourth), 'one\n');
   });
 
-  it('restart from their data, whatever their initial flags say', async () => {
+  it('static pods restart from their data, whatever their initial-cluster flags say', async () => {
     for (const node of nodes) assert.equal(await running.get(node).end('SIGTERM'), 0);
     const [first, ...others] = nodes;
     const ignored = `https://127.0.0.1:${(await freePorts(1))[0]}`;
@@ -209,7 +212,7 @@ describe("kubeadm's static pods", { skip: skipWithout('kubeadm', 'etcdctl') }, (
     assert.equal(await valueAt(first), 'one\n');
   });
 
-  it('stop when removed, and can join again under the same name', async () => {
+  it('a static pod stops when its member is removed, and can rejoin under the same name', async () => {
     const [, second] = nodes;
     const oldId = await startedAs(second);
     await etcdctl(nodes[0].clientUrl, 'member', 'remove', oldId);

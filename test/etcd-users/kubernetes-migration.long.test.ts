@@ -84,7 +84,7 @@ test("a running kube-apiserver's data moves from etcd and back by snapshot, and 
 
   const listInCoterie = await api.ok('GET', CONFIG_MAPS);
   await api.ok('DELETE', `${CONFIG_MAPS}/created-before`);
-  // The API server keeps running, so it is cut off first: it must see no revision that the snapshot lacks.
+  // The API server keeps running, so disconnect it first: it must see no revision that the snapshot lacks.
   await member.kill();
   const hidden = `http://127.0.0.1:${(await freePorts(1))[0]}`;
   const source = startMember(hidden);

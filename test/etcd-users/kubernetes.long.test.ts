@@ -8,7 +8,7 @@ import { skipWithout } from '../support/tools.ts';
 import { until } from '../support/until.ts';
 import { ApiServer, CONFIG_MAPS, namesOf } from './api-server.ts';
 
-/** The first boundary runs through the ConfigMaps that the tests list and watch. */
+/** Shard boundaries. The first one splits the ConfigMaps that the tests list and watch. */
 const BOUNDARIES = '/registry/configmaps/default/m,/registry/leases/';
 
 /** Returns sorted names on both sides of the first boundary. */
@@ -16,7 +16,8 @@ function namesWith(word: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${index % 2 === 0 ? 'a' : 'z'}-${word}-${index}`).sort();
 }
 
-// Outside the hunt, kubernetes-migration.long.test.ts and the conformance tests stand for a single group.
+// Unless SEEDS=wide, test only a sharded store. kubernetes-migration.long.test.ts and the conformance tests cover a
+// single group.
 for (const isSharded of IS_WIDE ? [false, true] : [true]) {
   const title = `kube-apiserver on ${isSharded ? 'a sharded store' : 'a single group'}`;
   describe(title, { skip: skipWithout('kube-apiserver'), timeout: 900_000 }, () => {
@@ -42,7 +43,7 @@ for (const isSharded of IS_WIDE ? [false, true] : [true]) {
       await cluster?.close();
     });
 
-    test('creates, reads, updates and deletes an object, and a watch reports each change', async () => {
+    test('kube-apiserver creates, reads, updates and deletes an object, and a watch reports each change', async () => {
       const from = (await api.ok('GET', CONFIG_MAPS)).metadata.resourceVersion;
       const path = `${CONFIG_MAPS}/settings`;
       const created = await api.ok('POST', CONFIG_MAPS, { metadata: { name: 'settings' }, data: { level: '1' } });
@@ -62,7 +63,7 @@ for (const isSharded of IS_WIDE ? [false, true] : [true]) {
       assert.deepEqual(seen, ['ADDED 1', 'MODIFIED 2', 'MODIFIED 3', 'DELETED 3']);
     });
 
-    test('stores an Event under a lease', async () => {
+    test('kube-apiserver stores an Event under a lease', async () => {
       const event = { metadata: { name: 'started' }, involvedObject: { namespace: 'default' } };
       await api.ok('POST', '/api/v1/namespaces/default/events', event);
       await using store = connect(cluster.endpoints, { timeoutMs: 60_000 });
@@ -98,7 +99,7 @@ for (const isSharded of IS_WIDE ? [false, true] : [true]) {
       assert.deepEqual(streamed.sort(), namesOf(await api.ok('GET', CONFIG_MAPS)));
     });
 
-    test('serves consistent lists from its cache, and counts objects', async () => {
+    test('kube-apiserver serves consistent lists from its cache, and counts objects', async () => {
       const cached = () =>
         api.metric(
           'apiserver_watch_cache_consistent_read_total',
@@ -148,7 +149,7 @@ for (const isSharded of IS_WIDE ? [false, true] : [true]) {
       await cluster.startAll();
     });
 
-    test('compacts the store, and then refuses old revisions but keeps every object', async () => {
+    test('kube-apiserver compacts the store, and then refuses old revisions but keeps every object', async () => {
       const old = await api.ok('GET', CONFIG_MAPS);
       await api.createConfigMap('z-compacted');
       await api.close();

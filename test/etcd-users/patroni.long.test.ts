@@ -29,7 +29,7 @@ async function enableAuth(address: string): Promise<void> {
   }
 }
 
-/** May be repeated. It fails on a standby. */
+/** Returns an idempotent INSERT statement. It fails on a standby. */
 function insert(note: string): string {
   return `CREATE TABLE IF NOT EXISTS notes (note text PRIMARY KEY); INSERT INTO notes VALUES ('${note}') ON CONFLICT DO NOTHING`;
 }
@@ -79,7 +79,7 @@ for (const { title, isSharded, hasAuth } of sample(VARIANTS, (each) => each.isSh
       await rm(directory, { recursive: true, force: true });
     });
 
-    test('elects a primary, and a standby replicates its row', async () => {
+    test('Patroni elects a primary, and a standby replicates its row', async () => {
       // Without `use_proxies`, Patroni 3 lists the members before it logs in, which etcd 3.6 refuses too.
       const credentials = { username: USER.user, password: USER.password, use_proxies: true };
       const etcd3 = { hosts: cluster.endpoints, ...(hasAuth && credentials) };

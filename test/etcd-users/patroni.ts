@@ -10,7 +10,7 @@ import { until } from '../support/until.ts';
 export const PATRONI_TOOLS: readonly string[] = ['patroni', 'postgres', 'psql', 'setpriv'];
 /** The prefix of the keys that Patroni writes. */
 export const PATRONI_PREFIX = '/service/demo/';
-/** PostgreSQL refuses to run as root. */
+/** Flags that drop root privileges, because PostgreSQL refuses to run as root. */
 const UNPRIVILEGED = process.getuid?.() === 0 ? ['--reuid=nobody', '--regid=nogroup', '--clear-groups'] : [];
 
 /** One unmodified Patroni and the PostgreSQL server that it manages, on loopback. */
@@ -102,7 +102,7 @@ export class Patroni {
       try {
         if (pid > 0) process.kill(pid, 'SIGQUIT');
       } catch {
-        // it has just exited
+        // the process has just exited
       }
       return undefined;
     };

@@ -32,7 +32,7 @@ function etcdctl({ client }, ...words) {
 }
 
 for (const names of sample([['one'], ['one', 'two', 'three']], (each) => each.length > 1)) {
-  test(`the printed commands migrate a cluster of ${names.length}`, {
+  test(`the commands that coterie etcd prints migrate an etcd cluster of ${names.length}`, {
     skip: skipWithout('etcd', 'etcdctl'),
   }, async (t) => {
     const root = mkdtempSync(join(tmpdir(), 'coterie-printed-migration-'));

@@ -51,7 +51,7 @@ test('snapshot status prints a table, and the simple restores work', async () =>
   await printed('snapshot', 'restore', SNAPSHOT, ...bump, '--data-dir', join(root, 'bumped'));
 });
 
-test('three members that are restored one by one form a cluster, and another token gives another', {
+test('three members restored one by one form a cluster, and a different cluster token gives a different cluster', {
   skip,
 }, async (t) => {
   const ports = await freePorts(6);
@@ -78,7 +78,7 @@ test('three members that are restored one by one form a cluster, and another tok
   assert.deepEqual(listed.sort(), members.map(({ peer }) => url(peer)).sort());
 });
 
-test("'coterie etcd' sends etcd's format to etcdctl, and Coterie's to 'backup' of this release and the last", {
+test("'coterie etcd' sends snapshots in etcd's format to etcdctl, and in Coterie's to 'backup' of this and the last release", {
   skip,
 }, async (t) => {
   const [client, peer] = await freePorts(2);
