@@ -7,12 +7,12 @@ import { lacksPackages } from './project.ts';
 
 const PROGRAM = join(import.meta.dirname, 'fake-timers.js');
 
-describe('a store answers under fake timers, and its jobs, crons and leases follow them', {
+describe('a store responds under fake timers, and its jobs, crons and leases follow the fake clock', {
   skip: lacksPackages,
 }, () => {
   for (const library of ['sinon', 'node:test']) {
     for (const moment of everyNth(2, ['before import', 'before open', 'after open'])) {
-      it(`${library}, installed ${moment}`, () => {
+      it(`a store works with the fake timers of ${library}, installed ${moment}`, () => {
         const options = { encoding: 'utf8', timeout: 120_000 } as const;
         const { stdout, stderr } = spawnSync(process.execPath, [PROGRAM, library, moment], options);
         assert.deepEqual({ stdout, stderr }, { stdout: 'passed\n', stderr: '' });

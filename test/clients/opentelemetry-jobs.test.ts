@@ -49,7 +49,7 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
     return values.join('\n');
   }
 
-  test('a handler is a child of the call that added its job, links to it, and is the parent of its own calls', async () => {
+  test("a handler's span is a linked child of the span that added the job, and the parent of the handler's calls", async () => {
     const mail = store.queue('mail');
     const id = await request(() => mail.add('secret'));
     await using _worker = mail.work((job) => store.get('secret').then(() => job.done()), QUIET);
@@ -111,7 +111,7 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
     });
   }
 
-  test('a run of a cron starts a trace, which its job and the job after that continue', async () => {
+  test("a cron run starts a trace, which continues through the job that it adds and that job's successor", async () => {
     const [first, second] = [store.queue('first'), store.queue('second')];
     await using _cron = await store.cron('yearly', '0 0 1 1 *', (run) => run.done(first.adds(1)));
     await request(() => store.triggerCron('yearly'));
@@ -124,7 +124,7 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
     ]);
   });
 
-  test('jobs that run at once each stay in their own trace', async () => {
+  test('concurrent jobs each stay in their own trace', async () => {
     const queue = store.queue('concurrent');
     await Promise.all([1, 2, 3].map(() => request(() => queue.add(null))));
     await using _worker = queue.work(() => store.get('key'), { ...QUIET, concurrency: 3 });
@@ -134,7 +134,7 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
     assert.deepEqual(new Set(named('coterie get').map(parentOf)), new Set(spans));
   });
 
-  test('each attempt is a span, through retries, a postponement, a dead letter and a retry by hand', async () => {
+  test('each attempt gets a span, across retries, a postponement, dead-lettering and a manual retry', async () => {
     const queue = store.queue('flaky', { attempts: 2, backoffMs: 1, deadLetter: 'dead' });
     const id = await queue.add(null);
     const fail = () => Promise.reject(new TypeError('secret'));
@@ -170,7 +170,7 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
     ]);
   });
 
-  test('the span of a handler that completes its job or run does not fail if the handler then throws', async () => {
+  test("a handler's span does not fail if the handler throws after completing its job or cron run", async () => {
     const handler = async (job) => {
       const completion = job.transact((tx) => tx.put('late', ''));
       if (job.value !== 'not awaited') await completion;
@@ -184,7 +184,7 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
     assert.deepEqual(spans.map(outcomeOf), Array(3).fill(['UNSET', undefined]));
   });
 
-  test('a call that refuses its job has a failed span', async () => {
+  test('a call that rejects the job to be added has a failed span', async () => {
     const queue = store.queue('refused');
     await assert.rejects(queue.add(1, { id: '' }), { code: 'invalidArgument' });
     assert.throws(() => queue.adds(1, { id: '' }), { code: 'invalidArgument' });

@@ -6,7 +6,7 @@ import { skipWithoutClients } from '../support/tools.ts';
 
 const skip = skipWithoutClients();
 
-test("a store's calls are spans below their callers', also when they run at once", { skip }, async () => {
+test("each store call's span is a child of its caller's span, even for concurrent calls", { skip }, async () => {
   const { stdout, stderr } = await execute(process.execPath, [join(import.meta.dirname, 'opentelemetry.js')]);
   assert.equal(stderr, '');
   assert.deepEqual(stdout.trim().split('\n').sort(), [

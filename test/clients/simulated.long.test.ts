@@ -11,7 +11,10 @@ const SEEDS = { seeds: 6, members: 0, faultsUntilMs: 8_000 } as const;
 
 const program = (name: string): string => join(import.meta.dirname, 'simulated', name);
 
-/** Sends requests of many sizes until the faults have ended. Each answer must be right. Returns the number of failures. */
+/**
+ * Sends requests of many sizes until fault injection ends, and checks each response. Returns the number of failed
+ * requests.
+ */
 async function callEcho({ healed }: SimulatedCluster): Promise<number> {
   const post = (path: string, body: string): Promise<{ status: number; text: string }> =>
     fetch(`http://web:3000${path}`, {
@@ -24,7 +27,7 @@ async function callEcho({ healed }: SimulatedCluster): Promise<number> {
   });
   for (let id = 0; !isServing; id += 1) {
     const text = 'é€'.repeat((id % 4) * 5_000);
-    // Even after the faults, a request can meet a connection that a crash has left behind.
+    // Even after the faults, a request can fail on a stale connection left by a crash.
     const isAfterFaults = isHealed;
     const answer = await post(`/echo/${id}`, JSON.stringify({ text })).catch(() => null);
     isServing = isAfterFaults && answer !== null;
@@ -38,7 +41,7 @@ async function callEcho({ healed }: SimulatedCluster): Promise<number> {
 }
 
 describe('an unchanged program under random faults', { skip: lacksPackages }, () => {
-  it('serves with Express', async () => {
+  it('an unmodified Express server works under random faults', async () => {
     let failures = 0;
     await simulate(SEEDS, async (cluster) => {
       await cluster.start('web', program('express.js'), { port: 3000 });
@@ -47,7 +50,7 @@ describe('an unchanged program under random faults', { skip: lacksPackages }, ()
     assert.ok(failures > 0, 'no fault has hit a request');
   });
 
-  it('serves with Fastify, whose logger writes to the output of its machine', async () => {
+  it("an unmodified Fastify server works under random faults, and logs to its simulated machine's output", async () => {
     let failures = 0;
     await simulate(SEEDS, async (cluster) => {
       await cluster.start('web', program('fastify.js'), { port: 3000 });
@@ -59,7 +62,7 @@ describe('an unchanged program under random faults', { skip: lacksPackages }, ()
     assert.ok(failures > 0, 'no fault has hit a request');
   });
 
-  it('exchanges compressed messages with ws, and reconnects', async () => {
+  it('an unmodified ws client exchanges compressed messages and reconnects under random faults', async () => {
     let errors = 0;
     await simulate(SEEDS, async ({ start, healed, output }) => {
       await start('server', program('ws-server.js'), { port: 3000 });
@@ -81,11 +84,11 @@ describe('liferaft 1.0.0', { skip: lacksPackages }, () => {
   async function commitsOneLog({ start, healed, output }: SimulatedCluster): Promise<void> {
     for (const node of NODES) {
       const { exited } = await start(node, program('liferaft.js'), { env: { NODES: NODES.join() } });
-      exited.catch(() => {}); // a node that stops does no harm to safety
+      exited.catch(() => {}); // a node that exits cannot violate safety
     }
     await healed();
     await sleep(4_000);
-    // liferaft may announce a commit twice, which is not held against it.
+    // liferaft may announce a commit twice, which does not count as a violation.
     const logs = NODES.map((node) => [
       ...new Set(output(node).flatMap(({ stream, text }) => (stream === 'stdout' ? [text] : []))),
     ]);
@@ -96,11 +99,11 @@ describe('liferaft 1.0.0', { skip: lacksPackages }, () => {
     }
   }
 
-  it('is the installed version', () => {
+  it('the installed liferaft is version 1.0.0', () => {
     assert.equal(JSON.parse(readFileSync(join(TOOLS, 'liferaft/package.json'), 'utf8')).version, '1.0.0');
   });
 
-  it('commits one log without faults', async () => {
+  it('all liferaft nodes commit the same log without faults', async () => {
     await simulate({ seeds: 3, members: 0, faults: [] }, async (cluster) => {
       await commitsOneLog(cluster);
       for (const node of NODES) assert.ok(cluster.output(node).length >= 2, `${node} has not committed`);
@@ -109,7 +112,7 @@ describe('liferaft 1.0.0', { skip: lacksPackages }, () => {
 
   // Raft refuses a vote to a candidate whose log is behind (section 5.4.1 of the paper). liferaft refuses it only if both
   // the last index and the last term are lower, so a node that was cut off can win, and overwrite committed entries.
-  it('commits different logs under partitions, and very few of them are needed', async () => {
+  it('liferaft commits diverging logs after only a few partitions', async () => {
     const trace = join(directory, 'run.trace');
     const options = { members: 0, faultKinds: ['partitions'], faultsUntilMs: 8_000, trace } as const;
     const story = await simulate(options, commitsOneLog).then(() => 'every seed passed', String);

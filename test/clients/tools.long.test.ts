@@ -13,7 +13,10 @@ import { lacksPackages, Project } from './project.ts';
 
 const tool = createRequire(import.meta.url);
 
-/** Prints a line for each way to get a store: its value, or the error's code and message. */
+/**
+ * Source of a program that opens or connects to a store in each possible way, and prints the value read or the error's
+ * code and message.
+ */
 const service = (endpoint: string, etcd: string, port: number): string => `
   import { connect, open } from 'coterie';
   async function attempt(way, getStore) {
@@ -80,12 +83,12 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
         ...{ format, outfile, ...options },
       });
 
-    it(`esbuild (${format}) needs no configuration to connect, and a directory is refused with the setting`, () => {
+    it(`an esbuild bundle (${format}) connects without configuration, and open() fails with the needed bundler setting`, () => {
       assert.deepEqual(build({ minify: true }).warnings, []);
       assert.match(runAlone(outfile), OPEN_REFUSED);
     });
 
-    it(`esbuild (${format}) opens directories with that setting`, () => {
+    it(`an esbuild bundle (${format}) opens directories with the suggested bundler setting`, () => {
       build({ external: ['coterie'] });
       assert.equal(run(outfile), ALL_WORK);
     });
@@ -99,18 +102,18 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.equal(stats.toString('errors-warnings'), 'webpack compiled successfully');
   }
 
-  it('webpack needs no configuration while the package is installed, and without it to connect', async () => {
+  it('a webpack bundle works unconfigured if the package is installed, and otherwise can only connect', async () => {
     await webpack();
     assert.equal(run('dist/main.js'), ALL_WORK);
     assert.match(runAlone('dist/main.js'), OPEN_REFUSED);
   });
 
-  it('webpack opens directories with the package left out', async () => {
+  it('a webpack bundle opens directories if the package is external', async () => {
     await webpack({ externals: { coterie: 'commonjs coterie' } });
     assert.equal(run('dist/main.js'), ALL_WORK);
   });
 
-  it('a copy of the package without lmdb refuses a directory with the setting', (t) => {
+  it('without lmdb, opening a directory fails with the needed bundler setting', (t) => {
     const dependencies = join(project.path, 'node_modules/coterie/node_modules');
     renameSync(dependencies, `${dependencies}-away`);
     t.after(() => {
@@ -125,7 +128,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.equal(project.node(['--input-type=module', '-e', program]).output, 'bundled\nbundled\n');
   });
 
-  it("threads take neither the program's flags nor its preloads", () => {
+  it("the store's threads inherit neither the program's flags nor its preloaded modules", () => {
     const note = (name: string) =>
       `if (!process.getBuiltinModule('worker_threads').isMainThread) process.getBuiltinModule('fs').writeFileSync('preloaded', '${name}');`;
     for (const name of ['flag.cjs', 'flag.mjs', 'variable.cjs']) project.write(name, note(name));
@@ -136,7 +139,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.equal(existsSync(join(project.path, 'preloaded')), false);
   });
 
-  it('a reloaded copy of the package is told how to keep the first store, and can open it once that is closed', () => {
+  it('a reloaded copy of the package explains how to reuse the open store, and can open it after a close', () => {
     const modules = join(project.path, 'node_modules');
     cpSync(join(modules, 'coterie'), join(modules, 'reloaded'), { recursive: true });
     const program = `
@@ -154,7 +157,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.match(run('reload.mjs'), /^(inUse .*this process.*globalThis.*\nkept\n){2}$/);
   });
 
-  /** Tests for Jest and Vitest; `timers` names the runner's object. */
+  /** Source of the tests for Jest and Vitest. `timers` names the runner's object for fake timers. */
   const tests = (timers: string): string => `
     import { mkdtempSync } from 'node:fs';
     import { runInNewContext } from 'node:vm';
@@ -216,7 +219,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
       await store.close();
     }, 60000);`;
 
-  it('Jest is told where simulations run', () => {
+  it('simulate() under Jest fails with advice to use node --test', () => {
     project.write(
       'jest-sim.test.mjs',
       `import { simulate } from 'coterie/testing'; test('x', () => simulate({}, async () => {}));`,
@@ -233,7 +236,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.match(output, /simulate\(\) cannot run under Jest.*node --test/);
   });
 
-  it('Jest runs stores in its ESM mode', () => {
+  it('stores work under Jest in its ESM mode', () => {
     project.write('jest.test.mjs', `import { jest } from '@jest/globals';${tests('jest')}`);
     const config = JSON.stringify({ transform: {}, testMatch: ['**/jest.test.mjs'] });
     const jest = ['--experimental-vm-modules', 'node_modules/jest/bin/jest.js', '-i', '--no-cache', '--config', config];
@@ -243,7 +246,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.doesNotMatch(output, /did not exit|torn down|native timer/);
   });
 
-  it('Vitest runs stores', () => {
+  it('stores work under Vitest', () => {
     project.write('vitest.test.mjs', `import { afterEach, expect, test, vi } from 'vitest';${tests('vi')}`);
     const { status, output } = project.node(['node_modules/vitest/vitest.mjs', 'run', 'vitest.test'], {
       NO_COLOR: '1',
@@ -262,18 +265,18 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
         project.write('simulated/package.json', '{ "type": "module" }');
       });
 
-      it('pass, fail, and leave the process as they found it', () => {
+      it('simulations can pass and fail, and leave the process unchanged', () => {
         const { output } = project.node(['simulated/print-changes.js'], {}, node);
         assert.equal(output, 'passed: true\nfailed: simulationFailed, SyntaxError\n');
       });
 
-      it('give the same trace each time', () => {
+      it('a simulation gives the same trace on every run', () => {
         const { output } = project.node(['simulated/print-traces.js', '--disturb', '2', '2', '2'], {}, node);
         assert.match(output, /^(2 \w{64}\n)\1\1$/);
       });
 
       for (const pool of sample(['forks', 'threads'], (each) => (each === 'forks') === (node === process.execPath))) {
-        it(`pass and fail under Vitest, in its pool "${pool}"`, () => {
+        it(`simulations can pass and fail under Vitest, in its pool "${pool}"`, () => {
           const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'simulation.test', `--pool=${pool}`];
           const { status, output } = project.node(vitest, { NO_COLOR: '1' }, node);
           assert.equal(status, 1, output);

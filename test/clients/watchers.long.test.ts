@@ -5,7 +5,7 @@ import { freePorts } from '../support/ports.ts';
 import { Program } from '../support/program.ts';
 import { lacksPackages, Project } from './project.ts';
 
-/** Uses the threads of the storage, of a cluster's member and of bcrypt. */
+/** Source of a program that uses the storage thread, a cluster member's thread and the bcrypt thread. */
 const usingThreads = (port: number): string => `
   import { open } from 'coterie';
   import { hashPassword } from './node_modules/coterie/dist/store/server/services/auth/passwords.js';
@@ -25,7 +25,7 @@ const usingThreads = (port: number): string => `
   results.push(String(await hashPassword('secret', 'test', 'bcrypt')).slice(0, 4));
   console.log('results', results.join());`;
 
-/** Opens the store again and again, so that it does not matter when nodemon begins to watch. */
+/** Source of a program that reopens the store in a loop, so that it does not matter when nodemon starts watching. */
 const OPENING_AGAIN = `
   import { open } from 'coterie';
   for (let count = 1; ; count += 1) {
@@ -34,7 +34,7 @@ const OPENING_AGAIN = `
     await new Promise((resolve) => setTimeout(resolve, 200));
   }`;
 
-describe('under a watcher', { skip: lacksPackages }, () => {
+describe('under a file watcher', { skip: lacksPackages }, () => {
   let project: Project;
   before(() => {
     project = new Project();
@@ -48,21 +48,21 @@ describe('under a watcher', { skip: lacksPackages }, () => {
     return new Program('npm', ['run', 'dev'], project.path);
   }
 
-  it('the threads work with node --watch', async () => {
+  it("the store's threads work under node --watch", async () => {
     const [port] = await freePorts(1);
     project.write('threads.mjs', usingThreads(port));
     const program = new Program(process.execPath, ['--watch', 'threads.mjs'], project.path);
     assert.equal(await program.line(/^results|Failed running/), 'results 500000,500000,$2b$', program.complaints);
   });
 
-  it('nodemon restarts for a visible directory, and --ignore ends that', async () => {
+  it('nodemon restarts on writes to a visible data directory, unless --ignore excludes it', async () => {
     const looping = runScript('nodemon app.mjs data');
     await looping.line(/restarting due to changes/);
     await looping.kill();
     await assertKeepsRunning(runScript('nodemon --ignore data/ app.mjs data'));
   });
 
-  it('nodemon leaves a directory alone whose name starts with a dot', () =>
+  it('nodemon ignores a data directory whose name starts with a dot', () =>
     assertKeepsRunning(runScript('nodemon app.mjs .hidden')));
 });
 
