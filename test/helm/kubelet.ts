@@ -20,7 +20,7 @@ import { Program } from '../support/program.ts';
 export const REPOSITORY = 'registry.example/coterie';
 const NAMESPACE = '/api/v1/namespaces/default';
 const SYNC_INTERVAL_MS = 400;
-/** The kubelet waits for 10 seconds or more. */
+/** Delay before a container is restarted. A real kubelet waits for 10 seconds or more. */
 const RESTART_DELAY_MS = 4_000;
 /** The hosts file is overwritten at a fixed size, so that no lookup finds it empty. */
 const HOSTS_FILE_BYTES = 2048;
@@ -40,11 +40,11 @@ interface RunningPod {
 }
 
 export class Kubelet {
-  /** Holds a script for each pod, which runs its arguments in that pod's container. */
+  /** Directory with a script for each pod, which runs its arguments in that pod's container. */
   readonly execDirectory: string;
   /** How long DNS still answers with a deleted pod's address. */
   dnsCacheMs = 0;
-  /** The pods that were stopped while DNS had an old address of another. */
+  /** Pods that were stopped while DNS still had another pod's old address. */
   readonly stoppedTooSoon: string[] = [];
   /** The deleted pods whose addresses DNS still has, by name. */
   readonly #cached = new Map<string, { readonly pod: RunningPod; readonly untilMs: number }>();
@@ -52,7 +52,7 @@ export class Kubelet {
   readonly #network: Network;
   readonly #image: Image;
   readonly #directory: string;
-  /** By the pod's UID. */
+  /** Running pods, by UID. */
   readonly #pods = new Map<string, RunningPod>();
   readonly #containers: { readonly pod: string; readonly program: Program }[] = [];
 
@@ -69,7 +69,7 @@ export class Kubelet {
     execFileSync('mount', ['--bind', join(directory, 'hosts'), '/etc/hosts']);
   }
 
-  /** What all containers so far have written to stderr. */
+  /** Combined stderr output of all containers so far. */
   get logs(): string {
     return this.#containers.map(({ pod, program }) => `--- ${pod}\n${program.complaints}`).join('');
   }
