@@ -1,4 +1,4 @@
-/** Provokes the failure of each alert on real members, and watches a real Prometheus. */
+/** Causes each alert's failure on real members, and checks the alert in a real Prometheus. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -38,10 +38,13 @@ const OUTAGE_ALERTS = [
 ];
 const LAST_BACKUP = 'coterie_backup_last_served_timestamp_seconds';
 const MEGABYTE = 1_000_000;
-/** For a member whose scrapes wait seconds for its queues and crons. A scrape times out after half a minute of the rules. */
+/**
+ * Time scale for a member whose scrapes wait seconds for its queues and crons. A scrape times out after half a minute
+ * of rule time.
+ */
 const SLOW_SCRAPES = { secondsPerMinute: 10, secondsMax: 300 };
 
-/** Runs a command, again if a busy machine has kept it from connecting. */
+/** Runs a command, and retries it if it could not connect on a busy machine. */
 async function succeed(...words: string[]): Promise<void> {
   const { code, stderr } = await eventually(async () => {
     const result = await runRecorded(words);
@@ -74,14 +77,14 @@ function keepDoing(action: () => Promise<unknown>, pauseMs = 200): AsyncDisposab
   };
 }
 
-/** Returns a failure that lasts while an action is repeated. */
+/** Returns a failure to inject, which repeats `action` until it is repaired. */
 function whileDoing(action: () => Promise<unknown>, pauseMs?: number) {
   const stack = new AsyncDisposableStack();
   const repair = () => stack.disposeAsync();
   return { fail: () => stack.use(keepDoing(action, pauseMs)), repair, [Symbol.asyncDispose]: repair };
 }
 
-/** Starts a member whose data is on a disk in memory of its own. */
+/** Starts a member whose data is on its own in-memory disk. */
 async function startOnSmallDisk(t: TestContext, megabytes: number): Promise<{ node: TestNode; disk: string }> {
   const disk = mkdtempSync(join(tmpdir(), 'coterie-small-disk-'));
   execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m`, 'tmpfs', disk]);
@@ -116,7 +119,10 @@ async function openEmbedded(directory: string, options = {}): Promise<{ store: S
   };
 }
 
-/** Starts `backup --follow`. It exits if its first attempt fails, as on a busy machine, so this acts as a supervisor. */
+/**
+ * Starts `backup --follow`, and restarts it as a supervisor would, because it exits if its first attempt fails on a
+ * busy machine.
+ */
 async function follow(uploader: Subprocess, { endpoints }: TestCluster, to: string, metrics: string): Promise<void> {
   const words = [MAIN, 'backup', to, '--follow', `--endpoints=${endpoints}`, `--metrics=${metrics}`];
   await until(
@@ -130,8 +136,8 @@ async function follow(uploader: Subprocess, { endpoints }: TestCluster, to: stri
 }
 
 /**
- * Returns a backup's destination, and a failure in which a file takes the place of its parent. The parent is a link,
- * which changes in one step. Between two steps, the uploader could create the directory again.
+ * Returns a backup destination, and a failure that replaces its parent with a file. The parent is a symlink, so that it
+ * changes atomically. Otherwise the uploader could recreate the directory in between.
  */
 function breakableDestination(t: TestContext) {
   const directory = temporaryDirectory(t);
@@ -145,7 +151,10 @@ function breakableDestination(t: TestContext) {
   return { to: join(directory, 'link', 'backup'), fail: () => linkTo('file'), repair: () => linkTo('folder') };
 }
 
-/** Also waits for the pending alerts. Those on latency are true on a busy machine, so they are only reported. */
+/**
+ * Waits for pending alerts, and asserts that no alert has fired. Latency alerts are only reported, because they rightly
+ * fire on a busy machine.
+ */
 async function assertNoneHasFired(t: TestContext, prometheus: Prometheus, excused: readonly string[] = []) {
   const isOnLatency = (name: string): boolean => name.startsWith('CoterieSlow');
   await prometheus.untilClear(readRules().flatMap(({ alert }) => (isOnLatency(alert) ? [] : alert)));
@@ -158,9 +167,9 @@ async function assertNoneHasFired(t: TestContext, prometheus: Prometheus, excuse
 }
 
 /**
- * Returns the alerts that rightly fire if a restart, with the scrapes that notice its end, outlasts their delay. The
- * rolling restart in rule-cases.ts checks that one of normal length fires none of them.
- * @param restartMinutes  in the time of the rules
+ * Returns the alerts that rightly fire if a restart, including the scrapes that detect its end, takes longer than their
+ * `for` delay. The rolling restart in rule-cases.ts checks that a restart of normal length fires no alert.
+ * @param restartMinutes  duration of the restart, in rule time
  */
 function firedBySlowRestart(restartMinutes: number): string[] {
   return readRules()
@@ -168,12 +177,12 @@ function firedBySlowRestart(restartMinutes: number): string[] {
     .map(({ alert }) => alert);
 }
 
-describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
+describe('alerts under real failures', { skip, concurrency: 3 }, () => {
   after((t) => {
     for (const [name, summary] of Prometheus.summaries) t.diagnostic(`${name}: ${summary}`);
   });
 
-  it('a member is killed, and then a majority, and then all', async (t) => {
+  it('alerts fire and clear when a member is killed, then a majority, then all', async (t) => {
     const cluster = await startCluster(t, 3);
     const [a, b, c] = cluster.nodes;
     await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
@@ -186,7 +195,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await prometheus.expectAlerts({ CoterieDown: { job: 'shop' } }, { fail: () => cluster.killAll(), repair });
   });
 
-  it('a member that is no target is killed', async (t) => {
+  it('an alert fires and clears when a member that Prometheus does not scrape is killed', async (t) => {
     const cluster = await startCluster(t, 3);
     const [a, b, c] = cluster.nodes;
     const { memberId } = await eventually(() => c.status());
@@ -197,9 +206,9 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('a member keeps crashing', async (t) => {
+  it('an alert fires and clears when a member keeps crashing', async (t) => {
     const [node] = (await startCluster(t, 1)).nodes;
-    // The window outlasts five restarts on any machine.
+    // The rule's window is longer than five restarts on any machine.
     await using prometheus = await Prometheus.start(
       { shop: [node.client] },
       { secondsPerMinute: 60, secondsMax: 1_800, scrapeSeconds: 3 },
@@ -212,13 +221,13 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
         await prometheus.untilData(`process_start_time_seconds > ${startedAt}`);
       }
     };
-    // The crashes leave a shorter window sooner. It still holds enough scrapes to fire the alert.
+    // Shorten the window, so that the crashes leave it sooner. It still holds enough scrapes to fire the alert.
     const repair = () => prometheus.rescale(DEFAULT_SCALE);
     await prometheus.expectAlerts({ CoterieMemberRestarting: { instance: node.client } }, { fail, repair });
   });
 
-  it('each leader stalls', async (t) => {
-    // With a shorter timeout, a busy machine has elections of its own, and the alert would not clear.
+  it('an alert fires and clears when successive leaders stall', async (t) => {
+    // With a shorter election timeout, a busy machine would cause extra elections, and the alert would not clear.
     const cluster = await startCluster(t, 3, ['--election-timeout=3s']);
     await using prometheus = await Prometheus.start(
       { shop: cluster.endpoints },
@@ -233,7 +242,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await prometheus.expectAlerts({ CoterieFrequentElections: { job: 'shop' } }, stalls);
   });
 
-  it('a link holds messages back', async (t) => {
+  it('an alert fires and clears when a peer link delays messages', async (t) => {
     const cluster = await startCluster(t, 2, ['--election-timeout=5s']);
     const [a, b] = cluster.nodes;
     await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
@@ -247,7 +256,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await prometheus.expectAlerts({ CoterieSlowNetwork: { instance: a.client } }, delays);
   });
 
-  it('a shard dies without traffic', async (t) => {
+  it('an alert fires and clears when an idle shard becomes unavailable', async (t) => {
     const cluster = await startCluster(t, 3);
     const endpoints = `--endpoints=${cluster.endpoints}`;
     await succeed('shards', 'grow', '--at', 'm', endpoints);
@@ -261,7 +270,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('a replica diverges', async (t) => {
+  it('an alert fires and clears when a replica diverges', async (t) => {
     const cluster = await startCluster(t, 3);
     const [a, b, c] = cluster.nodes;
     await c.stop();
@@ -279,7 +288,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('a certificate is about to expire', async (t) => {
+  it('an alert fires and clears when a certificate is about to expire', async (t) => {
     await using member = await startWithTls(t);
     await using prometheus = await Prometheus.start(
       { shop: [member.metrics] },
@@ -291,7 +300,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('the reader of an audit log has gone', async (t) => {
+  it('an alert fires and clears when the reader of the audit log exits', async (t) => {
     const [node] = (await startCluster(t, 1, ['--audit=writes'])).nodes;
     await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
     await using prometheus = await Prometheus.start({ shop: [node.client] });
@@ -302,7 +311,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('a disk is slow', async (t) => {
+  it('an alert fires and clears when a disk is slow', async (t) => {
     const [node] = (await startCluster(t, 1)).nodes;
     await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
     await using prometheus = await Prometheus.start({ shop: [node.client] });
@@ -315,7 +324,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('a disk hangs', async (t) => {
+  it('an alert fires and clears when a disk hangs', async (t) => {
     const disk = new HangingDisk(t);
     const [node] = (await startCluster(t, 1)).nodes;
     await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
@@ -327,7 +336,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('another program fills the disk of an idle member', async (t) => {
+  it("an alert fires and clears when another program fills an idle member's disk", async (t) => {
     const { node, disk } = await startOnSmallDisk(t, 100);
     await using prometheus = await Prometheus.start({ shop: [node.client] });
     const ballast = join(disk, 'ballast');
@@ -345,7 +354,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('the quota is nearly used, and then exceeded', async (t) => {
+  it('alerts fire and clear when the quota is nearly used, and then exceeded', async (t) => {
     const [node] = (await startCluster(t, 1, ['--quota=10MB'])).nodes;
     await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
     await using prometheus = await Prometheus.start({ shop: [node.client] });
@@ -369,7 +378,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('clients leave their leases behind', async (t) => {
+  it('an alert fires and clears when clients leak leases', async (t) => {
     const [node] = (await startCluster(t, 1)).nodes;
     await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
     const [first] = await leaveLeases(store, LEASES_WARNING - 1);
@@ -380,12 +389,12 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('backups stop, but not when the member that served the last one restarts', async (t) => {
+  it('an alert fires when backups stop, but not when the member that served the last backup restarts', async (t) => {
     const cluster = await startCluster(t, 2);
     const [a, b] = cluster.nodes;
     const directory = temporaryDirectory(t);
     const backUp = ({ client }: TestNode) => succeed('backup', `${directory}/`, `--endpoints=${client}`);
-    // However long the start takes, there is a recent backup until the failure.
+    // Keep taking backups, so that there is a recent one until the failure, however long the start takes.
     await using backups = keepDoing(() => backUp(a), 5_000);
     await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
     const fail = async () => {
@@ -402,7 +411,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await prometheus.expectAlerts({ CoterieNoRecentBackup: { job: 'shop' } }, { fail, repair: () => backUp(b) });
   });
 
-  it('`backup --follow` loses its destination, and later exits', async (t) => {
+  it('alerts fire and clear when `backup --follow` loses its destination, and later exits', async (t) => {
     const cluster = await startCluster(t, 1);
     await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
     await using _writes = keepDoing(() => store.put('key', 'value'));
@@ -420,7 +429,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it("an embedded store's continuous backup loses its destination", async (t) => {
+  it("an alert fires and clears when an embedded store's continuous backup loses its destination", async (t) => {
     const { to, ...failure } = breakableDestination(t);
     const { store, metrics } = await openEmbedded(temporaryDirectory(t), { keepHistory: '1h', backup: { to } });
     await using _store = store;
@@ -433,7 +442,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('a delayed job is due in a queue without workers, but not in a paused one', async (t) => {
+  it('an alert fires for a due job in a queue without workers, but not in a paused queue', async (t) => {
     const { store, metrics } = await openEmbedded(temporaryDirectory(t));
     await using _store = store;
     const [mail, paused] = [store.queue('mail'), store.queue('paused')];
@@ -446,7 +455,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it('finished queues pile up', async (t) => {
+  it('an alert fires and clears when finished queues pile up', async (t) => {
     const [node] = (await startCluster(t, 1)).nodes;
     await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
     await using prometheus = await Prometheus.start({ shop: [node.client] }, { ...SLOW_SCRAPES, secondsMax: 20 });
@@ -459,7 +468,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     );
   });
 
-  it("an embedded store's job and cron fail, and then nobody runs the cron", async (t) => {
+  it("alerts fire and clear when an embedded store's job and cron fail, and when the cron has no runner", async (t) => {
     const { store, metrics } = await openEmbedded(temporaryDirectory(t));
     await using _store = store;
     let isBroken = false;
@@ -490,7 +499,7 @@ describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
 });
 
 describe('healthy stores', { skip }, () => {
-  it('fire no alert, idle or in a rolling restart, and give each query of the dashboard data', async (t) => {
+  it('healthy stores fire no alert, even in a rolling restart, and every dashboard query has data', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = await startCluster(t, 3, ['--quota=1GB']);
     const sharded = await startCluster(t, 3);

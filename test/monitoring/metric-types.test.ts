@@ -36,7 +36,7 @@ test('the metrics of a member with a disk, shards, a queue and a cron', async (t
     () => `one of these is missing: ${wanted}`,
   );
 
-  await t.test('have the samples of their declared types', () => {
+  await t.test('each metric has the samples that its declared type requires', () => {
     for (const family of text.split(/^# HELP .*\n/m).slice(1)) {
       const [, name, type] = /^# TYPE (\S+) (\S+)\n/.exec(family);
       const sampled = new Set(family.match(/^\w+/gm));
@@ -46,11 +46,15 @@ test('the metrics of a member with a disk, shards, a queue and a cron', async (t
     }
   });
 
-  await t.test("pass promtool's check, except for etcd's names", { skip: skipWithout('promtool') }, async () => {
-    const { stderr } = await execute(tool('promtool'), ['check', 'metrics'], { input: text });
-    assert.deepEqual(
-      stderr.trimEnd().split('\n'),
-      GAUGES_NAMED_TOTAL.map((name) => `${name} non-counter metrics should not have "_total" suffix`),
-    );
-  });
+  await t.test(
+    "the metrics pass promtool's check, except for names inherited from etcd",
+    { skip: skipWithout('promtool') },
+    async () => {
+      const { stderr } = await execute(tool('promtool'), ['check', 'metrics'], { input: text });
+      assert.deepEqual(
+        stderr.trimEnd().split('\n'),
+        GAUGES_NAMED_TOTAL.map((name) => `${name} non-counter metrics should not have "_total" suffix`),
+      );
+    },
+  );
 });

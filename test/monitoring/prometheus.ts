@@ -1,4 +1,4 @@
-/** Runs a real Prometheus with the shipped rules, in which time passes faster. */
+/** Runs a real Prometheus with the shipped rules, whose durations are scaled down. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,11 +13,11 @@ import { RULES_FILE } from './files.ts';
 const MINUTES: Readonly<Record<string, number>> = { m: 1, h: 60, d: 1_440, ' * 60': 1, ' * 3600': 60 };
 
 interface Scale {
-  /** How long a minute of the rules takes. */
+  /** Real seconds that one minute in the rules is scaled to. */
   readonly secondsPerMinute: number;
-  /** Longer durations, such as hours and days, become this long. */
+  /** Cap on a scaled duration, which applies to long ones such as hours and days. */
   readonly secondsMax: number;
-  /** The interval of scrapes, which is also their timeout. Default: half a minute of the rules. */
+  /** Scrape interval, which is also the scrape timeout. Default: half a scaled minute. */
   readonly scrapeSeconds?: number;
 }
 
@@ -31,12 +31,15 @@ interface Sample {
   readonly value: readonly [time: number, value: string];
 }
 
-/** Converts a duration of the rules, such as `1h`. */
+/** Converts a rule duration, such as `1h`, to minutes. */
 export function minutesOf(duration: string): number {
   return Number.parseInt(duration, 10) * MINUTES[duration.at(-1)];
 }
 
-/** Shortens the rules' windows, delays and thresholds in seconds. That of certificates, in days, stays. */
+/**
+ * Returns the rules with their windows, delays and thresholds in seconds scaled down. The certificate threshold, in
+ * days, is unchanged.
+ */
 function scaledRules({ secondsPerMinute, secondsMax }: Scale): string {
   return readFileSync(RULES_FILE, 'utf8').replaceAll(/\b(\d+)([mhd]| \* 60| \* 3600)\b/g, (_, count, unit) => {
     const seconds = Math.min(secondsPerMinute * count * MINUTES[unit], secondsMax);
@@ -87,7 +90,7 @@ export class Prometheus implements AsyncDisposable {
     return prometheus;
   }
 
-  /** Changes the durations of the rules. The samples, the alerts and the interval of scrapes stay. */
+  /** Rescales the rules' durations. The samples, the alerts and the scrape interval are unchanged. */
   async rescale(scale: Scale): Promise<void> {
     writeFileSync(join(this.#directory, 'rules.yaml'), scaledRules(scale));
     const response = await fetch(`http://${this.#address}/-/reload`, { method: 'POST' });

@@ -5,7 +5,7 @@ type Series = Record<string, string>;
 
 export interface Case {
   readonly series: Series;
-  /** All alerts that fire at each time. They must be those of the job `shop`. */
+  /** The exact set of alerts that must fire at each time, all for the Prometheus job `shop`. */
   readonly firing: Readonly<Record<string, readonly string[]>>;
   /** Time between two samples, and between two evaluations. Default: 1. */
   readonly stepMinutes?: number;
@@ -33,7 +33,9 @@ function slowAtFirst(name: string, labels = ''): Series {
   };
 }
 
-/** A gauge that is bad from minute 10 to minute 29. The series of another store stay good. */
+/**
+ * Builds a case with a gauge that has a bad value from minute 10 to minute 29, while another store's series stay good.
+ */
 function gaugeCase(alert: string, name: string, good: number, bad: number, constants: Series = {}): Case {
   return {
     stepMinutes: 5,
@@ -68,7 +70,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     },
     firing: { '4m': [], '20m': ['CoterieMemberDown'], '21m': [] },
   },
-  'a member that is no target is down': {
+  'a member that Prometheus does not scrape is down': {
     series: member('a', { [SEND_FAILURES]: '0+60x20 1200x20' }),
     firing: { '9m': [], '20m': ['CoterieMemberUnreachable'], '24m': [] },
   },
@@ -189,7 +191,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   'a continuous backup fails': gaugeCase('CoterieContinuousBackupFailing', 'coterie_continuous_backup_failing', 0, 1),
   'a continuous backup lags': gaugeCase('CoterieContinuousBackupLagging', LAG, 30, 400),
   'a member has no leader': gaugeCase('CoterieNoLeader', 'etcd_server_has_leader', 1, 0),
-  'a member has cut itself off because its disk hangs': {
+  'a member has isolated itself because its disk hangs': {
     series: {
       ...member('a', {
         coterie_disk_stall_seconds: '0x9 60+60x9 0x9',
