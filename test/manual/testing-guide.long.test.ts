@@ -9,7 +9,7 @@ import { seedCount } from '../support/seeds.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { read } from './pages.ts';
 
-const guide = read('docs/guide/testing.md') + read('docs/guide/testing-stacks.md');
+const guide = read('docs/guide/testing.md');
 const files = Array.from(guide.matchAll(/```js\n(\/\/ (\S+)\n.*?)```/gs), ([, code, name]) => ({ name, code }));
 const [lostMail, survived, doubleDeposit] = Array.from(guide.matchAll(/```text\n(.*?)```/gs), ([, text]) => text);
 

@@ -169,8 +169,8 @@ test('three members replicate a key', async () => {
 });
 
 test("simulate finds the bug in the guide's example", async () => {
-  save('shop.mjs', exampleOf('guide/testing.md', 0));
-  const printed = await node(save('mail.test.mjs', exampleOf('guide/testing.md', 1))).output(1);
+  save('shop.mjs', exampleOf('guide/testing.md', 1));
+  const printed = await node(save('mail.test.mjs', exampleOf('guide/testing.md', 2))).output(1);
   assert.match(printed, /shop crashed just after put .*shop\.mjs:\d+/);
 });
 

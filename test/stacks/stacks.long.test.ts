@@ -1,4 +1,4 @@
-/** Holds the guide's table of stacks true. Each name in its first column is a program, which runs for real and simulated. */
+/** Holds the manual's table of stacks true. Each name in its first column is a program, which runs for real and simulated. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ const skip = skipUnless(
   existsSync(join(import.meta.dirname, 'node_modules')),
   'needs third-party stacks: npm ci --prefix test/stacks --ignore-scripts',
 );
-const guide = readFileSync(new URL('../../docs/guide/testing-stacks.md', import.meta.url), 'utf8');
+const guide = readFileSync(new URL('../../docs/reference/simulate.md', import.meta.url), 'utf8');
 const rows = [...guide.matchAll(/^\| (.*?) \| (Runs|Unsupported) \|/gm)].flatMap(([, names, status]) =>
   names.split(', ').map((name) => ({ name: name.toLowerCase().replaceAll(' ', '-'), status })),
 );
