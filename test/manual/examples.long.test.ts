@@ -8,12 +8,11 @@ import { promisify } from 'node:util';
 import { ROOT } from '../support/paths.ts';
 
 /** These pages have their own tests, because their examples need a server, other packages or several files. */
-const exclude = ['docs/guide/adapters.md', 'docs/guide/connect.md', 'docs/guide/testing*.md'];
+const exclude = ['docs/guide/adapters.md', 'docs/guide/connect.md', 'docs/guide/testing.md'];
 const pages = [
   'docs/{clients,concepts,guide}/*.md',
   'docs/operations/{security,space}.md',
   'docs/lab/reference/catalogue-factories.md',
-  'docs/reference/collections.md',
 ];
 
 for (const name of globSync(pages, { cwd: ROOT, exclude })) {

@@ -13,7 +13,7 @@ import { MAIN } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { PACKAGES, skip } from './packages.ts';
 
-const PAGE = 'docs/guide/reports.md';
+const PAGE = 'docs/guide/postgres.md';
 
 test('the report joins two collections as they were at the backup', { skip }, async (t) => {
   await using served = await serveMember();

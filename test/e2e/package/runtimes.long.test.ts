@@ -29,7 +29,7 @@ function describeFiles(directory: string): string[] {
 }
 
 test('the manual lists these runtimes', () => {
-  const page = readFileSync(join(ROOT, 'docs/reference/runtimes.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/guide/install.md'), 'utf8');
   const listed = page.match(/\b(Bun|Deno) \d+\.\d+/g);
   assert.deepEqual(new Set(listed), new Set(RUNTIMES.map(({ name }) => name).filter((name) => !/^Node/.test(name))));
 });

@@ -5,10 +5,10 @@ import { TTL_MS } from './service.ts';
 
 /** Without an event, no request takes as long as a retry. A job is added, claimed and completed. */
 export const USUAL_MS = { checkout: CONTROL_MS_MAX, job: 3 * CONTROL_MS_MAX };
-/** reference/jobs.md: "a full or dead worker can delay a job by a fraction of a second". */
+/** guide/jobs.md: "a full or dead worker can delay a job by a fraction of a second". */
 const TURN = 1_000;
 const AWAY = OUTAGE_MS + FAILOVER + RECOVERY;
-/** reference/jobs.md: a dead worker's jobs return after its TTL, and after two more in their last attempt. */
+/** guide/retries.md: a dead worker's jobs return after its TTL, and after two more in their last attempt. */
 const TAKEOVER = 3 * TTL_MS + TURN;
 
 export interface Budget {
@@ -32,11 +32,11 @@ export const BUDGETS: Record<EventName, Budget> = {
   'clock ahead once':          NO_EFFECT,
   // guide/jobs.md, "Graceful shutdown": jobs return "without using up an attempt". guide/crons.md: a run starts again.
   deploy:                      { mayTimeOut: false, checkoutMs: 0,         jobMs: GRACE_MS + TURN,    mayFire: ['second run'] },
-  // reference/jobs.md, "Crashes": a crash uses up an attempt of a worker's only job.
+  // guide/retries.md, "When a worker crashes": a crash uses up an attempt of a worker's only job.
   'killed instance':           { mayTimeOut: false, checkoutMs: 0,         jobMs: TAKEOVER,           mayFire: ['second run', 'stall', 'used-up attempt'] },
   // operations/running.md: "Clients that know several members see no errors."
   'rolling restart':           { mayTimeOut: false, checkoutMs: FAILOVER,  jobMs: FAILOVER,           mayFire: [] },
-  // reference/jobs.md, "Outages": jobs run again "without using up an attempt", and a worker that is cut off looks dead.
+  // guide/retries.md, "Outages": jobs run again "without using up an attempt", and a worker that is cut off looks dead.
   outage:                      { mayTimeOut: true,  checkoutMs: AWAY,      jobMs: AWAY + TTL_MS,      mayFire: INTERRUPTED },
   'network cut':               { mayTimeOut: true,  checkoutMs: AWAY,      jobMs: AWAY + TTL_MS,      mayFire: INTERRUPTED },
   'one instance cut off':      { mayTimeOut: true,  checkoutMs: AWAY,      jobMs: TAKEOVER,           mayFire: [...INTERRUPTED, 'stall'] },
@@ -53,5 +53,5 @@ export const KILLED_TWICE: Budget = {
   mayFire: [...BUDGETS['killed instance'].mayFire, 'isolation'],
 };
 
-/** reference/jobs.md: "A job costs up to three quorum writes". This allows for an occasional lost race. */
+/** guide/jobs.md: "A job costs up to three quorum writes". This allows for an occasional lost race. */
 export const COST_FACTOR_MAX = 1.5;
