@@ -76,7 +76,11 @@ export class TestCluster {
     const cluster = await TestCluster.prepare(count, more, program, data);
     try {
       if (data !== undefined) await Promise.all(cluster.nodes.map((node) => node.start()));
-      else await cluster.startAll().then(() => acquainted(cluster.nodes));
+      else {
+        await cluster.startAll();
+        await acquainted(cluster.nodes);
+        if (cluster.#links.resetMisroutedConnections()) await cluster.leader();
+      }
     } catch (error) {
       await cluster.close();
       throw error;
@@ -227,6 +231,22 @@ class Links {
     const others = this.#links.filter(({ from }) => from === name);
     const own = `${name}=127.0.0.1:${this.#advertised.port}`;
     return [own, ...others.map(({ to, link }) => `${to}=127.0.0.1:${link.port}`)].join(',');
+  }
+
+  /**
+   * A new cluster stores its first leader's `--cluster` until each member has advertised its own address. A member that
+   * dials a peer meanwhile can reach it through a link of that leader, which `isolate` would not cut.
+   * @returns whether any connection was reset
+   */
+  resetMisroutedConnections(): boolean {
+    const connectionsOfPair = ({ from, to }: DirectedLink): number =>
+      this.of(from)
+        .filter((link) => this.of(to).includes(link))
+        .reduce((sum, link) => sum + link.openConnections, 0);
+    if (this.#links.every((link) => connectionsOfPair(link) > 0)) return false;
+    const shared = this.#links.filter((link) => connectionsOfPair(link) > 1);
+    for (const { link } of shared) link.reset();
+    return shared.length > 0;
   }
 
   of(name: string): Link[] {
