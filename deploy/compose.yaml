@@ -1,4 +1,4 @@
-# Three members on one machine, without TLS, for development and CI. See docs/operations/compose.md.
+# Three members on one machine, without TLS, for development and CI. See docs/operations/running.md#docker-compose.
 name: coterie
 
 x-member: &member

@@ -17,7 +17,6 @@ test('the package, the manual and the deployment files state the same version', 
     'docs/start/lab.md',
     'docs/guide/install.md',
     'docs/operations/install.md',
-    'docs/reference/platforms.md',
     'docs/operations/etcd-command.md',
     'deploy/kubernetes.yaml',
   ]) {

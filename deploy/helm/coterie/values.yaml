@@ -1,6 +1,7 @@
-# docs/reference/helm-values.md describes these values. docs/operations/helm-members.md has the steps to scale.
+# docs/operations/helm.md has the steps to install, scale and restore.
 
 # 1, 3 or 5. To change it on a running cluster, follow the steps for scaling.
+# A single member is unavailable while it restarts, and has no disruption budget.
 members: 3
 
 # The name of the objects, which must not change later. Default: RELEASE, or RELEASE-coterie in another chart.
@@ -29,6 +30,7 @@ image:
   pullSecrets: []
 
 tls:
+  # If false, members run with --insecure. It must not change later.
   enabled: true
   # A secret with ca.crt, tls.crt and tls.key. Default: RELEASE-tls.
   secretName: ""
@@ -70,10 +72,10 @@ leaderDomain: ""
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-podAnnotations: {}
-# For all objects.
+# For all objects but the members' volume claims.
 commonLabels: {}
-# For the members' pods.
+# These four apply to the members' pods, and not to the jobs that back up and restore.
+podAnnotations: {}
 podLabels: {}
 extraVolumes: []
 extraVolumeMounts: []

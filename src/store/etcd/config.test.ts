@@ -90,7 +90,7 @@ describe("etcd's command line", () => {
   });
 
   it('every flag is documented under the heading for its level of support', () => {
-    const page = readFileSync(new URL('../../../docs/reference/etcd-flags.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../../docs/operations/etcd-command.md', import.meta.url), 'utf8');
     for (const [kind, names] of Object.entries(FLAG_NAMES)) {
       const section = page.split(/^## /m).find((text) => text.toLowerCase().startsWith(kind)) ?? '';
       assert.deepEqual(

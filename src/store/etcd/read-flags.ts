@@ -48,7 +48,7 @@ function parseCommandLine(words: readonly string[], values: FlagValues): Set<str
     const name = SPELLINGS.get(spelling);
     if (name === undefined) {
       const close = nearest(spelling, [...SPELLINGS.keys()]);
-      const hint = close === null ? 'see docs/reference/etcd-flags.md' : `did you mean --${close}?`;
+      const hint = close === null ? 'see docs/operations/etcd-command.md' : `did you mean --${close}?`;
       throw new EtcdConfigError(`unknown flag '--${spelling}': ${hint}`);
     }
     const text = inline ?? (typeOf(name) === 'boolean' ? 'true' : rest.shift());

@@ -4,7 +4,7 @@ import { argumentWords, posixWord } from '../../kernel/text/posix-shell.ts';
 export interface Finding {
   /** A problem makes the cluster unhealthy. A note does not. */
   readonly level: 'problem' | 'note';
-  /** Stable identifier for scripts. docs/reference/findings.md explains each. */
+  /** Stable identifier for scripts. docs/operations/troubleshooting.md explains each. */
   readonly code: string;
   /** What is wrong, in one line. */
   readonly what: string;

@@ -50,7 +50,7 @@ test('every finding code has a test state, and a row in the manual with its leve
   // serves no page.
   const withoutState = ['problem severalClusters', 'problem waitingForMembers'];
   const inStates = [...STATES.map(({ finding }) => finding.split(':')[0]), ...withoutState];
-  const manual = join(import.meta.dirname, '../../../docs/reference/findings.md');
+  const manual = join(import.meta.dirname, '../../../docs/operations/troubleshooting.md');
   const inManual = matches(manual, /^\| `(\w+)` \| (problem|note) \|/gm).map(([, code, level]) => `${level} ${code}`);
   assert.deepEqual(distinct(inStates), distinct(inRules));
   assert.deepEqual(distinct(inManual), distinct(inRules));
