@@ -111,7 +111,7 @@ function prose(comment: string): string {
 function partsOf(source: string, indent: string): Part[] {
   const parts: Part[] = [];
   const pattern = new RegExp(
-    `(?:^${indent}/\\*\\*([^]*?)\\*/\\n)?^${indent}(?=[\\w[])((?:export |declare |readonly )*(?:(?:interface|class|type|const|function) )?([\\w.[\\]]+)[^]*?)(?=\\n${indent}(?:/\\*\\*|\\w|\\[)|${indent === '' ? '' : '\\n\\}'}\\n*$(?![^]))`,
+    `(?:^${indent}/\\*\\*((?:(?!\\*/)[^])*)\\*/\\n)?^${indent}(?=[\\w[])((?:export |declare |readonly )*(?:(?:interface|class|type|const|function) )?([\\w.[\\]]+)[^]*?)(?=\\n${indent}(?:/\\*\\*|\\w|\\[)|${indent === '' ? '' : '\\n\\}'}\\n*$(?![^]))`,
     'gm',
   );
   for (const [, comment = '', text = '', name = ''] of source.matchAll(pattern)) {
