@@ -77,8 +77,8 @@ export function deadlineOf(id: bigint): number | null {
 /**
  * Returns the lease that replaces a deadline when its key moves to a store or group with a different clock, or null if
  * `id` is not a deadline. The TTL is the remaining time, rounded up by at most a sixteenth, so that any number of
- * deadlines needs few leases. The same deadline always maps to the same lease. An existing lease with that id may have
- * a shorter TTL, as after `shards grow`.
+ * deadlines needs few leases. For a given `timeMs`, a deadline always maps to the same lease. An existing lease with
+ * that id may have a shorter TTL, as after `shards grow`.
  *
  * @param timeMs  the source's replicated time. It may lag, but must not be ahead.
  */

@@ -143,7 +143,7 @@ export interface ParsedStateKey {
 }
 
 /**
- * Returns the index, among the sorted workers, of the worker that has the first claim on a job. All releases must
+ * Returns the index, among the sorted workers, of the worker that should try to claim a job first. All releases must
  * compute the same index.
  */
 export function preferredWorker(id: string, workerCount: number): number {

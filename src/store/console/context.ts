@@ -50,7 +50,10 @@ export function mayWrite({ allowWrites, readable, writable = null }: Viewer, spa
 
 export interface PageContext extends Viewer {
   readonly query: URLSearchParams;
-  /** The prefix that the viewer has entered, relative to the console's own store or namespace. */
+  /**
+   * Prefix of the namespace that the viewer is browsing, relative to the console's own store or namespace. Null at the
+   * top level.
+   */
   readonly entered: Uint8Array | null;
 }
 

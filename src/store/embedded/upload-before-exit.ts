@@ -140,7 +140,7 @@ class LastWrites {
 
   #allowedWaitMs(nowMs: number): number {
     const own = this.#progress.read();
-    // keep waiting for other processes' changes
+    // This process's own writes are uploaded, so the remaining wait is for the changes of other processes.
     if (own !== null && own.revision >= this.#writtenRevision) return this.#waitMsLeft;
     if (this.#writtenRevision === 0) return 0;
     return Math.min(this.#waitMsLeft, this.#writtenAtMs + WAIT_MS_MAX - nowMs);

@@ -117,7 +117,7 @@ describe("etcd's environment variables", () => {
 });
 
 describe("etcd's config file", () => {
-  it('a config file overrides all flags and environment variables', async () => {
+  it('with a config file, all flags and environment variables are ignored', async () => {
     const file = fileOf(`
       name: 010
       data-dir:

@@ -57,8 +57,8 @@ export function* checkLeases({ statuses }: ClusterView): Generator<Finding> {
 }
 
 /**
- * Reports low disk space as only a note, because the store accepts writes while a majority has space. Otherwise
- * `checkSpace` reports a problem.
+ * Reports low disk space as only a note, because the store accepts writes while a majority has space. If no majority
+ * has space, `checkSpace` reports a problem.
  */
 export function* checkDisks(view: ClusterView): Generator<Finding> {
   const disks = lowDisks(view);
@@ -87,7 +87,8 @@ export function* checkHistory(view: ClusterView): Generator<Finding> {
     status === null ? statuses.some(({ leader }) => leader === name) : status.leader === name,
   );
   if (leader?.status?.keepHistory !== undefined || leader?.details?.hasRetention) return;
-  // A member of a sharded store samples only its own replicas, so require at least half of the members to report this.
+  // A member of a sharded store samples only its own replicas, so require at least half of the members that hold
+  // history to report this.
   const warning = statuses.filter(({ isMostlyHistory }) => isMostlyHistory);
   const status = warning.find((each) => each === leader?.status) ?? warning[0];
   const holders = statuses.filter(({ historyBytes, keepHistory }) => historyBytes && keepHistory === undefined);

@@ -102,7 +102,7 @@ export async function serveSite(options: EtcdServerOptions): Promise<EtcdServer>
  * @throws ListenError
  */
 export function servePlaceholder(at: Endpoint, tls?: ServerTls): Promise<EtcdServer> {
-  // placeholder services expose no data, so any `Host` header is accepted
+  // Placeholder services expose no data, so any `Host` header is accepted.
   const services = createPlaceholderServices(realEnvironment);
   return listen(createClientServer(services, publicSite(null), acceptAnyHost), at, tls);
 }

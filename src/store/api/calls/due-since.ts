@@ -21,8 +21,8 @@ import { timeMs } from './job-time.ts';
 import { keysBelow, type RangeResult, type ReadRanges } from './read-ranges.ts';
 
 /**
- * Maximum number of jobs whose values are read from each range. It is small, because a value can take tens of
- * kilobytes.
+ * Limits on reading job values: the jobs per range, and the ranges of jobs that were requeued at the front. They are
+ * small, because a value can take tens of kilobytes.
  */
 const JOBS_PER_RANGE = 16;
 const FRONT_RANGES_MAX = 4;

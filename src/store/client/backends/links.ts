@@ -276,7 +276,10 @@ export class Links {
     if (channel && channel.backlogBytes < BACKLOG_BYTES_MAX) channel.send(message);
   }
 
-  /** Returns the connection to a member, for messages that must not be dropped or follow it to its next connection. */
+  /**
+   * Returns the current connection to a member, or null. Use it for messages that must not be dropped under
+   * backpressure, and must not be sent on a later connection.
+   */
   channelTo(member: Address): NativeChannel | null {
     return this.#reachable.get(member)?.channel ?? null;
   }
@@ -448,8 +451,8 @@ export class Links {
   #promote(standby: Link, { leader, name, clusterId }: View): boolean {
     const link = this.#links.get(standby.at);
     if (leader === null || link?.search?.standby !== standby) return false;
-    // Discard a standby that reached the same member or another cluster. If that member has a leader again, its next
-    // view ends the search.
+    // Discard a standby that reached the same member or another cluster. If the link's own member has a leader again,
+    // its next view ends the search.
     if (link.member === address(name) || (this.#clusterId !== 0n && clusterId !== this.#clusterId)) {
       standby.channel?.close(null);
       return false;

@@ -121,7 +121,7 @@ describe('the remote store, when members fail', () => {
     assert.deepEqual([members[0].calls.length, members[1].calls.length], [1, 1]);
   });
 
-  it('retries a read after any failure', async () => {
+  it('retries a read even if its outcome is unknown', async () => {
     members[0].instead = async () => {
       throw new UnknownOutcomeError('the leader died');
     };

@@ -174,7 +174,7 @@ test('a watch rejects instead of skipping changes if its revision has lost event
     await assert.rejects(take(store.watch(ALL, { after: cursor }), 1), { code: 'compacted' });
 });
 
-test('a watch continues if a member reports a compaction below the progress that it already reported', async () => {
+test('a watch continues if a member reports a compaction that its progress has already passed', async () => {
   let compactRevision = 0;
   await using store = await openRelayed(function* (response) {
     if (compactRevision > 0) return yield response;

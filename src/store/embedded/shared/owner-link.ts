@@ -41,7 +41,7 @@ export class OwnerLink {
   readonly #stopChecks: () => void;
   /** Time without a connection or a takeover. It is counted in checks, so that a pause of this process does not count. */
   #stalledMs = 0;
-  /** When a dial first failed since the owner responded, or null. */
+  /** Time of the first failed dial since the owner last responded, or null if none has failed. */
   #waitingSinceMs: number | null = null;
   #isRecovering = false;
   /** Whether the last takeover attempt since the owner responded has found an error that waiting cannot fix. */

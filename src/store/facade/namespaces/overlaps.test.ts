@@ -144,7 +144,7 @@ test('a write is refused if it would bypass the indexes of a collection that con
   await store.collection('', User).put('other', ADA);
 });
 
-test("a key whose name only extends an indexed collection's name is not part of that collection", async () => {
+test('the collection "users/" does not count as nested in the indexed collection "user"', async () => {
   store.collection('user', User, INDEXED);
   assert.equal(await store.collection('users/', User).put('u1', ADA), true);
 });

@@ -141,7 +141,7 @@ export class ClosedTime {
     const { term } = replica.leader;
     const { membership } = core.learner;
     if (everyone(membership).length + membership.removed.length > 1 || this.#records.hadPeers) return null;
-    // read first, so that a delay before the wall clock is read can only undercount the closed time
+    // Read this clock first, so that a delay before the wall clock is read can only undercount the closed time.
     const nodeMs = this.#records.nodeNow();
     const wallMs = this.#readWall();
     if (wallMs === null) return null;
@@ -150,7 +150,7 @@ export class ClosedTime {
     return { process, originMs, renewedByMs: Math.ceil(Math.max(term.reachedMs, store.leases.renewedMs)), boot };
   }
 
-  /** Returns the wall time, or null if the clock is faked or has moved backwards. */
+  /** Returns the wall time, or null if the clock is faked or is behind a time that it has shown before. */
   #readWall(): number | null {
     const wallMs = this.#records.wallNow();
     if (wallMs === null || wallMs < this.#latestWallMs) return null;

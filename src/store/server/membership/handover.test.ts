@@ -28,7 +28,7 @@ test('closing waits only briefly for a handover if the other members have a quor
   assert.deepEqual(await close({}), { isSafe: true, seconds: 5 });
 });
 
-test("closing does not wait for a successor that is down, or for another member's running pair", async () => {
+test("closing does not wait for a successor that is down, or for another member's handover", async () => {
   assert.deepEqual(await close({ down: ['next'] }), { isSafe: true, seconds: 0 });
   assert.deepEqual(await close({ predecessor: 'b' }), { isSafe: true, seconds: 0 });
 });

@@ -27,7 +27,7 @@ async function shows(url: string, ...wanted: readonly RegExp[]): Promise<void> {
 
 test('native and gRPC calls are counted alike, with their statuses and bytes', async () => {
   await using served = await serveMember();
-  // otherwise a timer logs the new store's retention setting at an unpredictable time
+  // Otherwise a timer logs the new store's retention setting at an unpredictable time.
   await served.member.applyRetention();
   await using native = connect(served.address);
   await using grpc = new BackedStore(connectBackend([served.address], {}));

@@ -81,7 +81,7 @@ export class Cleaning {
 
   async #run(revision: number): Promise<void> {
     const { node, replicas } = this.#parts;
-    // a restart may have undone part of the deletion of compacted history
+    // A restart may have undone part of the deletion of compacted history.
     await this.#until(() => this.#local.findUnswept(revision));
     const swept = replicas.all;
     for (const replica of swept) await this.#scrub(replica, revision);
@@ -94,7 +94,7 @@ export class Cleaning {
     await this.#untilAll(targets, (target) => this.#truncate(target));
     if (eraser === null) return;
     await this.#replaceLog(eraser, targets);
-    // the new recording file starts with the replicas' state, so drop their caches first
+    // The new recording file starts with the replicas' state, so drop their caches first.
     if (this.#parts.isRecording) await replicas.trim();
     this.#throwIfStopped();
     eraser.restartRecording();

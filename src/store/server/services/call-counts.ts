@@ -244,7 +244,7 @@ export class PendingNativeCalls {
     if (earlier !== undefined) {
       earlier.isRetried = true;
       if (earlier.session === session && isDeepStrictEqual(earlier.audited, call.audited)) return;
-      // end the earlier call, so that a reused sequence number cannot hide a write from the audit log
+      // End the earlier call, so that a reused sequence number cannot hide a write from the audit log.
       this.fail(earlier.session, number, status.CANCELLED);
     }
     if (this.#kind === 'writes') this.#all.pendingNativeWrites += 1;

@@ -31,7 +31,7 @@ test("encoding in slices yields the same message, and empties the response's key
   }
 });
 
-test('a transaction with many small responses counts as long', () => {
+test('a transaction response is encoded in slices if its parts together exceed the slice size', () => {
   const get = RangeResponse.of({ kvs: [KeyValue.of({ value: new Uint8Array(100_000) })] });
   const withGets = (count: number) => TxnResponse.of({ responses: Array(count).fill(get) });
   assert.deepEqual([get, withGets(2), withGets(20)].map(isLong), [false, false, true]);

@@ -78,7 +78,8 @@ async function* readSnapshot(
 }
 
 /**
- * Splits a page into parts of about `PART_BYTES`. Pages are limited by key count, so one can be much larger than that.
+ * Splits a page into parts of about `PART_BYTES` and at most `PART_KEYS` keys. Pages are limited by key count, so a
+ * page can be much larger than `PART_BYTES`.
  */
 function splitIntoParts(kvs: readonly KeyValue[]): KeyValue[][] {
   const parts: KeyValue[][] = [];

@@ -181,7 +181,7 @@ test('a transaction does not queue behind many starving ones of similar duration
     }
   }));
 
-test("a slow transaction commits among its client's fast ones, even after repeated conflicts", () =>
+test("a slow transaction commits among its client's fast ones, even after losing to another client", () =>
   calmCluster(async ({ connect, store: other }) => {
     const store = await connect('client');
     const selling = sell(store, 110);

@@ -2,7 +2,7 @@
  * Contention control for optimistic transactions. It affects only when a transaction runs, never whether it may commit.
  *
  * Within a client, transactions that have had a conflict retry in FIFO order. A transaction's "turn" is a retry during
- * which conflicting transactions of this client wait. Each waits only for earlier transactions that write what it
+ * which conflicting transactions of this client wait. A transaction waits only for earlier ones that write what it
  * reads, or read what it writes. A turn has a time limit, because a transaction's body may hang, or wait for a
  * transaction that is behind it. A long turn ends early once its run can no longer commit.
  *

@@ -90,7 +90,7 @@ describe('starting members', { concurrency: true }, () => {
     assert(events.indexOf('leading') > events.lastIndexOf('started'), events.join());
   });
 
-  test('a stored rejection applies only to the same cluster, and only until that peer accepts the member', async (t) => {
+  test("a rejection counts only if it names the member's cluster, and until that peer lifts it", async (t) => {
     const { root, clusterId, start, listenAs } = await stoppedCluster(t);
     const refuseAsA = (id: string) => listenAs('a', refuseAsRemoved(id));
     for (const other of ['f00', '']) {

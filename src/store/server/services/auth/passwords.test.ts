@@ -73,7 +73,7 @@ for (const guess of ['from a new address', 'behind a wrong one', 'after a cancel
       await assert.rejects(cancelled, { name: 'AbortError' });
     }
     assert(await verifyPassword('right', hash, guess === 'from a new address' ? 'new' : 'shared'));
-    // the stored hash, the first login, and all checks queued earlier
+    // One hash each for the stored password, the first login, and every check that was queued earlier.
     assert.equal(hashed.length, 1 + 1 + others.length);
   });
 

@@ -80,8 +80,8 @@ const CREDIT_PER_SECOND = 2_000;
  */
 const CREDIT_PER_DATA = 4;
 /**
- * A client that lets us send only fewer bytes than this at a time pays flood-protection credit (the "data dribble"
- * attack, CVE-2019-9511).
+ * Each frame that the client's flow-control window limits to fewer bytes than this costs flood-protection credit (the
+ * "data dribble" attack, CVE-2019-9511).
  */
 const DRIBBLE_BYTES = 128;
 /**
