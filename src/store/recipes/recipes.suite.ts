@@ -39,7 +39,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
     indexTests(() => store);
     topicTests(() => store);
 
-    it('each cron run is started by one instance, at its scheduled time', async () => {
+    it('each cron run is started by one instance, in order and never early', async () => {
       const runs: number[] = [];
       const enough = Promise.withResolvers<void>();
       const work = async (run: Run): Promise<void> => {

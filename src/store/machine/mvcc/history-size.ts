@@ -48,7 +48,7 @@ export function* estimateHistoryBytes(versions: Versions, compactRevision: numbe
 
 /** Returns an upper bound of `estimateHistoryBytes`. It skips the sample of live rows, which reads a leaf for each row. */
 export function* estimateHistoryBytesMax(versions: Versions, compactRevision: number): Slices<number> {
-  // with so few keys, the estimate may not use the sample of old rows
+  // With so few keys, `estimateHistoryBytes` may ignore the sample of old rows, which is then no upper bound.
   if (versions.index.size <= SAMPLE_ROWS_MAX) return versions.bytes;
   return Math.round(yield* estimateOldBytes(versions, compactRevision));
 }

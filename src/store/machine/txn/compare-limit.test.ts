@@ -82,7 +82,7 @@ test("the stored value's size counts towards the compare limit, and the operand'
     assert.equal(refuses(times(15_625, compare.value(key).equals(new Uint8Array(MIB)))), false);
 });
 
-test('a value counts towards the limit once for each compared range or key that covers it', () => {
+test('a value counts towards the limit once for each distinct compared range or key that covers it', () => {
   const { refuses } = storeOf([['large'], MIB]);
   const ranges = (prefix: string) => numbered(prefix, 2_000).map((from) => ofValue({ from, to: 'z' }));
   assert.equal(refuses([...ranges('a'), ...times(2_000, ofValue('large'))]), true);

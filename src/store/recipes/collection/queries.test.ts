@@ -96,7 +96,7 @@ test('a list requests no sorting, which would make etcd read the rest of the ran
   assert.deepEqual(orders, new Set(['none']));
 });
 
-test('a count by key reads no values, even if some keys have TTLs or are locks', async () => {
+test('a count by key reads no entry values, even if some keys have TTLs or are locks', async () => {
   const texts = store.collection('texts/', Note);
   for (const key of ['a', 'b', 'c'])
     await texts.put(key, { owner: key.repeat(1_000) }, key === 'b' ? { ttlMs: 600_000 } : {});

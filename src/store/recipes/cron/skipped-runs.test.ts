@@ -199,7 +199,7 @@ for (const [name, patterns] of Object.entries({
     }));
 }
 
-test('an instance that restarts during a deploy does not repeat a run of the other version', () =>
+test('an instance that resumes from a pause during a deploy does not repeat a run of the other version', () =>
   scenario(async ({ cluster: { simulation }, until, start, runs }) => {
     await using _old = await start('old', { ttlSeconds: 2 });
     await using _new = await start('new', {}, undefined, '* * * * * *');

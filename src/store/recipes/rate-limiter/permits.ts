@@ -39,7 +39,7 @@ export interface RateLimit {
 export interface Reservation {
   /** At least 1. */
   readonly count: number;
-  /** Fails if another client has taken permits since the last `read`, `observe` or `committed`. */
+  /** Fails if anyone has taken permits since the last `read`, `observe` or `committed`. */
   readonly compare: Compare;
   /** One put, and at most one delete. */
   readonly operations: readonly Operation[];
@@ -238,8 +238,8 @@ export class Permits {
     const count = Math.min(wanted, this.available);
     if (count <= 0) return 0;
     const bucket = this.#bucketToWrite(this.#store.clock.now());
-    // Drop the bucket until the write succeeds. After an unknown outcome, the write could still arrive and overwrite a
-    // later count.
+    // Reuse this bucket only if the write succeeds. After an unknown outcome, the write could still arrive and
+    // overwrite a later count.
     this.#own = null;
     // Determine the live buckets before the write: a bucket that expires while the response is in flight still counted.
     const live = new Set(this.#live());

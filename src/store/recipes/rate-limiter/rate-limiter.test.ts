@@ -89,7 +89,7 @@ test('a read frees the permits of the last bucket once the store has deleted it'
     assert.equal(permits.available, 1);
   }));
 
-test("repacking a key's state preserves newer reads, and drops a bucket whose write failed", () =>
+test("repacking a key's state preserves newer reads, and never reuses a bucket whose write failed", () =>
   calm(async ({ store }) => {
     const rate = { limit: 100, windowMs: 60_000 };
     const resume = (from: Permits, through = store): Permits => {

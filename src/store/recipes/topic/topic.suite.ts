@@ -22,7 +22,7 @@ export function topicTests(current: () => Store): void {
     return revision;
   };
 
-  it('a subscriber is notified of expired messages, even if an older message remains', async () => {
+  it('a subscriber is told that it may have missed a deleted message, even if an older message remains', async () => {
     const store = current();
     const topic = store.topic<string>('gaps');
     const after = await topic.publish('seen');

@@ -7,7 +7,7 @@ import type { ClockRecord, ClockRecords } from '../../server/closed-time/closed-
 import type { Incarnation } from '../incarnation.ts';
 import type { HostingMachine } from '../machine.ts';
 
-/** Receives the outputs and outgoing messages of the member processes in an open data directory. */
+/** Receives the outputs of an open data directory's processes, and all messages that they do not send to each other. */
 export interface DirectoryUser {
   onOutput(process: string, output: unknown): void;
   onSend(from: Address, to: Address, message: Message): void;

@@ -10,7 +10,10 @@ import { isOfRecipe, writesOf } from '../report/store-keys.ts';
 export class LongTtls {
   readonly #ttlsMs = new Map<bigint, number>();
 
-  /** Call it with each completed write of the machine. Returns the written keys whose TTL is at least `pauseMs`. */
+  /**
+   * Call it with each write of the machine that got a response. Returns the names of the written keys whose TTL is at
+   * least `pauseMs`, except the keys of recipes.
+   */
   keysIn(request: StoreRequest, response: StoreResponse, pauseMs: number): string[] {
     if (response.type === 'leaseGrant') this.#ttlsMs.set(response.id, 1_000 * response.ttlSeconds);
     return writesOf(request, response)

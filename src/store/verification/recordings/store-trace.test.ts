@@ -35,7 +35,7 @@ test('a timer of 0 ms keeps its delay when a step is shown', () => {
   assert.deepEqual(readableStep(step).effects, effects);
 });
 
-test("values are redacted in a shard's reply to a single-query read", () => {
+test("values are redacted in the encoded response of a shard's readReply", () => {
   const traceWith = (value: string) => {
     const kvs = [KeyValue.of({ key: Buffer.from('door'), value: Buffer.from(value) })];
     const message = { type: 'readReply', id: 1, reply: StoreResponse.encode(RangeResponse.of({ kvs })) };

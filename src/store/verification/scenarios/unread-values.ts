@@ -3,8 +3,8 @@ import type { KeyValueInput, Operation } from '../../../lab/histories/index.ts';
 const UNREAD = '(a value that was never read)';
 
 /**
- * Replaces the values of all unknown-outcome writes with one shared value, if no operation read or compared against
- * them. The history cannot tell those values apart, so the verdict stays the same. But the checker tries only one of
+ * Gives one shared value to each write with an unknown outcome whose string value no operation read or compared
+ * against. The history cannot tell those values apart, so the verdict stays the same. But the checker tries only one of
  * several equal operations, and with hundreds of different ones its search may not finish.
  */
 export function mergeUnreadValues(history: readonly Operation<KeyValueInput>[]): Operation<KeyValueInput>[] {

@@ -254,7 +254,7 @@ test('an old field name is removed when the value changes, even if it equalled t
     assert.deepEqual(await updated('l/', renamed, { ...before, x: 1 }, () => ({ plan: 'pro' })), { plan: 'pro', x: 1 });
 });
 
-test('a renamed object preserves an empty or duplicate-valued unknown field, and adding a field to it is rejected', async () => {
+test('an object that the schema renames keeps empty or duplicate unknown values, and cannot gain a field', async () => {
   const user = ({ address, home = address, n }) => ({ home: { city: home.city, floor: home.floor }, n });
   for (const unknown of [[], 'Oslo']) {
     const before = { address: { city: 'Oslo', unknown }, n: 1 };

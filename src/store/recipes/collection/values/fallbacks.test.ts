@@ -48,7 +48,7 @@ test('an update preserves an array or object that its schema replaces with a fal
   await assertKept(z.array(Card), [WALLET, { kind: 'card', last4: '1234' }, { kind: 'cash' }]);
 });
 
-test('a value masked by a fallback moves with its element, and appending to the fallback is rejected', async () => {
+test('reordering keeps the values that .catch() hides, and appending to a .catch() fallback is rejected', async () => {
   const lines = z.array(z.object({ id: z.number(), tags: z.array(Status).catch(() => []) }));
   const stored = [1, 2].map((id) => ({ id, tags: [`new ${id}`] }));
   const reverse = update((value) => ({ ...value, a: value.a.toReversed() }));

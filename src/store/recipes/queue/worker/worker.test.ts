@@ -62,7 +62,7 @@ test('without onError, a failure emits a warning, and its stack and cause are st
   assert.deepEqual(warnings, [{ message, type: 'Coterie', code: 'jobFailed', detail: stack }]);
 });
 
-test('an error after job.done() and an onError that throws are reported, and the worker goes on', async (t) => {
+test('if onError rethrows an error from after job.done(), the worker warns and continues', async (t) => {
   const warnings = collectWarnings(t);
   await using store = await open(':memory:');
   const queue = store.queue('q');

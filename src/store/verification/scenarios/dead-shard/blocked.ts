@@ -18,7 +18,7 @@ import type { PrepareCommand } from '../../../sharding/messages.ts';
 import { clientsIn } from '../shards/spec.ts';
 import { latestMachines, latestMap } from './view.ts';
 
-/** Returns the shard maps, newest first, to whose shards a lease granted at this time may still refer. */
+/** Returns the shard maps, newest first, under which a lease granted at this time may have left a lease reference. */
 export type MapsOfLease = (grantedAtMs: number) => readonly StoreMap[];
 
 export class Blocked {

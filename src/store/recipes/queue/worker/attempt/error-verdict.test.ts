@@ -29,7 +29,7 @@ for (const [how, wrap] of Object.entries(WRAPPERS)) {
   });
 }
 
-test('rejections, timeouts, NonRetryableErrors and endless cause chains use up an attempt', () => {
+test('RefusedErrors, timeouts, NonRetryableErrors and endless cause chains use up an attempt', () => {
   const endless = () => Object.defineProperty(new Error(), 'cause', { get: endless });
   for (const error of [new RefusedError('noSpace', ''), new NonRetryableError('', { cause: own }), endless()])
     assert.equal(judge(error).type, 'charged');

@@ -30,7 +30,7 @@ import { type Ending, EndingRequest, type EndingRequestContext, sharedPart } fro
 import { ReceiptKeys } from './receipt-keys.ts';
 import { type BatchFailure, SharedCommit } from './shared-commit.ts';
 
-/** A batched transaction is revoked after this many times `RoundTrips.waitMs` without a response. */
+/** A shared transaction is revoked after this many times `RoundTrips.waitMs` without a response. */
 const REVOKE_AFTER_WAITS = 8;
 /** A completion commits alone after this many shared transactions have failed, so that others cannot starve it. */
 const SHARED_ATTEMPTS_MAX = 3;
@@ -55,7 +55,7 @@ export interface EndingsOptions extends Omit<EndingRequestContext, 'receipts' | 
 export class Endings {
   readonly #context: EndingsOptions & EndingRequestContext;
   readonly #batcher: CompletionBatcher<Ending, BatchOutcome>;
-  /** Attempt outcomes queued for the next ordered batch, or null if no ordered batch is in flight. */
+  /** Endings queued for the next ordered batch, or null if no ordered batch is in flight. */
   #pending: Pending[] | null = null;
   /**
    * Maximum size of an ordered batch. Halves after a batch that was too large, and grows by one after each accepted
@@ -77,7 +77,7 @@ export class Endings {
     });
   }
 
-  // 1. Choose how to send: ordered, batched or alone
+  // 1. Route: in order, shared or alone
 
   /**
    * Commits the outcome of an attempt. Resolves with false if the job was cancelled.
@@ -125,7 +125,7 @@ export class Endings {
     return new EndingRequest(this.#context, [ending]).commit();
   }
 
-  // 3. Settle each attempt of a batch
+  // 3. Settle each ending of a batch
 
   /**
    * Settles an ordered batch. If it fails, it is split, because any one of its jobs may have caused the rejection or
@@ -147,7 +147,7 @@ export class Endings {
   }
 
   /**
-   * Settles one attempt of a shared batch, and retries it if the batch failed.
+   * Settles one ending of a shared batch, and sends it again if the batch failed.
    * @param attemptsLeft  the number of shared transactions that it may still join
    */
   #settleShared(ending: Ending, outcome: BatchOutcome, attemptsLeft: number): boolean | Promise<boolean> {
