@@ -87,12 +87,12 @@ for (const stopped of [[], ['monotonic'], ['monotonic', 'wall']]) {
       const counts = await Promise.all([1, 2, 3].map(() => client.store.increment('count')));
       assert.deepEqual(counts.toSorted(), [1, 2, 3]);
       // Only a client with both clocks stopped cannot detect the pause, and so first sends writes with an outdated
-      // timestamp.
+      // revision stamp.
       assert.equal(client.writes.length, stopped.length === 2 ? 6 : 3);
     }));
 }
 
-test('a native client does not retry with a newer timestamp if another copy of the write may have been executed', () =>
+test('a native client does not retry with a newer revision stamp if another copy may have been executed', () =>
   runSharded(async (cluster) => {
     const client = connectClient(cluster);
     await client.store.put('key', 'first');

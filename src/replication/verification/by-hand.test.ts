@@ -304,7 +304,7 @@ for (const [leaves, stays] of [
   ['a', 'b'],
   ['b', 'a'],
 ] as const) {
-  test(`after ${leaves} is removed from a pair, ${stays} can lead alone, even after a crash`, () => {
+  test(`after ${leaves} is removed from a group of two, ${stays} can lead alone, even after a crash`, () => {
     const group = new HandGroup('ab');
     group.begin('a');
     assert.ok(removing(group, leaves, 'ab')());

@@ -196,7 +196,7 @@ describe('a revocation list', async () => {
     assert.equal(await (await fetch(`${metrics}/readyz/revocation_list`)).text(), 'ok\n');
   });
 
-  it('outside coterie etcd, an expired revocation list causes a warning and fails readiness until it is replaced', async (t) => {
+  it('outside coterie etcd, a revocation list causes a warning before expiry, and fails readiness after', async (t) => {
     const log = [];
     const crl = await writeList('serve.crl', 5.5);
     await using served = await serveMember({

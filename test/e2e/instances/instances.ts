@@ -37,7 +37,7 @@ export class Instances {
     );
   }
 
-  /** Returns a client of the last instance. The client stays open when that instance closes. */
+  /** Returns a store on the last instance. Closing that store leaves the instance running. */
   connect(): Store {
     const [last] = this.#backends.slice(-1);
     if (last === undefined) throw new Error('there are three instances');

@@ -58,7 +58,7 @@ async function inBatches(store: Store, operationsOf: (number: number) => unknown
   }
 }
 
-/** Every fourth key is not secret and is never deleted, so that live and deleted data are interleaved. */
+/** Every fourth key has no secret in its name, and is kept, so that live and deleted keys are interleaved. */
 const isKept = (number: number): boolean => number % 4 === 0;
 const keyOf = (number: number): string => `k/${isKept(number) ? secret(number).slice(0, 8) : secret(number)}`;
 

@@ -11,7 +11,7 @@ const SEEDS = seedCount(30, 500);
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 200;
 
-test(`no key with a deadline expires early, never expires, or expires apart from its index rows, in ${SEEDS} seeds`, () =>
+test(`every key with a deadline expires, never early, and together with its index rows, in ${SEEDS} seeds`, () =>
   assertDeadlinesHold(SEEDS));
 
 /** Returns a core that answers one type of query as if its deadlines were converted at another time. */

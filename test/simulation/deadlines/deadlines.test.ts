@@ -3,5 +3,5 @@ import { assertDeadlinesHold } from './scenario.ts';
 
 const SEEDS = 4;
 
-test(`no key with a deadline expires early, never expires, or expires apart from its index rows, in ${SEEDS} seeds`, () =>
+test(`every key with a deadline expires, never early, and together with its index rows, in ${SEEDS} seeds`, () =>
   assertDeadlinesHold(SEEDS));

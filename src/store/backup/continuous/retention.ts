@@ -2,8 +2,8 @@
 import { ANY_DURATION, readDuration } from '../../../kernel/duration.ts';
 
 /**
- * Largest number for which the unit `m` is refused as ambiguous. So few minutes are an implausible retention, and so
- * are more months.
+ * Largest number for which the unit `m` is refused as ambiguous. Nobody keeps a backup for so few minutes, and a larger
+ * number is unlikely to mean months.
  */
 const MONTHS_MAX = 36;
 const DAYS_PER_MONTH = 30;

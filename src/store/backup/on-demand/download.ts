@@ -43,7 +43,8 @@ export async function downloadBackup<Received>(
 }
 
 /**
- * Returns whether some group has no leader. A backup needs every group, so trying another member would then fail too.
+ * Returns whether the core has a leader, but knows of none for some other group. A backup needs every group, so trying
+ * another member would then fail too.
  */
 async function hasLeaderlessGroup(backend: RemoteBackend, signal: AbortSignal): Promise<boolean> {
   const status = await backend.status(AbortSignal.any([signal, AbortSignal.timeout(STATUS_MS)])).catch(() => null);

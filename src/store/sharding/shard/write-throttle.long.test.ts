@@ -100,7 +100,7 @@ test('a drain finishes under writes that add no rows', () => {
   assert.deepEqual(writeUntil(store, drain(store), Array(6).fill(PAGE), neverTaken), [PAGE]);
 });
 
-test('the number of credit queries does not grow with the number of throttled writes', () => {
+test('a thousand throttled writes send fewer than two credit queries each on average', () => {
   const writes = 1_000;
   const store = new ByHand({});
   store.hold(GROUP, 'hold');

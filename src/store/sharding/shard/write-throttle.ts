@@ -12,8 +12,8 @@ import { CopyProgress, CREDIT_PAGES } from './copy-progress.ts';
 import type { GroupReplica } from './replica.ts';
 
 /**
- * While a copy is behind, a write needs this many times its size in credit, so that scarce credit goes to smaller
- * writes.
+ * A write is admitted only if the credit is this many times its size, or at least `CREDIT_PAGES.behind` pages. So
+ * scarce credit goes to smaller writes.
  */
 const HEADROOM_FACTOR = 64;
 /**
@@ -132,7 +132,10 @@ export class WriteThrottle extends Part<PaxosMessage> {
     this.admit(replica);
   }
 
-  /** Answers the waiting queries for which there is enough credit, oldest first. */
+  /**
+   * Grants credit to the waiting writes, oldest first, skipping those that need more than is available. Also removes
+   * expired and outdated requests.
+   */
   admit({ machine, reconfiguration: { plan } }: GroupReplica): void {
     const nowMs = this.now();
     if (nowMs - this.reviewedAtMs < REVIEW_MS) return;

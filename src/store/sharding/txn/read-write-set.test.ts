@@ -42,7 +42,7 @@ test('two lock lists, in any order, conflict if and only if some pair of their l
   for (const outcome of [true, false]) assert(answers.filter((answer) => answer === outcome).length > 100);
 });
 
-test('merging sorted spans finds the same overlaps as a linear scan', async () => {
+test('SortedSpans finds the same overlaps as a linear scan', async () => {
   const holds = fc.property(fc.array(nonEmptySpan, { maxLength: 20, size: 'max' }), span, (spans, other) => {
     const sorted = new SortedSpans(spans);
     assert.equal(

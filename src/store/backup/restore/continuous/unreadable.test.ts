@@ -329,7 +329,7 @@ describe('many unreadable objects are retried concurrently', () => {
     bucket.assertTook(90, 195);
   });
 
-  test('concurrent retries of unreadable objects respect the limit on requests in flight', async () => {
+  test('a restore reads objects concurrently, up to the limit on requests in flight', async () => {
     const { bucket } = await chainOf(2 * REQUESTS_MAX, 0);
     let [inFlight, most] = [0, 0];
     bucket.destination.before = async () => {
