@@ -23,7 +23,7 @@ describe('the argument parser', () => {
     assert.equal(given.has('json'), false);
   });
 
-  it('takes what follows -- as arguments', () => {
+  it('treats words after -- as positional arguments', () => {
     const given = parse(copy, ['--', '-a', '--quiet']);
     assert.deepEqual([given.at(0), given.at(1)], ['-a', '--quiet']);
     assert.equal(given.has('quiet'), false);
@@ -40,7 +40,7 @@ describe('the argument parser', () => {
     assert.equal(parse(copy, ['a', '-5', '--times', '-7']).text('times'), '-7');
   });
 
-  it('excuses everything for --help', () => {
+  it('ignores usage errors when --help is given', () => {
     assert.equal(parse(copy, ['--help', '--nonsense']).has('help'), true);
     assert.equal(parse(copy, ['-h']).has('help'), true);
   });
@@ -78,7 +78,7 @@ describe('the argument parser', () => {
     });
   }
 
-  it('refuses a number that is none, or out of bounds', () => {
+  it('rejects a non-numeric or out-of-range number', () => {
     for (const times of ['x', '0', '10', '1.5', '-1']) {
       const given = parse(copy, ['a', 'b', `--times=${times}`]);
       assert.throws(() => given.number('times', { min: 1, max: 9 }), {

@@ -45,7 +45,10 @@ export interface Flag {
   readonly isSetting?: boolean;
   /** Whether the flag may be given several times. Its values are then joined with commas. */
   readonly isRepeatable?: boolean;
-  /** Whether the command takes the flag only to refuse it with a reason. */
+  /**
+   * Whether the flag is left out of the help. Such a flag is parsed only so that the command can reject it with a
+   * reason.
+   */
   readonly isHidden?: boolean;
   /** Whether the empty string is a meaningful value. Otherwise it is refused, because it may be an unset variable. */
   readonly mayBeEmpty?: boolean;
@@ -53,7 +56,9 @@ export interface Flag {
   readonly excludes?: readonly string[];
   /** A flag without which this one has no effect. */
   readonly requires?: string;
-  /** Set if the flag stands in for the command's last argument: what it is for, such as `to delete every key`. */
+  /**
+   * Set if the flag replaces the command's last argument. The text states its purpose, such as `to delete every key`.
+   */
   readonly replacesArgument?: string;
 }
 
@@ -90,8 +95,8 @@ export interface Command {
   /** If true, the command parses its own flags, and finds all words after its name in `Arguments.rest`. */
   readonly hasOwnSyntax?: boolean;
   /**
-   * What stdout is to the command, which decides what a failed write does (see output/guarded-output.ts). A `stream` may
-   * be long or endless, and has no verdict. A `log` is that of a server. Default: `result`.
+   * Kind of output on stdout, which decides how a failed write is handled (see output/guarded-output.ts). A `stream`
+   * may be long or endless, and reports no success or failure. A `log` is a server's log. Default: `result`.
    */
   readonly output?: 'result' | 'stream' | 'log';
   /** Text that `--help` prints below the flags, with an example that works when pasted. `$0` stands for the program. */

@@ -5,7 +5,7 @@ import { servedCollections } from './commands/collections/served-collections.fix
 
 const { store, cli } = await servedCollections();
 
-test('a stored job that is nested too deeply to print gets a code in the CLI, and does not break the console', async () => {
+test('a job nested too deeply to print yields an error code in the CLI, and does not break the console', async () => {
   await store.queue('mail').add('placeholder', { id: 'deep' });
   const body = (await Array.fromAsync(store.range({ prefix: '' }))).find((kv) => kv.valueText.includes('placeholder'));
   await store.put(body.key, body.valueText.replace('"placeholder"', '['.repeat(50_000) + ']'.repeat(50_000)));

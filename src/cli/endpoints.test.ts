@@ -11,8 +11,8 @@ import { parseEndpoints } from './flags/store-access.ts';
 import { nextSteps } from './output/next-steps.ts';
 import { runRecorded } from './recorded-terminal.fixture.ts';
 
-describe('where a command finds the store', () => {
-  it('is every member that up starts, by default', () => {
+describe('the endpoints of a command', () => {
+  it('default to all members that coterie up starts', () => {
     const up = localNodes(3, 2379, 'data').map(({ client }) => client);
     assert.deepEqual(parseEndpoints(parse(get, ['k']), {}), up);
     assert.deepEqual(parseEndpoints(parse(get, ['k']), { COTERIE_ENDPOINTS: 'a:1, b:2' }), ['a:1', 'b:2']);
@@ -20,7 +20,7 @@ describe('where a command finds the store', () => {
     assert.deepEqual(parseEndpoints(flag, { COTERIE_ENDPOINTS: 'a:1' }), ['c:3']);
   });
 
-  it('is named in what to type next, all members of it, where it is not the default', () => {
+  it('are all listed in suggested commands, unless they are the default', () => {
     const usual = nextSteps(['127.0.0.1:2379', '127.0.0.1:12379'], null);
     assert.match(usual, /coterie get greeting\n/);
     assert.match(usual, /--endpoints "?127.0.0.1:2379,127.0.0.1:12379"? get/);
@@ -31,7 +31,7 @@ describe('where a command finds the store', () => {
     );
   });
 
-  it('is named with the flags that call needs, where request-reply is served', () => {
+  it('are suggested with the flags that coterie call needs, if request-reply is served', () => {
     const callOf = (typed: readonly string[], server: string): string | undefined =>
       / call get greeting(.*)\n/.exec(nextSteps(['127.0.0.1:2379'], callFlags(parse(serve, typed), server)))?.[1];
     assert.equal(callOf([], '127.0.0.1:4600'), '');
@@ -39,7 +39,7 @@ describe('where a command finds the store', () => {
     assert.equal(callOf(flags, '[::1]:4700'), ` --server ${shellWord('[::1]:4700')} --key ${shellWord('my key')}`);
   });
 
-  it('may be a program that is not a store, which the error says', async () => {
+  it('produce a clear error if the server is not a store', async () => {
     const server = createServer((socket) => void socket.on('error', () => {}).end('SSH-2.0-OpenSSH_9.2\r\n'));
     const port = await new Promise<number>((resolve) => {
       server.listen(0, '127.0.0.1', () => {

@@ -1,6 +1,9 @@
 // Slow: the quick run omits this file.
 // Needs its own process: it changes the working directory, into which commands write by default.
-/** A command does what its command line says, or refuses it. `coterie etcd` keeps etcd's rules, and has its own tests. */
+/**
+ * Checks that no command silently ignores part of its command line. `coterie etcd` follows etcd's rules, and has its
+ * own tests.
+ */
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +26,7 @@ after(() => served[Symbol.asyncDispose]());
 after(() => process.chdir(ROOT));
 process.chdir(temporaryDirectory());
 
-/** A command that gets past its checks is interrupted at once. */
+/** Runs a command line, and interrupts the command as soon as it passes validation. */
 function cli(words, changes = {}) {
   const terminal = { env: { COTERIE_ENDPOINTS: served.address }, interrupted: () => setImmediate() };
   const input = { input: async () => 'then get k', inputChunks: async function* () {} };
@@ -37,7 +40,9 @@ await cli(['certs', 'a', '--out', 'tls']);
 const TLS = { ca: 'tls/ca.pem', cert: 'tls/a.pem', key: 'tls/a.key' };
 
 const WRONG = 'wrong!';
-/** Placeholders of text, for which no value but the empty one can be wrong in itself. Any other must refuse `WRONG`. */
+/**
+ * Placeholders for free text, where only the empty value can be invalid. Every other placeholder must reject `WRONG`.
+ */
 const TEXT = new Set([
   ...['KEY', 'KEY,…', 'END', 'PREFIX', 'VALUE', 'EXPECTED', 'TEXT', 'FIELD', 'TOKEN', 'COMMAND', 'NAME[:PASSWORD]'],
   ...['NAME', 'NAME,…', 'QUEUE', 'ROLE', 'MEMBER', 'NODE', 'NODE,…', 'NODES', 'TESTS', 'LAB', 'WHAT', 'FROM', 'TO'],
@@ -65,7 +70,10 @@ const ARGUMENTS = {
   'snapshot restore FILE': 'store.backup',
 };
 
-/** Flags that a command or its group always gets. The servers' port is taken, so they stop once they have read their flags. */
+/**
+ * Flags always passed to a command or its subcommands. The servers' port is already in use, so they exit after parsing
+ * their flags.
+ */
 const ALWAYS = {
   serve: { client: served.address },
   up: { nodes: '1', 'client-port': `${served.port}` },
@@ -75,7 +83,10 @@ const ALWAYS = {
   verify: { model: 'register' },
 };
 
-/** The first argument that a flag needs, where the usual one would make the command refuse the flag whatever its value. */
+/**
+ * First argument to use with each flag, where the default argument would make the command reject the flag for any
+ * value.
+ */
 const SUBJECTS = {
   '--s3-endpoint': 's3://bucket/shop', // without credentials, so nothing is sent
   '--nodes': 'paxos',
@@ -89,7 +100,7 @@ const SUBJECTS = {
   'studio --exec-timeout': 'two-generals',
 };
 
-/** The other words that a command needs to read a flag or an argument. */
+/** Extra arguments without which a command would not read a given flag or argument. */
 const NEEDS = {
   'get KEY': ['--prefix'],
   'watch KEY': ['--prefix'],
@@ -142,7 +153,7 @@ function slotsOf({ arguments: required, optional, more, flags }) {
   ];
 }
 
-/** Lists the arguments and flags with which a command gets past its checks. A refusal must be about the value. */
+/** Lists the arguments and flags for which a command accepts `value`. Any rejection must be about that value. */
 async function accepting(value, isTried) {
   const accepted = [];
   for (const command of COMMANDS) {
@@ -170,7 +181,7 @@ test('every command refuses an unknown flag, and lists its own', async () => {
   }
 });
 
-test('no command takes a word with a dash and an h for a request for help', async () => {
+test('no command mistakes a word that merely contains a dash and an h for -h', async () => {
   for (const command of COMMANDS) {
     for (const word of ['-Qx7hT2', '-hush']) {
       const { code, stdout } = await cli([...command.name.split(' '), word]);
@@ -195,7 +206,7 @@ test('only the commands that take a list accept any number of arguments', async 
   }
 });
 
-test('an empty value is accepted only as data, as a prefix that deletes nothing, or for the server to reject', async () => {
+test('an empty argument is accepted only as data, as a non-deleting prefix, or for the server to reject', async () => {
   assert.deepEqual(await accepting('', () => true), [
     'put VALUE',
     'get KEY',
@@ -218,7 +229,7 @@ test('an empty value is accepted only as data, as a prefix that deletes nothing,
   ]);
 });
 
-test('0 is accepted only where it is a number like any other', async () => {
+test('0 is accepted only by the flags and arguments for which it is a valid value', async () => {
   const isTried = (command, placeholder) => placeholder !== undefined && !isText(command, placeholder);
   assert.deepEqual(await accepting('0', isTried), [
     'incr --by',
@@ -303,7 +314,7 @@ test('a copy uses the TLS flags for the one side that does not start with http:/
   assert.equal(stdout, 'copied 1 key\n', stderr);
 });
 
-test('the studio takes --exec-timeout for a solution, whose command its directory names', async () => {
+test('studio accepts --exec-timeout with --solution, which reads its command from the directory', async () => {
   await cli(['lab', 'new', 'rpc', 'solution']);
   const { stderr } = await cli(['studio', '--solution', 'solution', '--exec-timeout', '30', '--test', 'missing']);
   assert.match(stderr, /has no test 'missing'/);

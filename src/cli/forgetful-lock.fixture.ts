@@ -1,9 +1,11 @@
-/** This lock service forgets in a crash who holds the lock. It has a scenario of its own. */
+/**
+ * A deliberately buggy lock service that forgets the lock holder when it crashes. It exports its own fault scenario.
+ */
 import { type Address, address, type NodeDefinition, Process, type Spec } from '../exports/kernel.ts';
 
 type Message = { readonly type: 'request' | 'granted' | 'release' };
 
-/** Remembers in memory only who holds the lock. */
+/** A lock server that keeps the holder only in memory. */
 class ForgetfulServer extends Process<Message> {
   holder: Address | null = null;
 
@@ -15,7 +17,7 @@ class ForgetfulServer extends Process<Message> {
   }
 }
 
-/** Asks until it has the lock, and keeps it for a second. */
+/** Retries until it acquires the lock, and holds it for a second. */
 class Client extends Process<Message, 'ask' | 'release'> {
   holds = false;
 
@@ -53,7 +55,7 @@ export const spec: Spec = {
   },
 };
 
-/** Says what happens to the service, in the form of a scenario file. */
+/** The faults to inject, in the format of a scenario file. */
 export const scenario: unknown = {
   network: { latency: { minMs: 1, meanMs: 1, maxMs: 1 } },
   faults: [

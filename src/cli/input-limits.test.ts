@@ -53,7 +53,7 @@ test('a backup with a valid checksum and an impossible length is refused before 
 const json = (value: string): string => `{"type":"invoke","process":0,"f":"read","value":null,"debug":${value}}`;
 const edn = (value: string): string => `{:type :invoke :process 0 :f :read :value nil :debug ${value}}`;
 
-/** Returns histories whose one event nests so deep, counting the event itself. */
+/** Returns histories with a single event that is nested `depth` levels deep, counting the event itself. */
 function nestedHistories(depth: number): string[] {
   const nest = (open: string, close: string): string => `${open.repeat(depth - 1)}1${close.repeat(depth - 1)}`;
   return [
@@ -165,6 +165,6 @@ test('a year of a cluster that is too large is refused with the limit', async ()
   await assertRefused(/200000 groups, and the limit is 4096/, 'sim', dense, '--machines', '10000');
 });
 
-test("a protocol's workload cannot draw more times than fit in memory", () => {
+test("a protocol's workload cannot generate more random timestamps than fit in memory", () => {
   assert.throws(() => new Random(1).times(1, 1e12), /at most 10000000 times/);
 });

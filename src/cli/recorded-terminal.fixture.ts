@@ -1,14 +1,14 @@
 import { run } from './run.ts';
 import type { Terminal } from './terminal.ts';
 
-/** Holds what a command line printed, and ended with. */
+/** The output and exit code of a command line. */
 export interface Printed {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Runs a command line in this process, on a terminal that keeps what is printed. */
+/** Runs a command line in this process, and captures its output. */
 export async function runRecorded(typed: readonly string[], changes: Partial<Terminal> = {}): Promise<Printed> {
   const stdout: Buffer[] = [];
   let stderr = '';

@@ -21,7 +21,7 @@ interface Printed {
 let member: FakeMember;
 let server: EtcdServer;
 
-/** Runs a command line in this process, against the store of this test; and interrupts it when it has written so often. */
+/** Runs a command line in this process against the test's store, and interrupts it after `writes` writes to stdout. */
 async function coterie(typed: readonly string[], input = '', writes = Number.POSITIVE_INFINITY): Promise<Printed> {
   const stdout: Buffer[] = [];
   const enough = Promise.withResolvers<void>();
@@ -44,7 +44,7 @@ async function coterie(typed: readonly string[], input = '', writes = Number.POS
   return { code, stdout: Buffer.concat(stdout).toString('latin1'), stderr };
 }
 
-/** Returns what a command line prints if it does what it should. */
+/** Returns the output of a command line that must succeed. */
 async function printed(typed: readonly string[], input = ''): Promise<string> {
   const { code, stdout, stderr } = await coterie(typed, input);
   assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
@@ -119,8 +119,9 @@ describe('the command line', () => {
     );
   });
 
-  // The build copies the first page. docs/reference/cli.md has the text of every command, so two show the layout.
-  it('helps as the golden file says', async (t: TestContext) => {
+  // The build copies the top-level help. docs/reference/cli.md has every command's text, so two pages suffice to check
+  // the layout.
+  it('prints help that matches the golden file', async (t: TestContext) => {
     const pages = [await printed(['--help']), await printed(['lease', '--help']), await printed(['get', '--help'])];
     const golden = fileURLToPath(new URL('./golden/help.txt', import.meta.url));
     t.assert.fileSnapshot(Buffer.from(pages.join(`${'-'.repeat(80)}\n`), 'latin1').toString(), golden, {
@@ -137,7 +138,7 @@ describe('the command line', () => {
     assert.match(await printed(['--version']), /^coterie \d+\.\d+\.\d+\n$/);
   });
 
-  it('says what is wrong with what was typed', async () => {
+  it('reports usage errors', async () => {
     await refused([], 2, "missing command: try 'coterie up' or 'coterie --help'");
     await refused(['ptu', 'a', 'b'], 2, "unknown command 'ptu': did you mean 'put'?");
     await refused(['frobnicate'], 2, "unknown command 'frobnicate': see 'coterie --help'");
@@ -200,7 +201,7 @@ describe('the command line', () => {
     );
   });
 
-  it('helps in every way that people ask for it', async () => {
+  it('accepts every common way to ask for help', async () => {
     const overview = await printed(['--help']);
     for (const typed of [['-h'], ['help'], ['help', '--help']]) assert.equal(await printed(typed), overview);
     const put = await printed(['put', '--help']);
@@ -376,7 +377,7 @@ describe('the commands', () => {
     );
   });
 
-  it('compact, and say what is gone', async () => {
+  it('compact, and report a read of a compacted revision', async () => {
     for (const value of ['one', 'two']) await printed(['put', 'k', value]);
     assert.equal(await printed(['compact', '3']), 'compacted before 3\n');
     await refused(
@@ -431,7 +432,7 @@ feedfacecafebeef  fake    127.0.0.1:2380  127.0.0.1:2379  voter
       clientAddress: '127.0.0.1:1',
       learner: false,
     }));
-    // Its own address is that of the test's server: whoever listens on 2379 of this machine is nobody's business here.
+    // Use the test server's address, so that the test never contacts whatever listens on port 2379 of this machine.
     const self = member.status().members.map((one) => ({ ...one, clientAddress: server.address }));
     member.standing = { members: [...self, ...others], leader: null, leaderId: 0n };
     member.instead = async () => {

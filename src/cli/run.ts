@@ -21,19 +21,19 @@ import { runWithSettings } from './settings.ts';
 import { type Terminal, warnLines } from './terminal.ts';
 import { parseBoolean } from './values/boolean.ts';
 
-/** Matches the flags that show a command line to be etcd's. */
+/** Matches flags that only etcd has, to detect a command line meant for etcd. */
 const ETCD_FLAG = /^--?(data-dir|config-file|listen-|initial-|advertise-client-urls)/;
 
 /** Runs a command line and returns its exit code. Errors are printed as one line on stderr, except for a compiler's output. */
 export async function run(typed: readonly string[], unescaped: Terminal): Promise<number> {
   const escaped = withEscapedOutput(unescaped);
   const terminal = { ...escaped, env: withoutCarriageReturns(escaped) };
-  /** The command line, if its command connects to a store. */
+  /** The parsed arguments if the command connects to a store, or else null. */
   let client: Arguments | null = null;
   let isExecuting = false;
   const report = (error: unknown, message: string): void => {
     const frames = userFrames(error);
-    const prefix = message.startsWith('coterie: ') ? '' : 'coterie: '; // a member's refusal has its own
+    const prefix = message.startsWith('coterie: ') ? '' : 'coterie: '; // a member's error may already have the prefix
     if (!asksForJson(typed)) warnLines(terminal, `${prefix}${message}\n${describeFrames(frames)}`);
     else {
       const failures = codeOf(error) === 'purgeFailed' ? (error as PurgeError).failures : undefined;
@@ -50,14 +50,18 @@ export async function run(typed: readonly string[], unescaped: Terminal): Promis
     });
   } catch (thrown) {
     const error = client === null ? thrown : blameNestedValue(thrown);
-    if (!isExecuting && error instanceof OutputError && error.isClosedByReader) return EXIT.ok; // the help, under `head`
+    // A closed pipe is not an error for the help, as in `coterie --help | head`.
+    if (!isExecuting && error instanceof OutputError && error.isClosedByReader) return EXIT.ok;
     const isVerbatim = error instanceof Error && 'isVerbatim' in error;
     report(error, isVerbatim ? error.message : oneLine(error, client));
     return EXIT_OF.get(codeOf(error)) ?? EXIT.failed;
   }
 }
 
-/** A script must not take the error for a sign that it can safely run the command again. */
+/**
+ * Describes a failed write to stdout. It says that the change took effect, so that a script does not assume that a
+ * retry is safe.
+ */
 function describeLostOutput({ output = 'result' }: Command, { message }: OutputError): string {
   return output === 'result' ? `${message}. Only the output is lost: any change still takes effect` : message;
 }
@@ -103,7 +107,7 @@ async function dispatch(
   return execute(command, given);
 }
 
-/** Composing the overview loads every command, so the build saves it as a file. */
+/** Returns the top-level help. Generating it loads every command, so the built package reads it from a file. */
 async function overviewText(): Promise<string> {
   if (import.meta.url.endsWith('.ts')) return overview(await allSections());
   return readFileSync(new URL('./overview.txt', import.meta.url), 'utf8');
@@ -154,13 +158,17 @@ async function find(typed: readonly string[]): Promise<Command> {
   if (first.startsWith('-')) {
     const isForEtcd = typed.some((word) => ETCD_FLAG.test(word));
     const hint = isForEtcd ? "for etcd's flags, run 'coterie etcd'" : "see 'coterie --help'";
-    const [flag] = first.split('='); // its value may be a key or a password
+    const [flag] = first.split('='); // print only the flag's name, because its value may be a key or a password
     throw new UsageError(`flags must follow the command: got '${flag}'; ${hint}`);
   }
   throw await unknownCommand(first, second, commands);
 }
 
-/** @param group  the commands that start with `first` */
+/**
+ * Builds the error for an unknown command, with a suggestion.
+ *
+ * @param group  the commands that start with `first`
+ */
 async function unknownCommand(first: string, second: string, group: readonly Command[]): Promise<UsageError> {
   if (group.length === 0) {
     const names = (await allCommands()).map(({ name }) => name.split(' ')[0] ?? name);
@@ -180,10 +188,10 @@ function oneLine(error: unknown, client: Arguments | null): string {
   return whole.replaceAll(/\s*\n\s*/g, ' ');
 }
 
-/** These errors keep etcd's exact texts, which do not say what to do. */
+/** Returns advice for errors that keep etcd's exact messages, which do not say what to do. */
 function adviceFor(code: string, given: Arguments): string | null {
   const suggest = (words: string): string => quotedCommand(new SuggestedCommands(given).onStore(words));
-  const isDirectory = given.isTyped('data'); // 'status' and 'alarm' cannot take that flag
+  const isDirectory = given.isTyped('data'); // 'status' and 'alarm' do not accept --data
   const advice: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
     ['noUser', 'authentication is enabled; pass --user NAME'],
     [

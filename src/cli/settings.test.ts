@@ -35,7 +35,7 @@ async function flagsOf(command: Command, typed: string[], env: Terminal['env']):
   return flags;
 }
 
-test('a flag goes before the environment, and the environment before the file', async () => {
+test('a flag overrides the environment, and the environment overrides the config file', async () => {
   writeFileSync(file, '{ "name": "file", "data": "file", "record": true, /* two */ "cluster": ["a=a:1", "b=b:1"] }');
   const env = { COTERIE_NAME: 'env', COTERIE_DATA: 'env', COTERIE_RECORD_TO: 'env', COTERIE_CLUSTER: '' };
   const cluster = 'a=a:1,b=b:1';
@@ -53,7 +53,7 @@ test('a flag goes before the environment, and the environment before the file', 
   });
 });
 
-test("a client takes from a member's settings where the store is, and never what to do there", async () => {
+test("a client reads endpoints from a member's settings, but never flags that change the operation", async () => {
   writeFileSync(file, '{ "name": "a", "endpoints": "a:1" }');
   assert.deepEqual(await flagsOf(del, ['k'], { COTERIE_CONFIG: file, COTERIE_PREFIX: 'true' }), { endpoints: 'a:1' });
 });
@@ -67,7 +67,7 @@ test("the file of --from-config holds the settings of a copy's source", async ()
   });
 });
 
-test('what Kubernetes says of services called coterie and coterie-client is not a setting', async () => {
+test('Kubernetes variables for services named coterie and coterie-client are not read as settings', async () => {
   const link = 'tcp://10.0.0.1:2379';
   const env = {
     COTERIE_PORT: link,

@@ -10,8 +10,8 @@ import {
 } from './terminal.ts';
 
 /**
- * The commands whose output is only a log. Its reader must not keep them from exiting. They are listed by name, because
- * their signal handlers must be installed before their code has loaded.
+ * Server commands, whose output is only a log. A stalled log reader must not keep them from exiting. They are listed by
+ * name, because their signal handlers must be installed before their code has loaded.
  */
 export const SERVERS: readonly string[] = ['serve', 'etcd', 'up'];
 
@@ -24,21 +24,22 @@ export async function start(): Promise<void> {
   const typed = process.argv.slice(2);
   const isServer = SERVERS.includes(typed[0] ?? '');
   if (isServer) {
-    process.on('SIGUSR1', () => {}); // Node would open its debugger to every local user
+    process.on('SIGUSR1', () => {}); // by default, SIGUSR1 opens Node's debugger to every local user
     ignoreHangupWithoutTerminal();
-    // Unlike `process.title`, this leaves the arguments in `ps`. Only Linux has the file.
+    // Set the process name. Unlike `process.title`, this keeps the arguments visible in `ps`. The file exists only on
+    // Linux.
     writeFile('/proc/self/comm', 'coterie', () => {});
   }
 
-  // Each write gets its own error, which guarded-output.ts handles.
+  // Ignore the stream's error event: each write reports its own error, which guarded-output.ts handles.
   process.stdout.on('error', () => {});
 
-  // A server must not stop because the reader of its log has gone, and there is nowhere to report that.
+  // A server must not stop because its log reader has exited, and there is nowhere to report that error.
   process.stderr.on('error', () => {});
 
   process.exitCode = await run(typed, processTerminal);
 
-  // Output that waits for a full pipe would keep this process alive.
+  // Force an exit after a grace period, because output blocked on a full pipe would keep this process alive.
   const exitSoon = (): void => void setTimeout(() => process.exit(), OUTPUT_GRACE_MS).unref();
   if (isServer || isOutputChecked() || isAwsCallPending()) exitSoon();
   else void processInterrupted.then(exitSoon);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { processTerminal } from './terminal.ts';
 
-test('a command that asks for interruptions many times listens to each signal once', (t) => {
+test('repeated calls of interrupted() add only one listener per signal', (t) => {
   const events = ['SIGINT', 'SIGTERM', 'SIGHUP', 'disconnect'];
   const listeners = () => events.map((event) => process.listenerCount(event));
   const before = listeners();

@@ -29,7 +29,7 @@ export interface Terminal {
   write(chunk: string | Uint8Array): Promise<void>;
   /** Like `write`, for output that is useless unless complete: rejects after a closed pipe too. Default: `write`. */
   writeChecked?(chunk: Uint8Array): Promise<void>;
-  /** Aborts when a `write` finds that the reader has gone, for an endless command whose `output` is a `result`. */
+  /** Aborts when a `write` finds that the reader has closed stdout. For endless commands whose `output` is `result`. */
   readonly closedByReader?: AbortSignal;
   /** Writes a line to stderr. Lines are dropped while its reader is megabytes behind. */
   warn(line: string): void;
@@ -50,8 +50,8 @@ export interface Terminal {
   /** Ends the process at once. Absent if the command shares its process, as in a test. */
   exit?(code: number): void;
   /**
-   * Ends the process by the signal that interrupted it, or else by SIGTERM. Unlike `exit`, this does not wait for threads
-   * that hang in the kernel. Absent like `exit`.
+   * Kills the process with the signal that interrupted it, or else with SIGTERM. Unlike `exit`, this does not wait for
+   * threads that hang in the kernel. Absent if the command shares its process.
    */
   endBySignal?(): void;
 }
@@ -81,7 +81,7 @@ export function ignoreHangupWithoutTerminal(): void {
   if (ignoresHangup) process.on('SIGHUP', () => {});
 }
 
-/** Resolves each pending write to stdout. */
+/** The resolve functions of the pending writes to stdout. */
 const pendingWrites = new Set<() => void>();
 let isWaitingForReader = true;
 void processInterrupted.then(async () => {
@@ -149,7 +149,7 @@ export const processTerminal: Terminal = {
   },
 };
 
-/** Node would read a directory as empty input. */
+/** Returns stdin, and throws if it is a directory, which Node would read as empty input. */
 function readableStdin(): NodeJS.ReadStream {
   if (fstatSync(0).isDirectory()) throw new UsageError('stdin must be a pipe or a file, but is a directory');
   return process.stdin;

@@ -4,8 +4,8 @@ import { errorMessage } from '../../kernel/realms.ts';
 import { FAILURES_DIRECTORY } from '../../lab/course/workspace.ts';
 
 /**
- * Replaces a file in a solution's folder of failures, or removes it if `text` is null. Returns its path, or null if it
- * was not saved: a grader's directory may be read-only.
+ * Writes a file in a solution's failures folder, or deletes it if `text` is null. Returns its path, or null if it was
+ * not saved, because a grader's directory may be read-only.
  */
 export function saveFailureFile(
   directory: string,

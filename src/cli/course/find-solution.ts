@@ -10,17 +10,17 @@ import { isLabModule, loadLab } from './load-lab.ts';
 export interface Solution {
   readonly directory: string;
   readonly lab: Lab;
-  /** Compiles the files as they are now, if the language needs it. */
+  /** Compiles the solution's current files, if its language needs a build. */
   readonly build: () => Executable;
 }
 
-/** Reads `--lab` and `--exec`, which replace what the directory's `lab.json` says. */
+/** Finds the solution in `directory`. `--lab` and `--exec` override the directory's `lab.json`. */
 export async function findSolution(given: Arguments, directory: string): Promise<Solution> {
   if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new UsageError(`'${directory}' is not a directory: name the one that 'lab new' created`);
-  // Otherwise a directory of another user would look like a submission without files.
+  // Check access first. Otherwise another user's directory would look like an empty submission.
   accessSync(directory, constants.X_OK);
-  // A grader names the lab, and then nothing in the student's lab.json counts.
+  // If a grader passes --lab, the student's lab.json is ignored entirely.
   const named = given.text('lab');
   const manifest = named === undefined ? readManifest(directory) : null;
   const fromManifest = manifest && (isLabModule(manifest.lab) ? resolve(directory, manifest.lab) : manifest.lab);

@@ -7,7 +7,7 @@ import { describeMeasurement } from '../../lab/course/measurement.ts';
 import { scoreOf } from '../../lab/course/score.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
 
-/** A test's result, with the file that has its counterexample. That is null if it passed, or if saving failed. */
+/** A test's result, with the path of its counterexample trace. The path is null if the test passed or saving failed. */
 export type SavedResult = TestResult & {
   readonly traceFile: string | null;
   /** The command that opens `traceFile` in the studio, with the solution. */
@@ -41,12 +41,12 @@ function describeExplored({ seeds, steps, states, measurements }: TestResult): s
   return [explored.join(', '), ...costs].join('; ');
 }
 
-/** Whether a test has waited in vain for its first reply to an operation. */
+/** Returns whether a test failed waiting for a reply, before any operation had completed. */
 function isSilent({ failure, completed }: TestResult): boolean {
   return failure?.isWaiting === true && completed === 0;
 }
 
-/** Explains each failed test, except that one explanation stands for all equal failures. */
+/** Explains each failed test. Identical failures share one explanation. */
 export function describeFailures(results: readonly SavedResult[]): string {
   const failed = results.filter(({ failure }) => failure !== null);
   const groups = Map.groupBy(failed, (result) => (isSilent(result) ? null : signatureOf(result)));
@@ -62,7 +62,7 @@ export function describeFailures(results: readonly SavedResult[]): string {
     .join('');
 }
 
-/** An error of the program is the same at any node and in any event. */
+/** Returns the key by which identical failures are grouped. For a program error, it omits the node and the event. */
 function signatureOf({ failure }: TestResult): string | undefined {
   return failure?.property === 'program' ? failure.message.replace(/^node .*?: /, '') : failure?.message;
 }
@@ -149,7 +149,8 @@ export function resultsToGradescope(report: Report): object {
     score: earnedPoints(result),
     max_score: result.test.points,
     status: result.failure === null ? 'passed' : 'failed',
-    // Students cannot open the grader's traces. They get the same failure by running the test themselves.
+    // Omit the studio command: students cannot open the grader's traces, and can reproduce the failure by running the
+    // test.
     output: result.failure === null ? describeExplored(result) : describeFailure({ ...result, studio: null }),
     visibility: 'visible',
   }));
@@ -159,7 +160,10 @@ export function resultsToGradescope(report: Report): object {
 const NOT_GRADED =
   'NOT GRADED: the grader could not run, so this submission has no score. Please show this message to the course staff.';
 
-/** Only an error that is known to be the student's gets a score. Without one, Gradescope's format requires `tests`. */
+/**
+ * Formats an error for Gradescope. Only an error known to be the student's fault gets a score (0). Without a score, the
+ * format requires `tests`.
+ */
 export function errorToGradescope(error: unknown): object {
   if (error instanceof SubmissionError) return { score: 0, output: error.message, tests: [] };
   return { output: `${NOT_GRADED}\n\n${errorMessage(error)}`, tests: [] };

@@ -20,9 +20,9 @@ import { describeEvent, describeRun, type RunReport, runToJson } from './run-rep
 import { SolutionProcesses } from './solution-processes.ts';
 
 export const SECONDS_DEFAULT = 10;
-/** Longer than every handout's deadline, because a real machine may be busy. */
+/** Default reply timeout. It exceeds the deadline in every lab handout, because a real machine may be busy. */
 export const REPLY_TIMEOUT_SECONDS_DEFAULT = 20;
-/** The whole history stays in memory, which limits the length of a run. */
+/** Allowed duration of a run. It is limited because the whole history stays in memory. */
 const DURATION = { bareMs: SECOND_MS, minMs: 1, maxMs: 300 * SECOND_MS };
 const KILLS = { min: 0, max: 50 };
 const REPLY_TIMEOUT = { bareMs: SECOND_MS, minMs: 1, maxMs: 86_400 * SECOND_MS };
@@ -76,7 +76,7 @@ async function buildAndRun(
   const [cwd, stepTimeoutMs] = [resolve(directory), parseStepTimeout(given)];
   terminal.progress('building the solution');
   using executable = build();
-  // A build blocks the event loop, so until here Ctrl-C must keep its default effect.
+  // Handle Ctrl-C only from here on: the build above blocks the event loop, so a handler could not run during it.
   const interrupted = terminal.interrupted();
   using scratch = scratchDirectory('coterie-run-');
   using reserved = await reserveEndpoints(Object.keys(plan.nodes));
@@ -104,7 +104,10 @@ async function buildAndRun(
   });
 }
 
-/** A real run cannot be repeated, so only another failed or undecided history replaces the files. */
+/**
+ * Saves the history and timeline of a failed or undecided run. Other runs leave the existing files, because a real run
+ * cannot be reproduced.
+ */
 function saveHistory(
   directory: string,
   { operations }: RunRecord,
@@ -113,7 +116,7 @@ function saveHistory(
 ): RunReport['files'] {
   const isKept = (result === 'failed' || result === 'undecided') && operations.length > 0;
   if (!isKept) return { history: null, timeline: null };
-  // After any other failure, the page would be headed by a tick, for a history that is linearizable.
+  // Omit the page after other kinds of failure, because it would show a check mark for the linearizable history.
   const hasPage = failures.length === 0 || history.verdict === 'violated';
   const page = hasPage ? historyPage({ title: 'lab run', ...history }) : null;
   return {

@@ -1,4 +1,4 @@
-/** Chooses the tests or first steps that a command line names. */
+/** Selects the graded tests or ungraded "first step" exercises that a command line names. */
 import { findTest, firstStepsOf } from '../../lab/course/first-steps.ts';
 import type { Lab, LabTest } from '../../lab/course/lab.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';

@@ -38,11 +38,11 @@ export type SolutionReport =
   | { readonly type: 'departure'; readonly to: string; readonly body: Body }
   | { readonly type: 'sample'; readonly sentMessages: number; readonly stateBytes: number }
   | { readonly type: 'log'; readonly text: string }
-  /** `code` is null if the cause is not the program, but for example a full disk. */
+  /** A failure of the node. `code` is null if the cause is not the student's program, but for example a full disk. */
   | { readonly type: 'failed'; readonly code: ProgramErrorCode | null; readonly message: string };
 
 const SAMPLE_INTERVAL_MS = 100;
-/** A longer queue would grow until this process runs out of memory. */
+/** Limit on queued events. Without it, a flood of messages would exhaust this process's memory. */
 const QUEUED_EVENTS_MAX = 100_000;
 
 const report: (report: SolutionReport) => void = toParent;
@@ -84,7 +84,7 @@ function sampleRegularly(host: Host): void {
   setInterval(sample, SAMPLE_INTERVAL_MS);
 }
 
-/** The parent then kills this process. */
+/** Reports a failure to the parent, which then kills this process. */
 function fail(error: unknown): void {
   const cause = error instanceof Error && error.cause instanceof ProgramError ? error.cause : error;
   report({ type: 'failed', code: cause instanceof ProgramError ? cause.code : null, message: errorMessage(cause) });

@@ -32,7 +32,7 @@ interface Deployment {
 interface Incarnation {
   readonly node: NodeId;
   readonly child: ChildProcess;
-  /** Identifies the process's descendants. */
+  /** Marker in the process's environment, by which its descendants are found. */
   readonly marker: string;
   readonly ready: PromiseWithResolvers<void>;
   readonly started: PromiseWithResolvers<void>;
@@ -46,7 +46,7 @@ export class SolutionProcesses implements RealNodes {
   readonly #deployment: Deployment;
   readonly #listener: NodeListener;
   readonly #incarnations = new Map<NodeId, Incarnation>();
-  /** Unique, so that the nodes of two runs refuse each other if one run gets a port of the other. */
+  /** Cluster name. It is unique, so that the nodes of two runs reject each other if one run reuses the other's port. */
   readonly #cluster = randomUUID();
 
   constructor(deployment: Deployment, listener: NodeListener) {
@@ -76,9 +76,10 @@ export class SolutionProcesses implements RealNodes {
     const { directory } = this.#deployment;
     const marker = randomUUID();
     const child = forkNode(SOLUTION_PROCESS, {
-      // A killed process cannot remove its temporary files.
+      // Put TMPDIR inside the run's directory, because a killed process cannot remove its temporary files.
       env: markEnvironment({ ...process.env, TMPDIR: directory.path }, marker),
-      // Otherwise Ctrl-C would end the nodes, which would look like their failure. On Windows it would open a console.
+      // Detach, or Ctrl-C would kill the nodes and look like their failure. Not on Windows, where detaching opens a
+      // console.
       detached: process.platform !== 'win32',
       stdin: directory.keepAlive,
     });
@@ -100,7 +101,10 @@ export class SolutionProcesses implements RealNodes {
     return incarnation;
   }
 
-  /** Nodes that must not send to each other are not peers, so such a message is reported as a departure. */
+  /**
+   * Builds a node's `run` command. Nodes that must not message each other are not made peers, so such a message is
+   * reported to `onDeparture` instead of being delivered.
+   */
   #runCommand(node: NodeId): SolutionCommand {
     const { lab, plan, program, directory, endpoints } = this.#deployment;
     const [config, listen] = [plan.nodes[node], endpoints.get(node)];
@@ -111,7 +115,7 @@ export class SolutionProcesses implements RealNodes {
     return { type: 'run', node, config, program, cluster, directory: join(directory.path, node), listen, peers };
   }
 
-  /** If the process has ended, its exit is reported instead. */
+  /** Sends a command to a node. A send error is ignored, because the process's exit is reported instead. */
   #send(node: NodeId, command: SolutionCommand): void {
     this.#incarnations.get(node)?.child.send(command, () => {});
   }
@@ -136,7 +140,10 @@ export class SolutionProcesses implements RealNodes {
   }
 }
 
-/** The node dies first, as in a crash, so that it cannot report the end of its program as a failure. */
+/**
+ * Kills a node and then its descendants. The node dies first, as in a crash, so that it cannot report its program's
+ * exit as a failure.
+ */
 async function killWithDescendants({ child, marker, exited }: Incarnation): Promise<void> {
   child.kill('SIGKILL');
   await exited.promise;

@@ -8,7 +8,7 @@ export function startSolution(command: string | readonly string[], options: Prog
   const path = (name: string): string => fileURLToPath(courseFile(`common/hide-files/${name}`));
   const { NODE_OPTIONS = '', PYTHONPATH } = process.env;
   const secondEnv = {
-    // The clock is rounded down, and a file from the same millisecond is older than the solution's start.
+    // Add 1 ms because the clock is rounded down: a file from the current millisecond predates the solution's start.
     COTERIE_HIDE_FILES_SINCE_MS: String(Date.now() + 1),
     NODE_OPTIONS: `${NODE_OPTIONS} --require ${JSON.stringify(path('preload.cjs'))}`,
     PYTHONPATH: [path(''), ...(PYTHONPATH ? [PYTHONPATH] : [])].join(delimiter),

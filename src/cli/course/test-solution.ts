@@ -31,7 +31,7 @@ export async function testSolution(given: Arguments, terminal: Terminal): Promis
     return await grade(given, terminal);
   } catch (error) {
     terminal.progress(null);
-    // Gradescope shows a student nothing but the results file.
+    // Write the error into the results, because Gradescope shows students only the results file.
     if (given.has('gradescope')) await terminal.write(toJsonLine(errorToGradescope(error)));
     throw error;
   }
@@ -59,7 +59,7 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   });
   for (const test of tests) {
     const result = gradeTest(lab, test, program, { gradingSeed, onProgress: (text) => terminal.progress(text) });
-    // A test's result must not depend on the tests before it.
+    // Restart the program, so that a test's result does not depend on earlier tests.
     program.restart();
     terminal.progress(null);
     const traceFile = saveTrace(directory, result, (why) => printWarning(given, terminal, why));
@@ -71,7 +71,7 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   const report = { lab, gradingSeed, results };
   const failed = results.filter(({ failure }) => failure !== null);
   const warning = results.find((result) => result.warning !== null)?.warning;
-  // A failure's message has its test's warning.
+  // Print the warning only if no failure message already includes one.
   if (warning && failed.every((result) => result.warning === null)) printWarning(given, terminal, warning);
   if (isText) {
     const summary = areFirstSteps
@@ -97,7 +97,7 @@ function commandToDebug(given: Arguments, traceFile: string, directory: string):
   return `coterie studio ${shellLine(argumentWords([traceFile], flags))}`;
 }
 
-/** A solution that has answered nothing is not ready for the tests. */
+/** Suggests `--first-steps` if every test failed before the solution completed a single operation. */
 function suggestFirstSteps(given: Arguments, { lab, results }: Report): string {
   if (!lab.firstSteps?.length || results.some(({ failure, completed }) => failure === null || completed > 0)) return '';
   const words = given.commandLine({ only: null, 'safety-cap': null, 'fail-fast': null });

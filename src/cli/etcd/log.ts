@@ -8,7 +8,7 @@ import { backgroundLines, lossyLines, streamLines } from '../output/lossy-lines.
 import type { Terminal } from '../terminal.ts';
 
 const LEVELS = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'] as const;
-/** Under systemd, stderr goes to the journal. */
+/** Values of `--log-outputs` that mean stderr. They include the journal, which receives stderr under systemd. */
 const STDERR_OUTPUTS = ['default', 'stderr', 'systemd/journal', '/dev/stderr'];
 
 /** Creates the member's logger from `--log-level`, `--log-format` and `--log-outputs`. */
@@ -35,7 +35,7 @@ function requestWriterOf(output: string): (line: string) => void {
   return output === 'stdout' || output === '/dev/stdout' ? streamLines(process.stdout) : backgroundLines(output);
 }
 
-/** etcd's logger takes a level in any case, and `warning` for `warn`. */
+/** Parses `--log-level` as etcd does: in any letter case, and with `warning` as an alias of `warn`. */
 function parseLevel(values: FlagValues): (typeof LEVELS)[number] {
   const given = values
     .text('log-level')

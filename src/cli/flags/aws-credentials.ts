@@ -1,4 +1,4 @@
-/** `--aws-credentials`, which needs an optional peer dependency. Nothing else loads that package. */
+/** Implements `--aws-credentials`, the only user of the AWS SDK's credential provider, an optional peer dependency. */
 import { isError } from '../../kernel/realms.ts';
 import type { DestinationOptions } from '../../store/backup/target.ts';
 import { CommandFailure } from '../command.ts';
@@ -16,7 +16,8 @@ export async function loadAwsProvider(): Promise<DestinationOptions['credentials
   return async () => {
     pendingCalls += 1;
     try {
-      // A provider that is kept would return the credentials that the server has just refused.
+      // Create a new provider each time, because a cached provider would return the credentials that the server just
+      // rejected.
       return await defaultProvider({ ignoreCache: true })();
     } finally {
       pendingCalls -= 1;
@@ -24,7 +25,10 @@ export async function loadAwsProvider(): Promise<DestinationOptions['credentials
   };
 }
 
-/** A call cannot be cancelled, and its socket or child process would keep a finished command from exiting. */
+/**
+ * Returns whether a credential lookup is in flight. It cannot be cancelled, and its socket or child process would keep
+ * a finished command from exiting.
+ */
 export function isAwsCallPending(): boolean {
   return pendingCalls > 0;
 }

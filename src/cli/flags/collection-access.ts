@@ -11,7 +11,8 @@ import type { Terminal } from '../terminal.ts';
 /** Returns the PREFIX of an export or an import. */
 export function parseTransferredPrefix(given: Arguments): string {
   const prefix = given.at(0);
-  // A collection may have the empty prefix. If an unset variable gave it, --overwrite would replace unrelated keys.
+  // The empty prefix is a valid collection, but may come from an unset variable. --overwrite would then replace
+  // unrelated keys.
   if (prefix === '' && given.has('overwrite') && !given.has('namespace'))
     throw new UsageError('with --overwrite, PREFIX must not be empty, except inside a --namespace');
   const owner = reservedFor(prefix);
@@ -26,8 +27,8 @@ export function parseFile(given: Arguments): string | null {
 }
 
 /**
- * Returns a signal that Ctrl-C aborts, with an error that says `outcome`. Nothing can end a read or write that waits for a
- * named pipe, so with such a FILE, Ctrl-C keeps its default effect and kills the process.
+ * Returns a signal that Ctrl-C aborts with an error that states `outcome`. Returns undefined if FILE is a named pipe: a
+ * blocked read or write on it cannot be cancelled, so Ctrl-C must kill the process.
  */
 export function interruptionSignal(given: Arguments, terminal: Terminal, outcome: string): AbortSignal | undefined {
   const file = parseFile(given);
@@ -46,7 +47,7 @@ export function collectionCommand(given: Arguments, name: string, prefix: string
   return suggest.onStore(command.replace(/(?= -- )|$/, () => ` ${flag}`));
 }
 
-/** Returns a question if PREFIX seems to lack its final slash, or else null. */
+/** Returns a "did you mean" hint if PREFIX seems to lack its final slash, or else null. */
 export async function missingSlashHint(store: Namespace, prefix: string): Promise<string | null> {
   if (!/[\p{L}\p{N}]$/u.test(prefix)) return null;
   for await (const _ of store.range({ prefix: `${prefix}/` }, { keysOnly: true, limit: 1 }))

@@ -1,4 +1,7 @@
-/** The destination of a continuous backup. Keys have no flags, because other users can see a command line. */
+/**
+ * Parses the destination of a continuous backup. S3 access keys have no flags, because other users can see a command
+ * line.
+ */
 import { workingDirectory } from '../../runtimes/host/given-path.ts';
 import type { Destination } from '../../store/backup/destinations/destination.ts';
 import { openDestination } from '../../store/backup/destinations/open.ts';

@@ -27,7 +27,7 @@ const openAndClose = (directory, options) =>
     ({ code, message }) => `${code}: ${message}`,
   );
 
-test("when a store's user has changed, each way to open it says so", { skip }, async (t) => {
+test('every way to open a store reports that its directory belongs to another user', { skip }, async (t) => {
   const parent = realpathSync(temporaryDirectory(t));
   const [data, link] = [join(parent, 'my data'), join(parent, 'link')];
   const shell = (line) => execFileSync('sh', ['-c', line], { cwd: data });
@@ -55,7 +55,7 @@ test("when a store's user has changed, each way to open it says so", { skip }, a
     shell(`chown -R ${OLD_UID} .`);
   }
 
-  // As under an fsGroup, the files are accessible. Only sharing needs their owner.
+  // As under a Kubernetes fsGroup, the files are accessible. Only shared mode requires owning them.
   shell('chmod -R a+rwX .');
   for (const way of [ways.shared, ways.data]) assertAdvice(await asNewUser(way));
 });

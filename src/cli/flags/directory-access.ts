@@ -12,9 +12,12 @@ const NOT_SUSPENDED =
   "this command cannot be suspended, because it would keep the directory's lock and stall your service. Ctrl-C ends it";
 
 export interface DirectoryOptions {
-  /** For a command that may never end, and so must not take the lock. Default: false. */
+  /**
+   * Whether another process must already own the directory. Set it for a command that may run forever, and so must not
+   * take the lock. Default: false.
+   */
   readonly needsOwner?: boolean;
-  /** Ends the wait for an owner. A command that handles Ctrl-C itself must pass this. */
+  /** Cancels the wait for the directory's owner. A command that handles Ctrl-C itself must pass this. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -22,7 +25,10 @@ export interface OpenDirectory extends AsyncDisposable {
   readonly backend: SharedBackend;
 }
 
-/** Joins the directory's owner, or else opens and shares the directory until the result is disposed. */
+/**
+ * Connects to the process that owns the directory, or else opens the directory in shared mode until the result is
+ * disposed.
+ */
 export async function openDirectory(
   directory: string,
   given: Arguments,
@@ -43,8 +49,8 @@ export async function openDirectory(
 }
 
 /**
- * Whether the directory has an owner that is not a command.
- * @throws DirectoryError if it has no store that this user may use
+ * Returns whether an application, and not a CLI command, has the directory open in shared mode.
+ * @throws DirectoryError if the directory has no store that this user may use
  */
 export async function isSharedByProgram(given: string): Promise<boolean> {
   const directory = dataPath(given);

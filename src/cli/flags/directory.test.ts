@@ -56,7 +56,7 @@ describe('--data', () => {
     assert.match(await output('backup OUT --keep 1 --from DIR'), /saved revision/);
   });
 
-  test('is part of the commands that warnings and errors suggest', async () => {
+  test('is repeated in the commands that warnings and errors suggest', async () => {
     await using store = await open(data, { shared: true });
     await usersOf(store).put('u1', { email: 'a' });
     await usersOf(store.namespace('t/')).put('u1', { email: 'a' });
@@ -67,14 +67,14 @@ describe('--data', () => {
     assert.match((await cli('get a --rev 99999 --data DIR')).stderr, /use an earlier revision/);
   });
 
-  test('keeps its quotes apart from those around a suggested command', async () => {
+  test('is quoted without clashing with the quotes around a suggested command', async () => {
     const spaced = join(root, 'my data');
     await (await open(spaced)).close();
     const { stderr } = await runRecorded(['cron', 'remove', 'none', '--data', spaced]);
     assert.ok(stderr.includes(`'coterie cron list --data "${spaced}"'`), stderr);
   });
 
-  test('opens a stopped store, overrides the settings for a server, and is no setting itself', async () => {
+  test('opens a stopped store, overrides server settings, and cannot come from the environment or config', async () => {
     const config = join(root, 'config.json');
     await writeFile(config, JSON.stringify({ data }));
     await server.cli('put where server', { env: { COTERIE_DATA: data, COTERIE_CONFIG: config } });
@@ -84,7 +84,7 @@ describe('--data', () => {
     assert.equal((await server.store.get('where')).valueText, 'server');
   });
 
-  test('offers both ways if the service does not share', async () => {
+  test('advises stopping the service or enabling shared mode if the directory is in use', async () => {
     await using _service = await open(data);
     const { code, message } = JSON.parse((await cli('get a --data DIR --json')).stderr);
     assert.equal(code, 'inUse');
@@ -124,7 +124,7 @@ describe('--data', () => {
     assert.deepEqual([code, stderr], [1, 'coterie: interrupted: the lease was not renewed\n']);
   });
 
-  test('is not mixed up with the flags for a server', async () => {
+  test('cannot be combined with the flags for connecting to a server', async () => {
     for (const [line, expected] of [
       ['get a --data DIR --endpoints invalid', /cannot be combined with --endpoints/],
       ['get a --data DIR --user ada:secret', /cannot be combined with --user/],

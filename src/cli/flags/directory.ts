@@ -5,7 +5,10 @@ import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, type Flag, UsageError } from '../command.ts';
 
-/** It is not a setting, because `$COTERIE_DATA` and `data` in a config file name a server's directory. */
+/**
+ * The `--data` flag. It is read only from the command line, because `$COTERIE_DATA` and `data` in a config file name a
+ * server's directory.
+ */
 export const DIRECTORY_FLAG: { readonly data: Flag } = {
   data: { value: 'DIR', help: 'Use the embedded store in this data directory, in place of --endpoints' },
 };
@@ -14,12 +17,18 @@ const CREDENTIAL_FLAGS = ['user', 'ca', 'cert', 'key', 'crl'];
 /** Matches `./data`, `/srv/data`, `~/data`, `var/data` and `C:\data`, but no URL. */
 const PATH = /^[.~]|^(?:[a-z]:)?[^:]*[/\\][^:]*$/i;
 
-/** False for `serve`, `doctor` and the others whose `--data` has another meaning. */
+/**
+ * Returns whether a command's `--data` selects an embedded store. In `serve`, `doctor` and others it has another
+ * meaning.
+ */
 export function takesDirectory({ flags: { data } }: Command): boolean {
   return data === DIRECTORY_FLAG.data;
 }
 
-/** Checks `--data` against the other typed flags. Connection settings from elsewhere are ignored. */
+/**
+ * Rejects connection flags that are combined with `--data` on the command line. Those from the environment or config
+ * file are ignored.
+ */
 export function checkDirectoryFlag(given: Arguments): void {
   const directory = given.text('data');
   if (directory === undefined) return;

@@ -3,7 +3,10 @@ import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';
 import { SECOND_MS } from '../values/duration.ts';
 
-/** These flags are not settings, so that neither the environment nor a config file can name a command. */
+/**
+ * The `--exec` flags. They are read only from the command line, so that neither the environment nor a config file can
+ * name a program to run.
+ */
 export const EXEC_FLAGS: Readonly<Record<string, Flag>> = {
   exec: { value: 'COMMAND', help: 'Run this shell command as the external nodes; see docs/lab/external-nodes.md' },
   'exec-nodes': { value: 'NAME,…', help: 'With --exec, also replace these nodes with the program', requires: 'exec' },
@@ -17,10 +20,10 @@ export interface Exec {
   readonly stepTimeoutMs: number | undefined;
 }
 
-/** Returns null without `--exec`. */
+/** Parses the `--exec` flags. Returns null without `--exec`. */
 export function parseExec(given: Arguments): Exec | null {
   const command = given.text('exec');
-  // The flag cannot declare this, because a solution to a lab takes it without --exec.
+  // Checked here instead of with `requires`, because `--solution` accepts --exec-timeout without --exec.
   if (command === undefined && given.has('exec-timeout')) throw new UsageError('--exec-timeout requires --exec');
   if (command === undefined) return null;
   if (command.trim() === '')

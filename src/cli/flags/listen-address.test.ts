@@ -9,7 +9,7 @@ for (const [code, host] of [
   ['EADDRNOTAVAIL', '0.0.0.0'],
   ['EMFILE', '::'],
 ])
-  test(`[::] means ${host} if an IPv6 socket gives ${code ?? 'no error'}, and other addresses stay`, async (t) => {
+  test(`[::] becomes ${host} if opening an IPv6 socket gives ${code ?? 'no error'}, and other addresses are unchanged`, async (t) => {
     t.mock.method(Server.prototype, 'listen', function () {
       const event = code === null ? ['listening'] : ['error', Object.assign(new Error(code), { code })];
       queueMicrotask(() => this.emit(...event));

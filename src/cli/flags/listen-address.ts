@@ -3,8 +3,8 @@ import { hasIpv6 } from '../../store/admin/ports.ts';
 import { parseHostPort } from './host-port.ts';
 
 /**
- * Parses an address to listen on. As in Go, `[::]` stands for all interfaces: it answers over IPv6 and IPv4, and over
- * IPv4 alone on a machine without IPv6.
+ * Parses an address to listen on. As in Go, `[::]` means all interfaces: IPv6 and IPv4, or only IPv4 on a machine
+ * without IPv6.
  */
 export async function parseListenAddress(given: string, flag: string): Promise<Endpoint> {
   const { host, port } = parseHostPort(given, flag);

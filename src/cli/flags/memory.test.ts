@@ -23,7 +23,7 @@ test('--memory takes a size, and warns if the container has less', () => {
   assert.match(parse('4GiB', 1_024)[1], /may use 4096MiB .* has 1024MiB.*lower --memory/);
 });
 
-test('--memory refuses what is too small or no size', () => {
+test('--memory rejects a value that is too small or not a size', () => {
   for (const [given, message] of [
     ['100MiB', /--memory .* got '100MiB'; the minimum is 256MiB/],
     ['512', /the minimum is 256MiB/],

@@ -57,7 +57,7 @@ test('the commands for keys stay inside a namespace', async () => {
   assert.deepEqual([await store.count({ prefix: 't1/' }), await store.count({ prefix: 't10/' })], [0, 1]);
 });
 
-test('a namespace shows only its own leases and their keys inside it, and revokes no shared lease', async () => {
+test('lease commands in a namespace show only its leases and keys, and do not revoke a shared lease', async () => {
   const leased = inside('leased/');
   const [own = '', shared = '', foreign = ''] = await Promise.all(
     [1, 2, 3].map(async () => (await leased('lease grant 600')).trim()),
@@ -75,7 +75,7 @@ test('a namespace shows only its own leases and their keys inside it, and revoke
   assert.deepEqual([await leased('get  --prefix'), await store.count({ prefix: 'leased0/' })], ['b\t1\n', 2]);
 });
 
-test('locks, queues and crons are in the namespace, and so are the programs and commands that follow', async () => {
+test('locks, queues and crons use the namespace, and child programs and suggested commands inherit it', async () => {
   const file = join(directory, 'seen');
   const report = ['--', 'sh', '-c', 'echo "$COTERIE_NAMESPACE$COTERIE_LOCK_KEY" > "$0"', file];
   assert.equal((await cli(['lock', 'nightly', '--namespace', 'jobs/', ...report])).code, 0);
@@ -121,7 +121,7 @@ test('every command that connects either works inside a namespace or refuses it'
   }
 });
 
-test('a namespace from the environment or a file stops commands for the whole store, but not reports', async () => {
+test('a namespace from the environment or config blocks store-wide commands, except read-only reports', async () => {
   const config = join(directory, 'config.json');
   await writeFile(config, '{ "namespace": "t1/" }');
   const missing = join(directory, 'missing');

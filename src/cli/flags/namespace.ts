@@ -1,4 +1,7 @@
-/** `--namespace`, which confines a command to the keys under a prefix, and the rule for the commands that lack it. */
+/**
+ * `--namespace`, which confines a command to the keys under a prefix, and its rejection by commands that do not support
+ * it.
+ */
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import { monitoredNamespacesProblem, prefixProblem } from '../../store/api/namespace-prefix.ts';
 import type { Arguments } from '../arguments.ts';
@@ -9,7 +12,7 @@ export const NAMESPACE_FLAG: Readonly<Record<string, Flag>> = {
     value: 'PREFIX',
     help: 'Work inside this namespace: a key prefix that ends in /, such as tenants/acme/',
     isSetting: true,
-    mayBeEmpty: true, // `parseNamespace` refuses it, like any prefix without the final slash
+    mayBeEmpty: true, // `parseNamespace` rejects the empty value, like any prefix without a final slash
   },
 };
 
@@ -23,7 +26,9 @@ export const MONITORED_NAMESPACES_FLAG: Readonly<Record<string, Flag>> = {
 /** The first words of the commands that reach a store's data without `--endpoints`. */
 const WITHOUT_ENDPOINTS = new Set(['call', 'member', 'migrate', 'restore', 'snapshot']);
 
-/** These change nothing and print no values, so they ignore a namespace from the environment or the config file. */
+/**
+ * Commands that change nothing and print no values, and so may ignore a namespace from the environment or config file.
+ */
 const REPORTS = new Set([
   ...['status', 'doctor', 'shards', 'member list', 'alarm list', 'snapshot status'],
   ...['auth status', 'user list', 'user get', 'role list', 'role get'],
@@ -42,7 +47,11 @@ export function namespaceEnvironment(given: Arguments): Readonly<Record<string, 
   return prefix === undefined ? {} : { COTERIE_NAMESPACE: prefix };
 }
 
-/** @param what  the flag or variable, for errors */
+/**
+ * Parses and validates a list of namespace prefixes.
+ *
+ * @param what  the flag or variable, for errors
+ */
 export function parseMonitoredNamespaces(typed: string | undefined, what: string): string[] {
   const prefixes = splitList(typed ?? '');
   const problem = monitoredNamespacesProblem(prefixes);
@@ -51,8 +60,8 @@ export function parseMonitoredNamespaces(typed: string | undefined, what: string
 }
 
 /**
- * Makes a command that acts on the whole store refuse a namespace, where ignoring it would do more than the user expects.
- * The result accepts the flag only to refuse it, so the help must come from the original.
+ * Wraps a store-wide command so that it rejects `--namespace`, because ignoring it would affect more keys than the user
+ * expects. The wrapper has a hidden flag for this, so the help must come from the original command.
  */
 export function refusingNamespace(command: Command): Command {
   const { name, flags } = command;

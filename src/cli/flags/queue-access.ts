@@ -9,7 +9,7 @@ import { DAY_MS, type DurationRule, SECOND_MS } from '../values/duration.ts';
 import type { DirectoryOptions } from './directory-access.ts';
 import { withNamespace } from './store-access.ts';
 
-/** The rule for a timeout or a deadline. A bare number is in seconds. */
+/** Allowed range of a timeout or deadline flag. A number without a unit is in seconds. */
 export const TIMEOUT: DurationRule = { bareMs: SECOND_MS, minMs: 1, maxMs: 24 * DAY_MS };
 
 /** Returns the queue option for `--dead-letter`. */

@@ -19,7 +19,7 @@ export const ETCDUTL_FLAGS: Readonly<Record<string, Flag>> = {
 export interface Plan extends Omit<RestoreOptions, 'revision'> {
   /** Command lines that start the restored members. */
   readonly starts: readonly (readonly string[])[];
-  /** Whether `open()` can use the directories too, in place of those command lines. */
+  /** Whether the restored directories can also be used with `open()`, instead of running `starts`. */
   readonly suitsOpen: boolean;
 }
 
@@ -82,7 +82,8 @@ export function planForEtcd(given: Arguments): Plan {
     const names = [...members.keys()].join(', ');
     throw new UsageError(`--name must be one of the members in --initial-cluster (${names}): got '${name}'`);
   }
-  // Only another member's address is certainly wrong: the same host may be written as a name or as an IP address.
+  // Reject only an address that belongs to another member. Any other mismatch may be the same host, written as a name
+  // or an IP address.
   const addresses = advertised.map(formatEndpoint);
   for (const [other, at] of members) {
     if (other === name || at === null || !addresses.includes(formatEndpoint(at))) continue;
@@ -97,7 +98,10 @@ export function planForEtcd(given: Arguments): Plan {
   return { members, directories: new Map([[name, directory]]), starts: [start], suitsOpen: false };
 }
 
-/** etcd lists a member once for each of its peer URLs. As in `coterie etcd`, the first in sort order is its address. */
+/**
+ * Parses `--initial-cluster`, which lists a member once per peer URL. As in `coterie etcd`, the first URL in sort order
+ * is the member's address.
+ */
 function parseInitialCluster(given: string): Map<string, Endpoint | null> {
   const members = new Map<string, Endpoint | null>();
   for (const part of splitList(given).sort()) {

@@ -121,7 +121,8 @@ export function describeFurtherSearches(
     const ms = given.duration('seconds', TIME_LIMIT) ?? SECOND_MS;
     suggest('for longer', { seconds: String((10 * ms) / SECOND_MS) });
   }
-  // A search that stopped below the default limit on states was interrupted, or has filled the memory.
+  // Suggest more states only if the state limit was hit. A search that stopped below it was interrupted or ran out of
+  // memory.
   if (isCutBy('states') || (isCutBy('caller') && states >= STATES_DEFAULT))
     suggest('more states', tenfold('states', STATES_DEFAULT));
   if (isShort && given.text('search') !== 'walk') {

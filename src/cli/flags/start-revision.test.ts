@@ -26,7 +26,7 @@ async function create(...words) {
   return { directory, start: startRevision, warnings: stderr.match(/^\{"warning".*/gm)?.join('\n') ?? '' };
 }
 
-test('restores and copies in any order start ever higher, with at most 14 digits', async () => {
+test('each successive restore or copy starts at a higher revision, of at most 14 digits', async () => {
   const first = await create('restore', backup, '--data');
   const copied = await create('copy', first.directory);
   const second = await create('restore', backup, '--data');
@@ -44,7 +44,7 @@ test('copy takes the revision flags of restore, but only for a new directory', a
   assert.match((await runRecorded(['copy', directory, source, '--revision', '900'])).stderr, /only .* a new directory/);
 });
 
-test('a revision that is ahead of the clock, or too long for Lua, causes a warning', async () => {
+test('a starting revision above the time-based default, or too long for Lua, causes a warning', async () => {
   const restoreAt = async (revision) =>
     (await create('restore', backup, '--revision', `${revision}`, '--data')).warnings;
   assert.match(await restoreAt(9e13), /ahead of the clock/);
@@ -66,7 +66,7 @@ test('restore warns of a backup from before 0.4, unless it is given a revision',
   assert.match((await runRecorded(['restore', old, ...oneOfTwo])).stderr, /before 0\.4.*must start at the same/s);
 });
 
-test('a topic skips no message of a transaction at a revision that is too large for thousandths', async () => {
+test('a topic skips no message of a transaction, even at revisions too large for fractional positions', async () => {
   const { directory } = await create('copy', '--revision', '1800000000000000', source);
   await using store = await open(directory);
   const topic = store.topic('news');

@@ -8,10 +8,13 @@ import type { Terminal } from '../terminal.ts';
 /** Highest starting revision. It leaves half of the safe integer range for future writes. */
 const REVISION_MAX = 2 ** 52;
 
-/** Unlike the default of `restore`, which depends on the time, this gives all members the same revision. etcd's docs use it too. */
+/**
+ * Suggested `--bump-revision`, as in etcd's docs. Unlike the time-based default of `restore`, it gives all members the
+ * same revision.
+ */
 export const REVISION_BUMP = 1_000_000_000;
 
-/** The last two are those of `etcdutl snapshot restore`. */
+/** Flags for the starting revision. `bump-revision` and `mark-compacted` match `etcdutl snapshot restore`. */
 export const REVISION_FLAGS: Readonly<Record<string, Flag>> = {
   revision: {
     value: 'N',
@@ -28,7 +31,11 @@ export function parseStartRevision(given: Arguments, source: number): number | u
   return bump === undefined ? given.number('revision', { min: source + 1, max: REVISION_MAX }) : source + bump;
 }
 
-/** @param isLongExpected  whether the operator already knows that the store's revisions have more than 14 digits */
+/**
+ * Warns if the starting revision is likely to cause problems.
+ *
+ * @param isLongExpected  whether the operator already knows that the store's revisions have more than 14 digits
+ */
 export function warnOfStartRevision(
   given: Arguments,
   terminal: Terminal,

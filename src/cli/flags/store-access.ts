@@ -87,13 +87,16 @@ export function withStore<T>(
   });
 }
 
-/** What a command does with each of the targets that `STORE_FLAGS` can select. */
+/** A command's handlers for the two targets that `STORE_FLAGS` can select: a data directory or a server. */
 interface TargetHandlers<T> {
   directory(backend: SharedBackend): Promise<T>;
   server(endpoints: readonly string[], access: ConnectOptions): Promise<T>;
 }
 
-/** Runs one of the handlers. A server's availability errors are rethrown with a diagnosis of the cluster. */
+/**
+ * Runs the handler for the selected directory or server. A server's availability errors are rethrown with a diagnosis
+ * of the cluster.
+ */
 export async function withTarget<T>(
   given: Arguments,
   terminal: Terminal,
@@ -134,8 +137,8 @@ export function parseBytes(given: Arguments, typed: string, what: string): Bytes
 }
 
 /**
- * Parses a lease ID: a 64-bit integer in hexadecimal, or in decimal as `get --json` prints it, if that is too long to be
- * hexadecimal. The store would take 0 for no lease.
+ * Parses a lease ID: a 64-bit integer in hexadecimal, or in decimal as `get --json` prints it, if it has too many
+ * digits to be hexadecimal. Rejects 0, which the store treats as "no lease".
  */
 export function parseLeaseId(typed: string): bigint {
   if (/^(?!0+$)[0-9a-fA-F]{1,16}$/.test(typed)) return BigInt.asIntN(64, BigInt(`0x${typed}`));

@@ -6,7 +6,10 @@ import { type Flag, UsageError } from '../command.ts';
 import { DAY_MS, type DurationRule } from '../values/duration.ts';
 
 export const READ_MODES: readonly ReadMode[] = ['lease', 'quorum'];
-/** A unit is required, because a bare number means milliseconds in etcd and seconds here. `electionTiming` has the limits. */
+/**
+ * Requires a unit, because a bare number means milliseconds in etcd and seconds here. `electionTiming` checks the real
+ * limits.
+ */
 const WITH_UNIT: DurationRule = { minMs: 0, maxMs: DAY_MS };
 
 export const TIMING_FLAGS: Readonly<Record<string, Flag>> = {

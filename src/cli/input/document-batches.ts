@@ -5,19 +5,22 @@ import { NOT_UTF8 } from '../../runtimes/host/decode-text.ts';
 import { UsageError } from '../command.ts';
 import { LINE_BYTES_MAX, type Line, lineBatches } from './line-batches.ts';
 
-/** An import gives up on an input that starts with this many malformed lines, so a later line cannot make it valid. */
+/** Number of malformed lines at the start of an input after which the import gives up, whatever follows. */
 export const MALFORMED_START_MAX = 10;
 const BATCH_DOCUMENTS = 2_000;
 const NOT_JSON = 'it is not JSON: convert CSV or any other format to JSON Lines, with one object on each line';
 const TO_LINES = "convert it to JSON Lines, with jq -c '.[]' for an array, or jq -c . for indented documents";
 
-/** `number` is the line on which the document starts. */
+/** The text of one JSON document. `number` is the line on which it starts. */
 export interface DocumentText extends Line {
-  /** Position in an input that is not JSON Lines, from 1. */
+  /** 1-based position of the document, if the input is not JSON Lines. */
   readonly element?: number;
 }
 
-/** Like `lineBatches`, but first refuses an input in another encoding or format. Its first batch has a line of JSON. */
+/**
+ * Like `lineBatches`, but first rejects an input in another encoding or format. The first batch contains at least one
+ * line of JSON.
+ */
 export async function* jsonLineBatches(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
@@ -44,7 +47,10 @@ function startsJson(line: string | null): boolean {
   return /^\s*[{[]/.test(line ?? '');
 }
 
-/** JSON Lines are yielded as they arrive. An array or indented documents are first read and checked as a whole. */
+/**
+ * Yields the documents in batches. JSON Lines are streamed. An array or indented documents are first read and validated
+ * as a whole.
+ */
 export async function* documentBatches(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
@@ -58,7 +64,7 @@ export async function* documentBatches(
     isWhole ??= startsWholeJson(lines.find(({ text }) => startsJson(text))?.text ?? '');
     if (!isWhole) {
       for (const line of lines) {
-        // Read line by line, an object that is nested in such a document could pass for a document of its own.
+        // Reject a multi-line document: read line by line, an object nested in it could be mistaken for a document.
         if (previous !== undefined && continues(previous, line))
           throw new UsageError(`line ${previous.number} of ${name} starts a document of several lines: ${TO_LINES}`);
         previous = line;
@@ -78,7 +84,10 @@ export async function* documentBatches(
   if (isWhole) yield* inBatches(recordsOf(whole, name));
 }
 
-/** Whether `line` is indented below a line that ends where JSON expects a value or a field. */
+/**
+ * Returns whether a line continues the previous one: it is indented further, and the previous line ends where JSON
+ * expects a value or a field.
+ */
 function continues({ text: previous }: Line, { text }: Line): boolean {
   if (previous === null || text === null) return false;
   return text.search(/\S/) > previous.search(/\S/) && /[{[,:]\s*$/.test(previous);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutCarriageReturns } from './environment.ts';
 
-test('settings from a file with CRLF lose the CR, except where it names the data directory', () => {
+test('a trailing CR is stripped from environment settings, except from the data directory', () => {
   const kept = { COTERIE_DATA: 'd\r', ETCD_DATA_DIR: 'd\r', OTHER: 'o\r' };
   const env = { ...kept, COTERIE_NAMESPACE: 'shop/\r', COTERIE_USER: 'ann\r', ETCD_NAME: 'a\r' };
   assert.deepEqual(withoutCarriageReturns({ env }), {

@@ -14,7 +14,7 @@ const cut = (bytes, size) =>
 
 const ENCODINGS = [(text) => Buffer.from(text), (text) => Buffer.from(`\ufeff${text}`)];
 
-test('the lines and their numbers are the same with a byte order mark, with every line end, wherever a chunk ends', async () => {
+test('lines and line numbers do not depend on a byte order mark, line endings or chunk boundaries', async () => {
   const lines = ['{"key":"a"}', '', 'é 😀 \u2028 上', ' \t', 'last'];
   const choices = [fc.constantFrom(...ENCODINGS), fc.constantFrom('\n', '\r\n', '\r')] as const;
   await fc.assert(
@@ -37,7 +37,7 @@ test('a line that is not UTF-8 has no text, and the next is still read', async (
   ]);
 });
 
-test('a line without an end is refused', async () => {
+test('a line longer than the limit is rejected', async () => {
   function* endless() {
     yield Buffer.from('first\n');
     for (;;) yield Buffer.alloc(1 << 20, 'x');

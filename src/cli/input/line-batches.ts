@@ -3,18 +3,18 @@ import { splitLines } from '../../kernel/text/text-file.ts';
 import { decodeText } from '../../runtimes/host/decode-text.ts';
 import { UsageError } from '../command.ts';
 
-/** The most text that is parsed at once: a line, or JSON of several lines. */
+/** Maximum size of a text that is parsed at once: a line, or a multi-line JSON document. */
 export const LINE_BYTES_MAX: number = 64 * 2 ** 20;
 
 export interface Line {
-  /** Counts from 1, and includes blank lines. */
+  /** 1-based line number. Blank lines are counted. */
   readonly number: number;
-  /** Null if the line is not UTF-8. */
+  /** The line's text, or null if it is not UTF-8. */
   readonly text: string | null;
 }
 
 /**
- * Yields the lines that each chunk completes, without the blank ones. So a slow pipe delays no line that has arrived.
+ * Yields the non-blank lines that each chunk completes, so a slow pipe delays no line that has arrived.
  * @param name  names the file in errors
  * @param advice  what to do about a line that is too long
  */

@@ -3,7 +3,10 @@ import { REQUEST_BYTES_HIGHEST } from '../../store/api/request-size.ts';
 import { UsageError } from '../command.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Reads the exact bytes of a value. Empty input is refused, because it is what a failed command leaves in its pipe. */
+/**
+ * Reads a value from stdin, byte for byte. Rejects empty input, which usually means that the command feeding the pipe
+ * failed.
+ */
 export async function readStdinValue(terminal: Terminal): Promise<Buffer> {
   const chunks = terminal.inputChunks?.() ?? null;
   if (chunks === null)

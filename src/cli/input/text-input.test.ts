@@ -47,14 +47,14 @@ test('the error for a compressed backup says to unpack it', async () => {
   assert.match((await runRecorded(['restore', '--check', file])).stderr, /unpack it if it is compressed/);
 });
 
-test('a transaction is the same however the file is saved, and its values keep their bytes', () => {
+test('a transaction script parses the same with any line endings or BOM, and values keep their bytes', () => {
   const script = '# comment\nthen put e\u0301 "\ufeffa\\r\\n"\nelse get b\n';
   for (const [name, bytes] of savedForms(script)) {
     assert.deepEqual(parseTxn(exactText(bytes, name)), parseTxn(script), name);
   }
 });
 
-test('a trace is the same however the file is saved', async () => {
+test('a trace parses the same with any line endings or BOM', async () => {
   await runRecorded(['sim', 'bully', '--seed', '1', '--trace', file]);
   const text = `${readFileSync(file, 'utf8').split('\n').slice(0, 5).join('\n')}\n\n`;
   writeFileSync(file, text);
@@ -66,7 +66,7 @@ test('a trace is the same however the file is saved', async () => {
   }
 });
 
-test('an error names the file and the same line however the file is saved', async () => {
+test('an error names the file and the same line with any line endings or BOM', async () => {
   for (const [typed, text] of [
     [['sim', file], '{ // comment\n"$schema": "s", "system": "./x.ts",\n"fault": [] }'],
     [['ask', file], '{ // comment\n\n? }'],

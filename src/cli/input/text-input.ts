@@ -8,7 +8,11 @@ import { readBytes, TEXT_BYTES_MAX } from './files.ts';
 
 type ErrorClass = typeof CommandFailure | typeof UsageError;
 
-/** @param name  name of the file or stdin, for error messages */
+/**
+ * Decodes UTF-8, and throws on invalid input.
+ *
+ * @param name  name of the file or stdin, for error messages
+ */
 export function exactText(bytes: Buffer, name: string, ErrorClass: ErrorClass = CommandFailure): string {
   const text = decodeText(bytes);
   if (text === null) throw new ErrorClass(`cannot read ${name}: ${NOT_UTF8}`);

@@ -2,7 +2,11 @@ import { parseTrace, type Trace, TraceError } from '../../kernel/traces/trace.ts
 import { type CommandFailure, UsageError } from '../command.ts';
 import { readText } from './text-input.ts';
 
-/** @param what  description of the file, for the error if it cannot be read */
+/**
+ * Reads and parses a trace file.
+ *
+ * @param what  description of the file, for the error if it cannot be read
+ */
 export async function readTrace(
   file: string,
   what: string,

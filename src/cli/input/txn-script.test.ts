@@ -4,7 +4,7 @@ import { compare, op } from '../../exports/coterie.ts';
 import { parseTxn } from './txn-script.ts';
 
 describe('a transaction script', () => {
-  it('is the transaction that it says', () => {
+  it('parses into the corresponding transaction', () => {
     const script = `
       # take the lock
       if version lock = 0
@@ -28,7 +28,7 @@ describe('a transaction script', () => {
     });
   });
 
-  it('compares bytes only where a number cannot be meant', () => {
+  it('rejects < and > with an unquoted number, because values compare as bytes', () => {
     for (const number of ['100', '-1', '+1', '0100', '1.5', '.5', '1,000', '1e3']) {
       for (const sign of ['>', '<'])
         assert.throws(() => parseTxn(`if value credit ${sign} ${number}`), {
@@ -47,7 +47,7 @@ describe('a transaction script', () => {
     );
   });
 
-  it('does not take an unset variable for a key', () => {
+  it('rejects a missing key, as left by an unset shell variable', () => {
     for (const [operation, message] of [
       ['del "" --prefix', /KEY must not be empty: to delete every key, write del --all/],
       ['del "" --range m', /KEY must not be empty/],
@@ -68,7 +68,7 @@ describe('a transaction script', () => {
     ['if version a = x', "line 1 of the transaction: expected a whole number, found 'x'; see 'coterie txn --help'"],
     ['then put a "\\x"', 'line 1 of the transaction: "\\x" is not a valid JSON string; see \'coterie txn --help\''],
   ] as const) {
-    it(`is refused with the line that is wrong: ${JSON.stringify(script)}`, () => {
+    it(`is rejected with the number of the invalid line: ${JSON.stringify(script)}`, () => {
       assert.throws(() => parseTxn(script), { code: 'wrongUse', message });
     });
   }

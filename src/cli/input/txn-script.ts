@@ -21,7 +21,11 @@ Write text that contains spaces as a JSON string: "two words". Empty lines and l
 Values are compared as bytes, so 9 is greater than 100. Therefore > and < refuse a number, unless it is quoted.
 Quote numbers only if they all have the same length, such as "0100".`;
 
-/** @param file  file name for error messages; absent for stdin */
+/**
+ * Parses a transaction script.
+ *
+ * @param file  file name for error messages; absent for stdin
+ */
 export function parseTxn(script: string, file?: string): Txn {
   const name = file === undefined ? 'the transaction' : `the transaction in '${file}'`;
   const compares: Condition[] = [];
@@ -66,7 +70,7 @@ function condition(line: Line): Condition {
 
 const RELATIONS = { '=': 'equals', '!=': 'notEquals', '>': 'greaterThan', '<': 'lessThan' } as const;
 
-/** Matches what a user would expect to be ordered by its value, such as 100, -1.5, 1,000 or 1e3. */
+/** Matches text that a user would expect to be compared numerically, such as 100, -1.5, 1,000 or 1e3. */
 const NUMBER = /^[-+]?\.?\d[\d.,_]*(?:e[-+]?\d+)?$/i;
 
 function operation(line: Line): Operation {
@@ -91,7 +95,7 @@ function deletion(line: Line): Operation {
 }
 
 function selection(line: Line): Selection {
-  // An unset variable in a shell script leaves no word at all.
+  // An unset shell variable expands to nothing, which would leave a flag in place of KEY.
   if (line.peek() === '--prefix' || line.peek() === '--range') throw line.error('KEY is missing');
   const key = line.word('KEY');
   if (line.isBlank()) return { key };

@@ -23,7 +23,7 @@ export interface CheckableProcesses {
   readonly options: ProcessModelOptions<unknown>;
   /** Priority for best-first search, which expands the highest-scoring state first. Null if the module exports none. */
   readonly score: ((world: CheckedWorld<unknown>) => number) | null;
-  /** How a catalogue entry restricts its search, or null. */
+  /** Description of the restrictions that a catalogue protocol puts on its search, or null. */
   readonly restrictions: string | null;
 }
 
@@ -73,7 +73,10 @@ export function checkableOf(exports: Readonly<Record<string, unknown>>, file: st
   return { type: 'processes', options, score, restrictions: null };
 }
 
-/** Returns the further instances of a catalogue entry, such as `paxos/checks/termination`. Other subjects have none. */
+/**
+ * Returns the additional instances to check for a catalogue protocol, such as `paxos/checks/termination`. Empty for any
+ * other module.
+ */
 export async function furtherChecksOf(subject: string): Promise<string[]> {
   const file = folders().includes(subject) ? entryFile(`${subject}/checks`) : null;
   if (file === null) return [];

@@ -31,7 +31,10 @@ export function withExternalNodes(
   };
 }
 
-/** Connects the external nodes of a module to the program of `--exec`. Without that flag, it checks that there are none. */
+/**
+ * Connects a module's external nodes to the program of `--exec`. Without that flag, checks that the module has no
+ * external nodes.
+ */
 export class ExternalNodes {
   readonly exec: Exec | null;
   readonly #warn: (line: string) => void;
@@ -40,7 +43,7 @@ export class ExternalNodes {
   #stderr = '';
   #hasStarted: boolean;
 
-  /** @param hasStarted  whether the command is already known to start */
+  /** @param hasStarted  whether the `--exec` program is already known to start successfully */
   constructor(exec: Exec | null, warn: (line: string) => void, hasStarted = false) {
     this.#hasStarted = hasStarted;
     this.exec = exec;
@@ -60,14 +63,17 @@ export class ExternalNodes {
     return { ...protocol, nodes: this.#connect(name, nodes, workload === null ? inputs : null) };
   }
 
-  /** Like `connect`, for a command that gives a verdict. */
+  /** Like `connect`, but also reports the properties that cannot see the external nodes' state. */
   connectForSimulation<P extends Protocol>(protocol: P): P {
     const connected = this.connect(protocol);
     this.#reportVisibility(protocol.spec, protocol.nodes, connected.nodes, Object.keys(protocol.checkers).length > 0);
     return connected;
   }
 
-  /** Also removes the reductions that the module justifies by the code of the replaced nodes. */
+  /**
+   * Like `connect`, for the model checker. Also disables the module's state-space reductions, which rely on the code of
+   * the replaced nodes.
+   */
   connectForCheck(name: string, options: ProcessModelOptions<unknown>): ProcessModelOptions<unknown> {
     const nodes = this.#connect(name, options.nodes, options.inputs ?? []);
     const replaced = this.#replacedIn(options.nodes);
@@ -132,7 +138,10 @@ export class ExternalNodes {
     return declarations;
   }
 
-  /** A program that ends before its first reply is a wrong command, and not a counterexample. */
+  /**
+   * Checks that the `--exec` program starts. If it exits before its first reply, that is a usage error and not a
+   * counterexample.
+   */
   #requireStart(node: NodeId, definition: NodeDefinition): void {
     try {
       for (const [self, process] of newProcesses(node, definition)) {
@@ -166,7 +175,10 @@ export class ExternalNodes {
     );
   }
 
-  /** Properties that were written for a node's class cannot see the program's state, and could hold vacuously. */
+  /**
+   * Reports properties that were written for a replaced node's class. They cannot see the external program's state, and
+   * could hold vacuously.
+   */
   #reportVisibility(spec: Specification, before: Nodes, after: Nodes, hasJudge: boolean): void {
     const replaced = this.#replacedIn(before).flatMap(([node, definition]) => newProcesses(node, definition));
     if (replaced.length === 0) return;

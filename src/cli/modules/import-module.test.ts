@@ -6,7 +6,7 @@ import { temporaryDirectory } from '../../../test/support/temporary-directory.ts
 import { Process } from '../../exports/kernel.ts';
 import { importModule, locate } from './import-module.ts';
 
-describe('a module that is named to a command', () => {
+describe('a module passed to a command', () => {
   const directory = temporaryDirectory();
 
   test("gets this program's own copy of the kernel, and may be TypeScript below node_modules", async () => {
@@ -20,7 +20,7 @@ describe('a module that is named to a command', () => {
     assert.equal(exports['Process'], Process);
   });
 
-  test('is one that this package ships, if the working directory has none of that name', () => {
+  test('resolves to a bundled module if the working directory has no file of that name', () => {
     const before = process.cwd();
     process.chdir(directory);
     try {
@@ -39,7 +39,7 @@ describe('a module that is named to a command', () => {
     assert.equal((await importModule(file))['known'], Process);
   });
 
-  test('is named if it cannot be loaded, with the line that is wrong', async () => {
+  test('is reported with its name and the failing line if it cannot be loaded', async () => {
     await assert.rejects(importModule('none.ts'), { code: 'wrongUse', message: /^cannot load none\.ts: / });
     await writeFile(join(directory, 'wrong.ts'), 'export const one = 1;\nexport const two: = 2;\n');
     const file = join(directory, 'whole.ts');

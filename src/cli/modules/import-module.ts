@@ -18,7 +18,7 @@ export function locate(file: string): string {
   return entryFile(file) ?? locateFile(file);
 }
 
-/** Like `locate`, for data, which a name of the catalogue cannot stand for. */
+/** Like `locate`, for a data file, so catalogue names are not resolved. */
 export function locateFile(file: string): string {
   if (existsSync(file) || !SHIPPED.test(file)) return file;
   const shipped = fileURLToPath(new URL(file, PACKAGE));
@@ -47,7 +47,7 @@ async function importFile(file: string): Promise<Readonly<Record<string, unknown
   }
 }
 
-/** Returns the modules whose path is `stem` and an extension. */
+/** Returns the existing module files named `stem` plus a JavaScript or TypeScript extension. */
 export function modulesNamed(stem: string): string[] {
   return ['.ts', '.js', '.mts', '.mjs'].map((extension) => stem + extension).filter((file) => existsSync(locate(file)));
 }

@@ -8,7 +8,7 @@ async function errorOf(typed) {
   return stderr;
 }
 
-test('every command that takes a protocol suggests it, also with a variant or a size', async () => {
+test('every command suggests the right name for a misspelt protocol, also with a variant or size', async () => {
   for (const command of ['check', 'sim', 'run', 'studio', 'studio --seed 1'])
     for (const name of ['paxso', 'paxso --mistake', 'paxso/mistake', 'paxso --nodes 3', 'paxso@3'])
       assert.match(await errorOf(`${command} ${name}`), /paxso'?: did you mean paxos\?/);

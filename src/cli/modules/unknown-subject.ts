@@ -1,4 +1,4 @@
-/** Explains a first argument of a lab command that names nothing which the command can run. */
+/** Error messages for a lab command whose first argument is not a protocol, scenario or trace that it can run. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, extname } from 'node:path';
 import { shellLine } from '../../runtimes/host/shell/words.ts';
@@ -46,7 +46,7 @@ export function unknownScenario(name: string): UsageError {
   return new UsageError(`unknown scenario ${name}: ${hint} For your own file, write ./${name}`);
 }
 
-/** A module that `name` denotes without its extension goes before a similar name. */
+/** Suggests what the user meant: preferably a module file whose extension was omitted, or else a similar name. */
 function suggestSubject(name: string, names: readonly string[]): string | null {
   const [module] = modulesNamed(name);
   return module === undefined ? didYouMean(name, names) : `did you mean ${module}?`;
@@ -60,8 +60,8 @@ export function requireTrace(name: string): void {
 }
 
 /**
- * Returns the first argument without its size, if it is neither in the catalogue nor a file. Returns null for any other
- * path too, because the code that reads the file reports that it is missing.
+ * Returns the first argument without its `@N` size if it is neither a catalogue protocol nor a file. Otherwise returns
+ * null, also for a path that does not exist, because the code that reads the file reports that.
  */
 function unknownName(given: Arguments): string | null {
   const typed = given.at(0);
@@ -75,7 +75,7 @@ function unknownName(given: Arguments): string | null {
   return null;
 }
 
-/** Throws if `name` has the form `ENTRY/…`, of a protocol that lacks this variant. */
+/** Throws if `name` is `PROTOCOL/VARIANT` and that catalogue protocol has no such variant. */
 function requireVariant(name: string): void {
   const [entry = '', variant] = name.split(/\/(.*)/);
   const index = entryFile(entry);

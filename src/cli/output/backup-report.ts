@@ -10,7 +10,7 @@ import type { DestinationSurvey } from '../../store/backup/restore/continuous/su
 import { columns, pluralize } from './columns.ts';
 
 interface ReportOptions {
-  /** Only the latest minutes of each chain are shown. */
+  /** Maximum number of minutes listed per backup chain. The latest are shown. */
   readonly minutesMax: number;
   readonly suggestsSince: boolean;
 }
@@ -28,14 +28,14 @@ const GAP_CAUSES: Readonly<Record<Gap['cause'], string>> = {
   nextChain: 'no chain has this time',
 };
 
-/** For each chain. `--json` has all. */
+/** Maximum number of problems printed per backup chain. `--json` includes all. */
 const PROBLEMS_SHOWN = 20;
 
 export function momentToJson({ chain, revision, timeMs }: Moment): Record<string, unknown> {
   return { chain, revision, time: timeMs === null ? null : formatTime(timeMs) };
 }
 
-/** Completes "the moment is …". Two clocks may differ by a second without being wrong. */
+/** Formats the age of a restore point. Up to a second in the future is treated as clock skew, and shown as zero. */
 export function describeAge(ageMs: number): string {
   return ageMs < -SECOND_MS
     ? `${formatDuration(-ageMs, 0)} in the future`
@@ -55,7 +55,7 @@ export function surveyToJson(survey: DestinationSurvey): Record<string, unknown>
   return { destination: survey.catalog.name, chains: survey.chains.map(chainToJson), problems };
 }
 
-/** Sums up all chains. */
+/** Sums the numbers of objects read and listed over all backup chains. */
 export function coverageOf({ chains }: DestinationSurvey): Coverage {
   const sum = (field: keyof Coverage): number => chains.reduce((total, { coverage }) => total + coverage[field], 0);
   return {
@@ -137,7 +137,7 @@ function describeChain(
   return heading + lines.map((line) => `  ${printable(line)}\n`).join('') + describeMinutes(shown);
 }
 
-/** The end of a chain has no time if the uploader was far behind. */
+/** Describes the age of a chain's last restore point, which has no timestamp if the uploader was far behind. */
 function describeEndAge({ tail }: ChainEntry, end: Moment): string {
   const ageMs = ageOf(end);
   if (ageMs !== null) return describeAge(ageMs);

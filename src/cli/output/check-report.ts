@@ -12,7 +12,7 @@ export interface SearchReport<S, A> {
   readonly result: Result<S, A>;
   readonly seconds: number;
   readonly options: Pick<Options<S, A>, 'limits' | 'from'>;
-  /** How a catalogue entry restricts its search. */
+  /** Description of the restrictions that a catalogue protocol puts on its search. */
   readonly restrictions?: string;
 }
 
@@ -24,7 +24,7 @@ export function describeSearch<S, A>(report: SearchReport<S, A>): string {
   return `${printable(file)}: ${found}\n\n${describeEffort(result, seconds)}${describeOutcomes(result)}\n`;
 }
 
-/** Lists the further instances of a catalogue entry that hold. Each can be checked alone, which prints its bounds. */
+/** Lists the additional instances of a catalogue protocol that passed. Checking one by name prints its bounds. */
 export function describeFurtherChecks<S, A>(reports: readonly SearchReport<S, A>[]): string {
   const lines = reports.map(({ file, result: { verdict, states } }) => {
     return `  ${file}: holds${verdict === 'holds' ? '' : ' within its bounds'}, ${counted(states, 'state')}\n`;
@@ -34,7 +34,7 @@ export function describeFurtherChecks<S, A>(reports: readonly SearchReport<S, A>
     : `\nFurther instances (check one by name to see its faults and bounds):\n${lines.join('')}`;
 }
 
-/** Returns what limits a verdict, apart from the faults and bounds that `describeResult` states. */
+/** Returns the caveats of a verdict, other than the faults and bounds that `describeResult` prints. */
 function describeLimits<S, A>({ model, result, restrictions, options: { from } }: SearchReport<S, A>): string[] {
   if (result.verdict === 'violated') return [];
   if (model.scope === undefined)

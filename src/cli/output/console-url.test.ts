@@ -5,7 +5,7 @@ import { consoleUrl } from './console-url.ts';
 const urlOf = (host, more = {}) => consoleUrl(undefined, { listen: { host, port: 7379 }, ...more });
 const certificateFor = (...hosts) => ({ isValidFor: (host) => hosts.includes(host) });
 
-test('a wildcard becomes loopback, where the console shows data without authentication', () => {
+test('a wildcard host becomes loopback in the console URL, where no authentication is needed', () => {
   assert.equal(urlOf('0.0.0.0', { advertisedHost: 'db.example' }), 'http://127.0.0.1:7379/');
   for (const host of ['::', '::0', '0:0:0:0:0:0:0:0']) assert.equal(urlOf(host), 'http://[::1]:7379/');
   assert.equal(urlOf('10.0.0.1'), 'http://10.0.0.1:7379/');

@@ -4,9 +4,9 @@ import type { ConsoleMode } from '../../store/api/console.ts';
 
 interface ClientPort {
   readonly listen: Endpoint;
-  /** The host that the member gives to other machines. */
+  /** The host that the member advertises to other machines. */
   readonly advertisedHost?: string | undefined;
-  /** Undefined without TLS. */
+  /** The member's TLS credentials, or undefined without TLS. */
   readonly credentials: Pick<Credentials, 'isValidFor'> | undefined;
 }
 

@@ -5,13 +5,13 @@ import type { ConnectOptions } from '../../store/client/connection.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../store/client/kv/errors.ts';
 import { LOST_QUORUM_ADVICE } from '../../store/health/availability.ts';
 
-/** The library's errors name its options, and not the flags. */
+/** Added to TLS errors, because the library's messages name its options and not the CLI's flags. */
 const TLS_ADVICE =
   'On the command line, set --cert and --key for a client certificate, and --ca and --crl for the authority';
 
 interface DiagnosisOptions {
   readonly suggestsDirectory?: boolean;
-  /** Whether the command changes the members, which an operator may try in order to repair a lost quorum. */
+  /** Whether the command changes the membership, which an operator may attempt in order to repair a lost quorum. */
   readonly changesMembers?: boolean;
 }
 

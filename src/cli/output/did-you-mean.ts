@@ -1,7 +1,7 @@
 import { nearest } from '../../kernel/text/nearest.ts';
 
 /**
- * Asks whether the user meant the name that is closest to `typed`. Returns null if no name is close.
+ * Returns a "did you mean" hint with the name closest to `typed`, or null if no name is close.
  * @param names  in lower case
  * @param format  shows a name as the user would type it
  */

@@ -10,7 +10,7 @@ export function describeFindings(findings: readonly Finding[]): string {
     .join('');
 }
 
-/** Leaves out the fields that only the pages and the log use. */
+/** Converts findings for `--json`, without the fields that only the web console and the log use. */
 export function findingsToJson(findings: readonly Finding[]): Finding[] {
   return findings.map(({ level, code, what, remedy }) => ({ level, code, what, remedy }));
 }

@@ -41,7 +41,7 @@ test('after a closed pipe, a command runs to its end, and exits quietly with its
     assert.deepEqual(await cli(line, failing('EPIPE')), { code, stdout: '', stderr: '' }, line);
 });
 
-test('after a closed pipe, a stream stops quietly', async () => {
+test('a streaming command stops quietly when its pipe is closed', async () => {
   await fill();
   const lease = (await cli('lease grant 60')).stdout.trim();
   for (const line of [...STREAMS, 'elect leader', `lease keep-alive ${lease}`]) {
@@ -72,11 +72,11 @@ test('a closed pipe ends repeated backups, with an error', async (t) => {
   assert.match(stderr, /^coterie: .* no further backups .*\n$/);
 });
 
-test('a full disk under its output does not end repeated backups', async (t) => {
+test('a full disk on stdout does not stop repeated backups', async (t) => {
   assert.ok((await repeatBackups(temporaryDirectory(t), 'ENOSPC')).saved >= 3);
 });
 
-test('any other failure is reported once, and the exit code is not 0', async () => {
+test('any other stdout failure is reported once, and the exit code is not 0', async () => {
   await fill();
   for (const line of [...STREAMS, 'status', 'queue add mail 3', '--version', 'serve --help', 'lease --help']) {
     const { code, stderr } = await cli(line, failing('ENOSPC'));
@@ -85,7 +85,7 @@ test('any other failure is reported once, and the exit code is not 0', async () 
   }
 });
 
-test('the error says that a change has taken effect, also as JSON', async () => {
+test('an output error after a change says that the change took effect, also as JSON', async () => {
   const { code, message } = JSON.parse((await cli('incr n --json', failing('ENOSPC'))).stderr);
   assert.equal(code, 'failed');
   assert.match(message, /any change still takes effect/);

@@ -41,7 +41,7 @@ export async function withGuardedOutput(
   const code = await execute({
     ...terminal,
     closedByReader: closedByReader.signal,
-    // Later writes might succeed, and would leave a gap in the output.
+    // After one failure, fail all later writes too: a successful one would leave a gap in the output.
     write: async (chunk) => (failure === null ? await terminal.write(chunk).catch(fail) : fail(failure)),
     interrupted: (more) => {
       handlesInterruption = true;

@@ -40,7 +40,7 @@ test('the warning names the namespace, is JSON with --json, and covers the keys 
   assert.match((await cli('del t1/_coterie/index/users%2F/v1/ --prefix')).stderr, /belong to indexes/);
 });
 
-test('a user who may not read the index keys writes without a warning, and imports only when told to', async () => {
+test('a user who cannot read index keys writes without a warning, and needs --assume-unindexed to import', async () => {
   await using served = await serveMember();
   await using admin = connect(served.address, LONG_TIMEOUT);
   await usersOf(admin).put('u1', { email: 'a' });

@@ -10,12 +10,14 @@ import { collectionCommand } from '../flags/collection-access.ts';
 import type { Terminal } from '../terminal.ts';
 import { printWarning } from './json.ts';
 
-/** The definitions may lie in another shard than the written key, and that shard may be down. */
+/**
+ * Timeout for finding index definitions. They may be in another shard than the written key, and that shard may be down.
+ */
 const SEARCH_TIMEOUT_MS = 3_000;
 
 /**
- * Call this after a write has succeeded. It only reads, and says nothing of the collections that it cannot see, for lack
- * of a permission or of an answer.
+ * Warns if a successful raw write has bypassed a collection's indexes. It only reads, and silently skips collections
+ * that it cannot read because of permissions or a timeout.
  */
 export async function warnOfBypassedIndexes(
   given: Arguments,

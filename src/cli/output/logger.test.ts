@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { logFields } from '../../store/server/member/describe-event.ts';
 import { asText, createLogger, RateLimitedLogger } from './logger.ts';
 
-test('lines have their time, and those of a kind are counted when there are too many', () => {
+test('log lines are timestamped, and excess lines of one kind are replaced by a count', () => {
   const lines: string[] = [];
   let nowMs = 0;
   const journal = new RateLimitedLogger(
@@ -20,7 +20,7 @@ test('lines have their time, and those of a kind are counted when there are too 
   assert.equal(lines.at(-1), '1970-01-01T00:01:01.000Z it took 7 ms (90 similar lines suppressed)');
 });
 
-test('each change of state is a line of JSON, however many there are', () => {
+test('each state change is logged as a JSON line, without rate limiting', () => {
   const lines: string[] = [];
   const log = createLogger('a', 'json', (line) => lines.push(line), assert.fail);
   for (let round = 1; round <= 30; round += 1)

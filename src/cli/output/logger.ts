@@ -24,7 +24,7 @@ const STATE_CHANGES = new Set([
 /** Events omitted from the text log, because the command's own output or exit already shows them. */
 const SHOWN_ELSEWHERE = new Set(['serving', 'stopping', 'stopped', 'failed']);
 
-/** Events about single requests. They have their own limits and escaping, and must not wait for the output. */
+/** Per-request events. They have their own rate limits and escaping, and writing them must never block. */
 const REQUEST_EVENTS = new Set(['audit', 'slowRequest', 'largeRequest']);
 
 type WriteLine = (line: string) => void;

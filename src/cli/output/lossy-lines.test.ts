@@ -8,7 +8,7 @@ import { until } from '../../../test/support/until.ts';
 import { droppedLogLines } from '../../runtimes/host/log.ts';
 import { backgroundLines, lossyLines } from './lossy-lines.ts';
 
-test('lines that nobody reads take bounded memory, and the reader learns how many it has missed', async () => {
+test('unread log lines use bounded memory, and the number of dropped lines is reported', async () => {
   const written: string[] = [];
   const reader = Promise.withResolvers<void>();
   const writeLine = lossyLines((text) => {
@@ -27,7 +27,7 @@ test('lines that nobody reads take bounded memory, and the reader learns how man
   ]);
 });
 
-test('lines that a file does not take are counted, and later ones are written in order', async () => {
+test('lines that fail to be written to a file are counted, and later lines stay in order', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'coterie-lines-'));
   const file = join(directory.path, 'logs/log');
   const writeLine = backgroundLines(file);

@@ -2,9 +2,9 @@ import { appendFile, fstatSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { droppedLogLines } from '../../runtimes/host/log.ts';
 
-/** Output that its reader has not taken yet is kept in memory, up to this size. */
+/** Maximum size of the output that is buffered for a slow reader. */
 const PENDING_LENGTH_MAX = 4 * 1024 * 1024;
-/** Estimated memory of a pending write in addition to its text. */
+/** Estimated memory overhead per pending write. */
 const WRITE_OVERHEAD = 256;
 
 /**

@@ -25,7 +25,7 @@ test("a suggested command keeps a member's name quoted when the connection flags
   }
 });
 
-test("the advice of a recovery and of a service's instance quotes a member's name", posix, () => {
+test('advice about recovery and about embedded instances shell-quotes member names', posix, () => {
   const plan = { core: { hasQuorum: true }, groups: [], missing: [], lost: [{ node: 'b c' }] };
   assert.throws(() => requireDisaster(plan), /run 'coterie drain "b c"'$/);
   const members = [{ name: '-b c', peerAddress: 'b:1' }];
@@ -33,7 +33,7 @@ test("the advice of a recovery and of a service's instance quotes a member's nam
   assert.match(advice, /run: coterie member remove --endpoints a:2 -- '-b c'$/);
 });
 
-test("the placer's advice quotes members' names", () => {
+test('shard placement advice shell-quotes member names', () => {
   const node = { core: 'voter', health: 'live', isDraining: false, isClosed: false };
   const nodes = ['a', 'b c', 'd'].map((name) => ({ ...node, node: name, domain: name }));
   const groups = [{ group: 2, replicas: ['a'], move: null, leader: 'a', bytes: 0, load: 0, keys: 0, shard: null }];

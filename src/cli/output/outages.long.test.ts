@@ -26,7 +26,7 @@ function start(t, line: string, address: string) {
 
 describe('a command that waits', { concurrency: true }, () => {
   for (const line of ['watch k', 'watch k --json', 'elect e --listen', 'queue result q id']) {
-    it(`says that nothing listens, and goes on when the store starts: ${line}`, async (t) => {
+    it(`reports that nothing listens, and continues once the store starts: ${line}`, async (t) => {
       const [port = 0] = await freePorts(1);
       const { ended, warned } = start(t, line, `127.0.0.1:${port}`);
       await warned(/waiting for the store: .*cannot connect/);
@@ -52,7 +52,7 @@ describe('a command that waits', { concurrency: true }, () => {
     for (const { warned } of commands) await warned(/no quorum: 1 of 2 members|has no leader/);
   });
 
-  it('names the group of its keys while that is down, and ignores other groups', async (t) => {
+  it('reports an outage of the shard that holds its keys, and ignores other shards', async (t) => {
     await using cluster = await serveShardOutage();
     await cluster.stopShard();
     const unaffected = start(t, 'watch a --prefix', cluster.address);

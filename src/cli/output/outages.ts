@@ -7,15 +7,17 @@ import { parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
 import type { Terminal } from '../terminal.ts';
 import { diagnose } from './diagnosis.ts';
 
-/** A command that ends within this time makes no check. */
+/** Delay before the first availability check, so that a quick command makes none. */
 const FIRST_CHECK_MS = 500;
 const CHECK_INTERVAL_MS = 2_000;
-/** An outage is reported without its diagnosis after this time, which passes if members drop packets. */
+/**
+ * Timeout for diagnosing an outage, which expires if members drop packets. The outage is then reported without a cause.
+ */
 const DIAGNOSIS_MS_MAX = 3_000;
 
 /**
- * For a command that waits, and whose client retries forever: reports on stderr when the store or a shard with some of
- * `keys` becomes unavailable, and when it is back, until the result is disposed.
+ * Reports on stderr when the store, or a shard that holds some of `keys`, becomes unavailable and when it recovers,
+ * until the result is disposed. For long-running commands whose client retries forever.
  */
 export function reportOutages(store: Namespace, keys: Selection, given: Arguments, terminal: Terminal): Disposable {
   const ended = new AbortController();
@@ -37,7 +39,7 @@ export function reportOutages(store: Namespace, keys: Selection, given: Argument
       await setTimeout(waitMs, undefined, { signal, ref: false });
       const problem = await findProblem(store, keys, signal);
       signal.throwIfAborted();
-      // An ordinary election is over by the next check.
+      // Ignore the first check without a leader, because an ordinary election finishes before the next one.
       const mayBeElection = problem === NO_LEADER && hadLeader;
       hadLeader = problem !== NO_LEADER;
       if (mayBeElection || isReported === (problem !== null)) continue;
@@ -58,8 +60,8 @@ async function findProblem(store: Namespace, keys: Selection, signal: AbortSigna
   try {
     const { leader, leaderlessGroups = 0 } = await store.status({ signal });
     if (leader === null) return NO_LEADER;
-    // The read fails only if it needs a group that is down, and names that group. A healthy store is spared the read,
-    // which would keep idle groups awake.
+    // Probe the keys: the read fails only if it needs a group that is down, and names that group. Skip it on a healthy
+    // store, where it would keep idle groups from quiescing.
     if (leaderlessGroups > 0) await store.count(keys, { signal });
     return null;
   } catch (error) {

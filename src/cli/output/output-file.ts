@@ -8,7 +8,7 @@ import type { Terminal } from '../terminal.ts';
 
 export type WriteText = (text: string) => Promise<void>;
 
-/** A terminal gets escaped text, and a pipe or a file the exact bytes. */
+/** Returns a writer for stdout, which escapes text for a terminal and writes exact bytes to a pipe or a file. */
 export function stdoutWriter(terminal: Terminal): WriteText {
   return async (text) => {
     if (terminal.isTty) return await terminal.write(text);
@@ -18,8 +18,8 @@ export function stdoutWriter(terminal: Terminal): WriteText {
 }
 
 /**
- * Replaces `file` once `fill` has succeeded, so that a failure leaves neither a truncated file nor less than there was.
- * Only its owner can read the new file. A device or a named pipe is written directly.
+ * Replaces `file` atomically once `fill` has succeeded, so that a failure leaves the old file intact. Only the owner
+ * can read the new file. A device or a named pipe is written directly.
  */
 export async function withOutputFile<R>(file: string, fill: (write: WriteText) => Promise<R>): Promise<R> {
   const fail = failToWrite(`'${file}'`);
@@ -45,7 +45,7 @@ export async function withOutputFile<R>(file: string, fill: (write: WriteText) =
 
 function failToWrite(what: string): (cause: unknown) => never {
   return (cause) => {
-    // Node's message ends with the path, which may be the temporary one.
+    // Strip the path from the end of Node's message, because it may be the temporary file's.
     throw new CommandFailure(`cannot write to ${what}: ${errorMessage(cause).replace(/, \w+ '.*/s, '')}`, { cause });
   };
 }

@@ -2,7 +2,7 @@ import type { Terminal } from '../terminal.ts';
 
 const CHUNK_LENGTH = 64 * 1024;
 
-/** Writes a text that may be longer than Node's longest string. It takes further pieces only as the reader keeps up. */
+/** Writes a text in pieces, with backpressure. The whole text may exceed Node's maximum string length. */
 export async function writePieces(terminal: Terminal, pieces: Iterable<string> | AsyncIterable<string>): Promise<void> {
   let chunk = '';
   for await (const piece of pieces) {

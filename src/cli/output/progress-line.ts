@@ -2,7 +2,9 @@ import { formatBytes } from '../../kernel/size.ts';
 import type { Terminal } from '../terminal.ts';
 
 const REDRAW_INTERVAL_MS = 100;
-/** Also the time before the first plain line, so that a quick command prints none. */
+/**
+ * Initial interval between progress lines in a log. It also delays the first line, so that a quick command prints none.
+ */
 const PLAIN_INTERVAL_MS = 2_000;
 const PLAIN_INTERVAL_MS_MAX = 30_000;
 

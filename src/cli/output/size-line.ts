@@ -4,8 +4,8 @@ import { sizeOf } from '../../studio/load-sized.ts';
 import { importModule } from '../modules/import-module.ts';
 
 /**
- * Says what `--nodes` counted, because a verdict's bounds count all nodes. Returns the empty string for a subject that
- * names no size.
+ * Explains which nodes `--nodes` counted, because the verdict's bounds count all nodes. Returns the empty string if no
+ * size was given.
  */
 export async function describeChosenSize(subject: string, allNodes: number): Promise<string> {
   const { name, count } = splitSize(subject);

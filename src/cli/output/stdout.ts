@@ -3,13 +3,13 @@ import { fstatSync, writeFileSync } from 'node:fs';
 import { errorMessage } from '../../kernel/realms.ts';
 
 const STDOUT = 1;
-/** How a write fails once the reader has gone: on a pipe, on a socket, and on Windows. */
+/** Error codes of a write after the reader has closed its end: on a pipe, on a socket, and on Windows. */
 const CLOSED_CODES: readonly unknown[] = ['EPIPE', 'ECONNRESET', 'EOF'];
 
 export class OutputError extends Error {
   override readonly name = 'OutputError';
   readonly code = 'failed';
-  /** Whether the reader has closed its end, as `head` does. That is its choice, and no failure of the command. */
+  /** Whether the reader has closed its end, as `head` does. That does not count as a failure of the command. */
   readonly isClosedByReader: boolean;
 
   constructor(cause: unknown) {
@@ -20,7 +20,7 @@ export class OutputError extends Error {
 
 let isFile: boolean | undefined;
 
-/** Resolves once the system has taken the whole chunk. */
+/** Resolves once the operating system has accepted the whole chunk. */
 export async function writeToStdout(chunk: string | Uint8Array): Promise<void> {
   try {
     isFile ??= fstatSync(STDOUT).isFile();

@@ -50,7 +50,7 @@ test('suggested commands work as printed with TLS and authentication, and never 
   assert.match(await follow(['shards', ...root], /run: (.*)/), /^\d+ groups? on 1 node/);
 });
 
-test('a suggested command that names its own store gets no second one', async (t) => {
+test('connection flags are not added to a suggested command that already names a store', async (t) => {
   const directory = temporaryDirectory(t);
   {
     await using served = await serveMember({ directory });
@@ -72,7 +72,7 @@ test('a client command repeats the connection flags of the command line, before 
   assert.match(suggest.client('member remove -- -x'), / member remove --user ann --config c.json -- -x$/);
 });
 
-test('serve and etcdctl get the settings as flags, and a new member gets a certificate of its own', () => {
+test("suggested serve and etcdctl commands include settings as flags, and a placeholder for a new member's certificate", () => {
   const suggest = suggestions({}, { ca: 'ca.pem', cert: 'me.pem', key: 'me.key', user: 'root:secret' });
   assert.match(
     suggest.join('a:1', 'b'),

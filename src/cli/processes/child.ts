@@ -6,7 +6,10 @@ import { type Invocation, invocationOf } from '../../runtimes/host/shell/batch-f
 import { CommandFailure } from '../command.ts';
 import { endProcessTree, markEnvironment } from './process-tree.ts';
 
-/** More signals that the caller of `runChild` must handle, because they would end it and leave the child running. */
+/**
+ * Additional signals that the caller of `runChild` must handle. By default they would kill the caller and orphan the
+ * child.
+ */
 export const FATAL_SIGNALS: readonly NodeJS.Signals[] = ['SIGQUIT', 'SIGUSR2'];
 
 interface ChildOptions {

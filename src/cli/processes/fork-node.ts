@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Stream } from 'node:stream';
 
 interface ForkOptions {
-  /** Default: the environment of this process. */
+  /** The child's environment. Default: that of this process. */
   readonly env?: NodeJS.ProcessEnv;
   /** Whether the child has a process group of its own, and so does not get the terminal's Ctrl-C. Default: false. */
   readonly detached?: boolean;

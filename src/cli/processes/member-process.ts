@@ -1,4 +1,4 @@
-/** What the commands that run a member in this process have in common. */
+/** Startup and shutdown code shared by the commands that run a member in this process. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import type { Log } from '../../runtimes/host/log.ts';
@@ -12,7 +12,7 @@ import { OUTPUT_GRACE_MS, type Terminal } from '../terminal.ts';
 
 /** Shutdown timeout, after which the process waits only for its disk: 1.5 s to transfer leadership, and 10 s to drain and flush. */
 const CLOSE_MS_MAX = 11_500;
-/** After a signal, how long a member waits for its disk before it ends the process by that signal. */
+/** How long a member waits for a hung disk after a stop signal, before it kills the process with that signal. */
 const STOP_MS_MAX = 30_000;
 
 /** Logged when a sharded store removes this node after all of its replicas have moved. */
@@ -27,7 +27,8 @@ const DRAINED =
  */
 export function tuneGarbageCollector(): void {
   if (HAS_HEAP_FLAGS) setFlagsFromString('--external-memory-accounted-in-global-limit');
-  // V8 discards all compiled code that uses buffers when the first one is detached, which the first flush would do.
+  // Detach a buffer now. V8 deoptimizes all code that uses buffers at the first detach, which would otherwise happen in
+  // the first flush.
   new ArrayBuffer(0).transfer();
   shrinkHeapAtStart();
 }
@@ -57,7 +58,10 @@ export async function runUntilStopped(
 
 class StartInterruptedError extends Error {}
 
-/** Returns the signal for `startServer`, so that a request to stop does not wait for the check of a large data file. */
+/**
+ * Returns the abort signal for `startServer`, so that a stop request does not wait for the integrity check of a large
+ * data file.
+ */
 export function startSignal(interrupted: Promise<void>): AbortSignal {
   const start = new AbortController();
   void interrupted.then(() => start.abort(new StartInterruptedError('has stopped on request, before it served')));
@@ -94,15 +98,16 @@ export async function closeInTime(server: Server, terminal: Terminal, onLog: Log
   const exit = (): void => terminal.exit?.(EXIT.failed);
   const late = setTimeout(() => {
     onLog(`has not stopped within ${CLOSE_MS_MAX / 1000} s`, { level: 'error', event: 'failed' });
-    // An exit would wait for a thread whose disk hangs, and no timer or signal handler could end the process then.
+    // Close the member before exiting: `exit` would block on a thread whose disk hangs, and no timer or signal handler
+    // could then end the process.
     server.member.close().then(exit, exit);
   }, CLOSE_MS_MAX);
   await server.close().finally(() => clearTimeout(late));
 }
 
 /**
- * Ends the process by the signal if it still runs `STOP_MS_MAX` after that signal. The member may be starting or
- * stopping, and loses nothing, as in any crash.
+ * Kills the process with the stop signal if it is still running `STOP_MS_MAX` after that signal. This is safe while the
+ * member starts or stops: as in any crash, no data is lost.
  */
 export async function endIfDiskHangs(
   interrupted: Promise<void>,
@@ -113,7 +118,7 @@ export async function endIfDiskHangs(
   if (terminal.endBySignal === undefined) return;
   await interrupted;
   await sleep(STOP_MS_MAX, undefined, { ref: false });
-  // The kernel ignores a signal without a handler for the first process of a container.
+  // For PID 1 of a container, the kernel ignores signals that have no handler.
   const ending = process.pid === 1 ? 'needs SIGKILL, because it runs as PID 1' : 'ends by the signal';
   const line = `has waited ${STOP_MS_MAX / 1000} s for the disk of "${directory}" since it was asked to stop, and ${ending}: check the device`;
   onLog(line, { level: 'error', event: 'diskStalled', ms: STOP_MS_MAX });

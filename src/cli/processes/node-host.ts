@@ -1,4 +1,7 @@
-/** What the child processes of `coterie run` and `coterie lab run` share. Each runs one node, on its parent's commands. */
+/**
+ * Code shared by the child processes of `coterie run` and `coterie lab run`. Each child runs one node, controlled by
+ * its parent.
+ */
 import { flushCompileCache } from 'node:module';
 import { Host } from '../../runtimes/host/host.ts';
 import type { HostOptions } from '../../runtimes/host/host-options.ts';
@@ -18,7 +21,7 @@ export function serveParent<Command>(onCommand: (command: Command) => void): voi
   toParent({ type: 'ready' });
 }
 
-/** Drops the report if the parent has ended. */
+/** Sends a report to the parent process, or drops it if the parent has exited. */
 export function toParent<Report extends object>(report: Report): void {
   process.send?.(report, undefined, undefined, () => {});
 }

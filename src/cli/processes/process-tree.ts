@@ -14,7 +14,7 @@ import { taskkill } from '../../runtimes/host/shell/taskkill.ts';
 
 /** Grace period between SIGTERM and SIGKILL. */
 const KILL_GRACE_MS = 5_000;
-/** How long to repeat SIGKILL. A process of another user, or one that waits for a dead disk, outlasts it. */
+/** How long to keep sending SIGKILL. A process of another user, or one blocked on a dead disk, may survive it. */
 const KILL_WAIT_MS = 1_000;
 const POLL_MS = 100;
 const MARKERS = 'COTERIE_COMMAND_IDS';
@@ -63,7 +63,11 @@ export async function endProcessTree(tree: ProcessTree, graceMs: number = KILL_G
   }
 }
 
-/** @param known  the previous result, whose processes may have lost their parent since */
+/**
+ * Finds the child and all its descendants.
+ *
+ * @param known  the previous result, whose processes may have been orphaned since
+ */
 function findMembers(
   { child, isGroupLeader, marker }: ProcessTree,
   processes: readonly LiveProcess[],
@@ -85,14 +89,14 @@ function findMembers(
         (!isPidReused && (each.pid === pid || (isGroupLeader && each.group === pid))),
     ),
   );
-  // The loop also visits the members that it adds.
+  // Iterating a Set also visits the entries added during the loop, so this finds all descendants.
   for (const member of members) for (const each of processes) if (each.parent === member.pid) members.add(each);
   return [...members];
 }
 
 let nextList: Promise<LiveProcess[]> | null = null;
 
-/** Lists the processes after a pause, without zombies. Commands that end together share one list. */
+/** Lists the processes after a pause, without zombies. Concurrent callers share one listing. */
 function listProcesses(pauseMs: number): Promise<LiveProcess[]> {
   nextList ??= setTimeout(pauseMs).then(() => {
     nextList = null;
@@ -116,7 +120,7 @@ function readProc(): LiveProcess[] {
     });
 }
 
-/** Returns null if the process has ended, or /proc is not mounted. */
+/** Reads a process's /proc stat. Returns null if the process has exited, or /proc is not mounted. */
 function statOf(pid: number): ProcStat | null {
   try {
     return readProcStat(pid);
@@ -149,7 +153,7 @@ function isRunning(child: ChildProcess): boolean {
   return child.exitCode === null && child.signalCode === null;
 }
 
-/** Returns false if the process or group is gone, or belongs to another user. */
+/** Sends a signal. Returns false if the process or group is gone, or belongs to another user. */
 function send(target: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(target, signal);

@@ -159,7 +159,8 @@ export class ProtocolProcesses {
     if (report.type === 'changed') {
       for (const change of report.changes) this.#print(node, { event: 'changed', change }, change);
       this.#world.note(node, report.fields);
-      // One predicate may be both a goal and a liveness property. Scripts get an event for each of its names.
+      // One predicate may be both a goal and a liveness property. Text output prints it once, and JSON output once per
+      // name.
       const printed = new Set<Goal>();
       for (const [goal, isReached] of this.#goals) {
         if (!isReached(this.#world)) continue;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { reportReadiness } from './readiness.ts';
 
-/** Returns the reports of a member in virtual time, each after its second. */
+/** Returns a member's readiness reports in virtual time, each prefixed with the second at which it was sent. */
 async function reportsOf({
   leaderAtMs = 0,
   coreAtMs = 0,
@@ -41,14 +41,14 @@ test('a member with a leader is ready only when it has caught up, however long t
   assert.deepEqual(await reportsOf({ shardsAtMs: 100_000 }), ['100 READY=1\nSTATUS=serving']);
 });
 
-test('a member without a quorum says so, until it has one', async () => {
+test('a member reports that it has no quorum until it has one', async () => {
   assert.deepEqual(await reportsOf({ leaderAtMs: 9_000 }), [
     '5 READY=1\nSTATUS=no quorum',
     '9 READY=1\nSTATUS=serving',
   ]);
 });
 
-test('the status follows a later loss of the quorum, but not an election', async () => {
+test('the systemd status reports a later loss of quorum, but not an ordinary election', async () => {
   assert.deepEqual(await reportsOf({ outageMs: [20_000, 22_000] }), ['0.1 READY=1\nSTATUS=serving']);
   assert.deepEqual(await reportsOf({ outageMs: [20_000, 40_000] }), [
     '0.1 READY=1\nSTATUS=serving',
@@ -57,7 +57,7 @@ test('the status follows a later loss of the quorum, but not an election', async
   ]);
 });
 
-test('a member that has cut itself off names its disk', async () => {
+test('a member that isolated itself because of a stalled disk reports the disk', async () => {
   const reports = await reportsOf({ outageMs: [20_000, 40_000], isDisk: true });
   assert.deepEqual(reports.slice(1), ['20.1 READY=1\nSTATUS=disk stalled', '40 READY=1\nSTATUS=serving']);
 });

@@ -7,7 +7,7 @@ import { reserveEndpoints } from './reserve-endpoints.ts';
 const EPHEMERAL_PORT_MIN = 32_768;
 const portsOf = ({ endpoints }) => [...endpoints.values()].map(({ port }) => port);
 
-test('two runs get distinct ports, which the kernel gives to no other socket', async () => {
+test('two runs get distinct ports outside the ephemeral range', async () => {
   using first = await reserveEndpoints(['a', 'b', 'c']);
   using second = await reserveEndpoints(['a', 'b']);
   const ports = [...portsOf(first), ...portsOf(second)];

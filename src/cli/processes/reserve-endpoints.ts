@@ -5,8 +5,8 @@ import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 
 const HOST = '127.0.0.1';
 /**
- * These ports are below the ephemeral range. The kernel gives an ephemeral port to any socket that asks, so a node could
- * lose one before it has started, or while it is killed.
+ * Ports for nodes, below the ephemeral range. The kernel could give an ephemeral port to another socket before the node
+ * has started, or while it is down.
  */
 const PORTS = { first: 14_000, end: 22_000 };
 
@@ -39,7 +39,7 @@ export async function reserveEndpoints(nodes: readonly NodeId[]): Promise<Reserv
   throw new Error(`cannot find ${nodes.length} free ports on ${HOST} between ${PORTS.first} and ${PORTS.end}`);
 }
 
-/** Returns null if the port cannot be bound. */
+/** Listens on a port. Returns null if the port cannot be bound. */
 function tryListen(port: number): Promise<Server | null> {
   const server = createServer((socket) => socket.destroy()).unref();
   return once(server.listen({ host: HOST, port, exclusive: true }), 'listening').then(

@@ -9,7 +9,10 @@ import { loadLibrary } from '../../runtimes/host/glibc.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** A member that `coterie up` has forked inherits the variable, but is not the unit's main process. */
+/**
+ * Returns whether this is a systemd unit's main process. A member forked by `coterie up` inherits NOTIFY_SOCKET, but is
+ * not.
+ */
 export function isUnderSystemd(env: Terminal['env']): boolean {
   return Boolean(env['NOTIFY_SOCKET']) && process.platform === 'linux' && process.send === undefined;
 }

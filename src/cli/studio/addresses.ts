@@ -1,4 +1,7 @@
-/** Where the studio's site has the modules that a protocol imports by name. Shared links contain these addresses. */
+/**
+ * URL paths on the studio's site of the modules that a protocol imports by package name. Shared links contain these
+ * paths.
+ */
 
 /** The address of each entry point in `src/exports/` that runs in a browser. */
 export const PUBLIC_MODULES: Readonly<Record<string, string>> = {

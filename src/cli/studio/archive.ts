@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 
-/** The text of each file, by its address on the site. */
+/** The text of each file, by its URL path on the studio's site. */
 type Files = readonly (readonly [address: string, text: string])[];
 
 export interface Archive {

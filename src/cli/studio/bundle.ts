@@ -1,4 +1,4 @@
-/** The studio's pages and their code. The package has them ready, and a checkout bundles its sources at first use. */
+/** The studio's pages and their code. They are prebuilt in the package, and bundled on first use in a checkout. */
 import { createHash, randomUUID } from 'node:crypto';
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -10,9 +10,9 @@ import { IS_BUILT, readArchive } from './archive.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));
 const BUNDLER = 'scripts/bundle-studio.js';
-/** All that the bundler may read. The lock file stands for the packages. */
+/** Every file that can affect the bundle. The lock file represents the npm dependencies. */
 const INPUTS = ['src/**/*.{ts,css,html}', 'examples/questions/*.ts', BUNDLER, 'package-lock.json'];
-/** Keeps the latest bundle, because bundling takes seconds. */
+/** Cache file for the latest bundle, because bundling takes seconds. */
 const CACHE = join(CHECKOUT, '.tmp/studio-bundle.json');
 /** The development dependencies that the studio needs in a checkout. */
 const PACKAGES = ['preact', '@preact/signals', '@preact/signals-core', 'htm', 'marked', 'rollup'];
@@ -64,7 +64,7 @@ function readCache(digest: string): Bundle | null {
   }
 }
 
-/** Renames a complete file, because another studio may be reading the cache. */
+/** Writes the cache atomically with a rename, because another studio process may be reading it. */
 function writeCache(digest: string, files: Bundle): void {
   const incomplete = `${CACHE}.${randomUUID()}`;
   try {
@@ -72,6 +72,6 @@ function writeCache(digest: string, files: Bundle): void {
     writeFileSync(incomplete, JSON.stringify({ digest, files: [...files] }));
     renameSync(incomplete, CACHE);
   } catch {
-    // A read-only checkout bundles at each start.
+    // The cache is optional: a read-only checkout rebundles at each start.
   }
 }

@@ -7,7 +7,10 @@ import { handoutAddress, type ListedLesson, SETUP_PAGE } from '../../studio/less
 import { syllabus } from './syllabus.ts';
 
 const PROTOCOL_PAGE = 'labs/protocol.html';
-/** A handout is also a file in a student's directory, so it names a lesson by its title and has no link. */
+/**
+ * Matches a lesson's title in a handout. Handouts have no links to lessons, because they are also files in a student's
+ * directory.
+ */
 const LESSON_MENTION = /(?<=\blesson )\*([^*]+)\*(?: in `coterie studio`)?/g;
 
 /** Returns the Markdown of each page, by the page's address. Links are relative to `labs/`. */
@@ -56,7 +59,10 @@ function withLinks(markdown: string): string {
     .replaceAll('`PROTOCOL.md`', `[\`PROTOCOL.md\`](../${PROTOCOL_PAGE})`);
 }
 
-/** Puts the lessons since the previous lab, and the commands that start this one, before the handout's first section. */
+/**
+ * Returns a lab's handout, with the lessons since the previous lab and the setup commands inserted before its first
+ * section.
+ */
 async function handout(lab: Lab): Promise<string> {
   const units = await syllabus();
   const last = units.findIndex((unit) => unit.lab?.name === lab.name);

@@ -13,7 +13,10 @@ import { readTrace } from '../input/trace-file.ts';
 import { type Terminal, warnLines } from '../terminal.ts';
 import { ServedSolution } from './served-solution.ts';
 
-/** Like `--exec`, these are not settings, so that only the command line can name what runs. */
+/**
+ * Flags for opening a lab solution. Like `--exec`, they are read only from the command line, because they name a
+ * program to run.
+ */
 export const SOLUTION_FLAGS: Readonly<Record<string, Flag>> = {
   solution: {
     value: 'DIR',
@@ -27,10 +30,13 @@ export const SOLUTION_FLAGS: Readonly<Record<string, Flag>> = {
   logs: { help: 'With --solution, show what the solution writes to stderr' },
 };
 
-/** Flags that say how to produce a run, or which nodes to replace. The trace or the test has decided both. */
+/**
+ * Flags that conflict with `--solution`. They choose the run or the nodes to replace, which the trace or the test
+ * already determines.
+ */
 const INAPPLICABLE = ['without', 'as-is', 'module', 'mistake', 'nodes', 'exec-nodes', 'out'];
 
-/** Whether the flags name a solution. With a trace from `lab test`, `--exec` alone does. */
+/** Returns whether the flags select a lab solution: `--solution`, or `--exec` with a trace from `lab test`. */
 export async function namesSolution(given: Arguments, file: string | undefined): Promise<boolean> {
   if (given.has('solution')) return true;
   const trace = given.has('exec') && file?.endsWith('.trace') === true ? await readTrace(file, `'${file}'`) : null;
@@ -40,7 +46,11 @@ export async function namesSolution(given: Arguments, file: string | undefined):
   return false;
 }
 
-/** @param file  the trace of a failed test, or undefined for the initial state */
+/**
+ * Opens a lab solution for the studio.
+ *
+ * @param file  the trace of a failed test, or undefined for the initial state
+ */
 export async function openSolution(
   given: Arguments,
   terminal: Terminal,
@@ -98,7 +108,10 @@ function testIn(lab: Lab, failed: FailedTest): LabTest {
   );
 }
 
-/** The trace has everything that the seed of `lab test` chose, so the flag is optional. */
+/**
+ * Throws if `--seed` differs from the trace's grading seed. The flag is optional, because the trace records everything
+ * that the seed chose.
+ */
 function requireSameSeed(file: string, seed: number | undefined, { header: { options } }: Trace): void {
   const recorded = isRecord(options) ? options['gradingSeed'] : undefined;
   if (seed === undefined || seed === recorded) return;

@@ -1,4 +1,4 @@
-/** Answers the page's calls to the solution that the command line names. */
+/** Handles the studio page's requests to run the lab solution named on the command line. */
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
@@ -52,13 +52,17 @@ export class ServedSolution implements Disposable {
     this.#trace = options.trace;
   }
 
-  /** The trace that the page opens. An initial state is that of the latest `open`. */
+  /** The trace that the page opens. Without a failed test, it is the initial state from the latest `open`. */
   get trace(): Trace {
     assert(this.#trace !== null, 'the solution has not been opened');
     return this.#trace;
   }
 
-  /** @throws LabError if the call cannot be answered, with a message for the user */
+  /**
+   * Handles one request from the page.
+   *
+   * @throws LabError if the request fails, with a message for the user
+   */
   call(call: SolutionCall): SolutionInfo | ExecuteResponse | SearchResponse {
     switch (call.type) {
       case 'open':

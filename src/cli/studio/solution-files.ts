@@ -12,7 +12,7 @@ const DIRECTORIES_MAX = 200;
 const FILES_MAX = 100;
 const FILE_BYTES_MAX = 512 * 1024;
 
-/** Returns `solution.*` first, and then the files nearest to the top. Symbolic links are not followed. */
+/** Returns the source files: `solution.*` first, and then breadth-first. Symbolic links are not followed. */
 export function readSolutionFiles(directory: string): SolutionInfo['files'] {
   const files: { name: string; text: string }[] = [];
   const folders = [''];
@@ -32,7 +32,7 @@ export function readSolutionFiles(directory: string): SolutionInfo['files'] {
   return files.toSorted((a, b) => isMain(b) - isMain(a));
 }
 
-/** A file may be unreadable, or an editor may be replacing it. */
+/** Returns null if `read` throws. A file may be unreadable, or an editor may be replacing it. */
 function unlessFailing<T>(read: () => T): T | null {
   try {
     return read();

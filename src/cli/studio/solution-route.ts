@@ -19,7 +19,7 @@ export interface StudioResponse {
 }
 
 export class SolutionRoute {
-  /** Keeps out other users of this machine, who can reach the port and send any header. */
+  /** Bearer token. It keeps out other users of this machine, who can reach the port and send any header. */
   readonly token: string = randomBytes(16).toString('hex');
   readonly #solution: ServedSolution;
 

@@ -21,7 +21,7 @@ export interface StudioFiles {
   readonly run: string | null;
   readonly modules: UserModules | null;
   readonly trace: Trace | null;
-  /** Present only if the command line names a solution. */
+  /** The route that runs a lab solution. Present only if the command line names a solution. */
   readonly solution?: SolutionRoute;
 }
 

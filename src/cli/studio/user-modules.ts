@@ -27,7 +27,7 @@ interface ParsedModule {
   readonly imports: readonly RelativeImport[];
 }
 
-/** `start` and `end` locate the specifier, with its quotes, in the code. */
+/** A relative import. `start` and `end` are the offsets of its specifier in the code, including the quotes. */
 interface RelativeImport {
   readonly specifier: string;
   readonly start: number;
@@ -69,7 +69,10 @@ export class UserModules {
     };
   }
 
-  /** The import graph is walked for each request, so edits take effect without a restart. */
+  /**
+   * Finds the module at a URL path. The import graph is walked for each request, so edits take effect without a
+   * restart.
+   */
   #find(address: string): { readonly file: string; readonly parsed: ParsedModule } | null {
     const files = new Set([this.#entry]);
     for (const file of files) {
@@ -109,7 +112,7 @@ export class UserModules {
     return address;
   }
 
-  /** Returns null unless the file is a readable script. */
+  /** Parses a module, with caching. Returns null unless the file is a readable script. */
   #parse(file: string): ParsedModule | null {
     const source = SCRIPT.test(file) ? unlessFailing(() => readFileSync(file, 'utf8')) : null;
     if (source === null) return null;
@@ -126,7 +129,10 @@ function encodePath(path: string): string {
   return path.split('/').map(encodeURIComponent).join('/').replaceAll("'", '%27');
 }
 
-/** A module with a syntax error becomes one that throws the error, so that the page shows it. */
+/**
+ * Strips the types from a module. A module with a syntax error becomes code that throws the error, so that the page
+ * shows it.
+ */
 function toJavaScript(source: string, name: string): string {
   try {
     return withoutTypes(source);

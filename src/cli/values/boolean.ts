@@ -10,7 +10,11 @@ export function parseBoolean(given: string): boolean | null {
   return FALSE.includes(word) ? false : null;
 }
 
-/** @param what  name of the flag or setting */
+/**
+ * Returns the error for a value that is not a boolean.
+ *
+ * @param what  name of the flag or setting
+ */
 export function notBoolean(given: string, what: string): UsageError {
   return new UsageError(`${what} must be true or false (also yes or no, on or off, 1 or 0): got '${given}'`);
 }

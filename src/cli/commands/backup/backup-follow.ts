@@ -53,7 +53,7 @@ export async function backUpContinuously(given: Arguments, terminal: Terminal): 
   const { signal } = interrupted;
   void terminal.interrupted().then(() => interrupted.abort(new CommandFailure('interrupted')));
   const destination = new BackgroundDestination(destinationSettings);
-  const releaseProcess = keepProcess(); // an uploader does not
+  const releaseProcess = keepProcess(); // an uploader does not keep the process alive by itself
   try {
     const warning = data && (await checkPlacement(destinationSettings, data, UsageError));
     if (warning) printWarning(given, terminal, printable(warning));
@@ -128,11 +128,11 @@ async function follow(run: Run, { metrics, ...options }: FollowSettings): Promis
     isStarting = false;
     if (revision !== null) await print('following', `following: ${to} has revision ${revision}`, { to, revision });
     await reportRecoveries(uploader, signal, () => print('recovered', `the backup to ${to} works again`));
-    if (!(await uploader.close())) return EXIT.failed; // the uploader has said why
+    if (!(await uploader.close())) return EXIT.failed; // the uploader has already reported the error
     const last = uploader.status().revision;
     return await print('stopped', `stopped: ${to} has revision ${last}`, { to, revision: last });
   } catch (error) {
-    await uploader.finishPruning(); // otherwise a destination that is full would fail every start
+    await uploader.finishPruning(); // without pruning, a full destination would fail every start
     throw error;
   } finally {
     await uploader.close(0);
@@ -155,7 +155,7 @@ async function untilRestorable(uploader: Uploader, signal: AbortSignal): Promise
   return null;
 }
 
-/** Resolves once the signal has aborted. */
+/** Calls `report` each time a failing uploader recovers, until the signal aborts. */
 async function reportRecoveries(uploader: Uploader, signal: AbortSignal, report: () => unknown): Promise<void> {
   for (let wasFailing = false; !signal.aborted;) {
     await sleep(RECOVERY_POLL_MS, signal).catch(() => {});

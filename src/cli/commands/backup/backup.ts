@@ -106,7 +106,10 @@ Example:
   },
 };
 
-/** A closed pipe ends the backups, so that the pipeline ends. That is an error, so that a supervisor notices. */
+/**
+ * Repeats the backup until it is interrupted or the reader closes stdout. A closed pipe stops the backups so that the
+ * shell pipeline exits, and is an error so that a supervisor notices.
+ */
 async function repeat(
   once: () => Promise<void>,
   everyMs: number,
@@ -189,7 +192,7 @@ async function writeToStdout(given: Arguments, terminal: Terminal, signal: Abort
     try {
       return await writeBackup(verifyStream(chunks), sink, localClock, signal);
     } catch (error) {
-      // Another member can take over only while nothing has been written.
+      // Failover to another member is possible only before the first byte is written.
       if (sentBytes === 0) throw error;
       const problem = 'the backup on standard output is incomplete, so discard it';
       throw new BackupError('backupUnusable', `${problem}: ${errorMessage(error)}`);
@@ -220,7 +223,8 @@ async function take<Received>(
   const { openDirectory } = await import('../../flags/directory-access.ts');
   await using shared = await openDirectory(from, given, terminal, { signal }).catch((error) => {
     if (error instanceof DirectoryError) return null; // the directory may still open without sharing
-    if (error instanceof InUseError) Object.assign(error, { code: 'directoryHeld' }); // scripts know this flag by that code
+    // Scripts that use this flag expect that error code.
+    if (error instanceof InUseError) Object.assign(error, { code: 'directoryHeld' });
     throw error;
   });
   if (shared !== null) return await shared.backend.download(signal, save);

@@ -5,7 +5,7 @@ import { temporaryDirectory } from '../../../../test/support/temporary-directory
 import { open } from '../../../exports/coterie.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
-test('compact --all takes the latest revision, and can be repeated', async (t) => {
+test('compact --all compacts at the latest revision, and is idempotent', async (t) => {
   const directory = temporaryDirectory(t);
   {
     await using store = await open(directory);

@@ -35,7 +35,7 @@ Example:
   },
 };
 
-/** Returns the revision. It is no error if the history is already gone, so that the command can be repeated. */
+/** Compacts at the current revision, and returns it. Idempotent: an "already compacted" error is ignored. */
 async function compactAll(store: Store): Promise<number> {
   const { revision } = await readRevision(store);
   await store.compact(revision).catch((error: unknown) => {
@@ -46,7 +46,8 @@ async function compactAll(store: Store): Promise<number> {
 
 async function readRevision(store: Store): Promise<{ readonly revision: number }> {
   try {
-    // The status of a member that lags has an older revision. A read is linearizable, and one that never runs needs no shard.
+    // Use a linearizable read, because a lagging member's status has a stale revision. The read is in the failure
+    // branch, which never runs, so no shard has to be available.
     return await store.commit({ failure: [op.count('any')] });
   } catch (error) {
     if (!(error instanceof RefusedError && error.code === 'permissionDenied')) throw error;

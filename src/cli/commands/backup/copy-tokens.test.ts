@@ -24,7 +24,7 @@ async function succeed(...words) {
   return stdout;
 }
 
-/** The source has one key, and is far ahead of any new store, even a sharded one. */
+/** The source store. It has one key, and a far higher revision than any new store, even a sharded one. */
 const source = newPath();
 {
   const first = newPath();
@@ -36,7 +36,10 @@ const source = newPath();
 }
 const SOURCE_REVISION = 5_000_000;
 
-/** Each kind of target returns its name for `copy`, and a function that opens it. */
+/**
+ * Factories for each kind of destination. Each returns the destination's argument for `copy`, and a function that opens
+ * it.
+ */
 const TARGETS = {
   'a directory': async () => {
     const directory = newPath();
@@ -68,7 +71,7 @@ async function assertRaised(store) {
 }
 
 for (const [kind, create] of Object.entries(TARGETS)) {
-  test(`a copy raises ${kind} that has only a lease, and can be repeated`, async (t) => {
+  test(`copy raises the revision of ${kind} that holds only a lease, and is repeatable`, async (t) => {
     const { to, use, members = [] } = await create(t);
     await succeed('lease', 'grant', '1h', members.length > 0 ? '--endpoints' : '--data', to);
     const { startRevision } = JSON.parse(await succeed('copy', source, to, '--json'));
@@ -79,7 +82,7 @@ for (const [kind, create] of Object.entries(TARGETS)) {
     for (const { member } of members) assert.equal(member.status().isRecovering, undefined);
   });
 
-  test(`a copy refuses ${kind} that was written and emptied, and never compacts it`, async (t) => {
+  test(`copy refuses ${kind} whose keys were all deleted, and never compacts its history`, async (t) => {
     const { to, use } = await create(t);
     let revision: number;
     {
@@ -101,7 +104,7 @@ for (const [kind, create] of Object.entries(TARGETS)) {
   });
 }
 
-test("a copy needs no flag for a store that has reached the source's revision", async () => {
+test("copy needs no flag if the destination's revision is already at least the source's", async () => {
   const [from, to] = [newPath(), newPath()];
   for (const directory of [from, to]) {
     await using store = await open(directory);
@@ -125,7 +128,7 @@ test('a repeated copy does not wait for a split of the destination', async (t) =
   assert.equal(member.core.machine.state.map.splits.length, 1);
 });
 
-test('the continuous backup of a raised store goes on', async () => {
+test("a continuous backup continues after copy raises the store's revision", async () => {
   await using served = await serveMember();
   const [destination, restored] = [newPath(), newPath()];
   const stop = Promise.withResolvers<void>();
@@ -148,7 +151,7 @@ test('the continuous backup of a raised store goes on', async () => {
   await assertRaised(store);
 });
 
-test('only root raises a store with authentication', async () => {
+test("with authentication, only root may raise the destination's revision", async () => {
   await using served = await serveMember();
   const lines = ['user add root', 'role add root', 'user grant root root', 'user add app', 'role add app'];
   for (const line of [...lines, 'role grant app readwrite c --prefix', 'user grant app app', 'auth enable'])
@@ -160,7 +163,7 @@ test('only root raises a store with authentication', async () => {
   await assertRaised(store);
 });
 
-test('a copy refuses an empty etcd, which cannot be raised', { skip: isEtcdMissing }, async (t) => {
+test('copy refuses an empty etcd, whose revision cannot be raised', { skip: isEtcdMissing }, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   assert.match((await runRecorded(['copy', source, etcd.address])).stderr, /nothing was copied.*cannot be raised/);
@@ -169,7 +172,7 @@ test('a copy refuses an empty etcd, which cannot be raised', { skip: isEtcdMissi
   await succeed('copy', source, etcd.address, '--accept-lower-tokens');
 });
 
-test('a member of 0.10 refuses to raise its store, but follows a newer member that does', async (t) => {
+test("a 0.10 member refuses to raise the revision, but applies a newer member's raise", async (t) => {
   const { checkout } = await unpackRelease('822f9756');
   const load = (file) => import(pathToFileURL(join(checkout, 'src/store/server', file)).href);
   const release = { ...(await load('start.ts')), ...(await load('etcd.ts')) };

@@ -51,7 +51,7 @@ test('a copy from etcd into a new directory keeps revisions, and an old watcher 
   assert.equal((await copy.get('k7')).version, 4);
 });
 
-test("a copy warns that the source's users were left behind", withEtcd, async (t) => {
+test("copy warns that the source's users are not copied", withEtcd, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   await using served = await serveMember();
@@ -64,14 +64,14 @@ test("a copy warns that the source's users were left behind", withEtcd, async (t
   }
 });
 
-test('a backup of etcd is refused with the command that takes its snapshot', withEtcd, async (t) => {
+test("backup refuses an etcd server, and suggests etcd's snapshot command", withEtcd, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   const { stderr } = await runRecorded(['backup', newPath(), '--endpoints', etcd.address]);
   assert.match(stderr, /If the server is etcd, run 'etcdctl snapshot save FILE'/);
 });
 
-test('a copy reads one revision, and a compaction of that revision leaves no directory', async () => {
+test('copy reads at one revision, and leaves no directory if that revision is compacted', async () => {
   await using served = await serveMember();
   await using source = connect(served.address, LONG_TIMEOUT);
   await fill(source);
@@ -101,7 +101,7 @@ test('a copy reads one revision, and a compaction of that revision leaves no dir
   assert.equal(existsSync(failed), false);
 });
 
-test("a copy replaces what a killed copy left and keeps unrelated files, but never touches a store's or etcd's", async () => {
+test("copy replaces a killed copy's leftovers, keeps unrelated files, and never overwrites Coterie or etcd data", async () => {
   await using served = await serveMember();
   await using source = connect(served.address, LONG_TIMEOUT);
   await fill(source);
@@ -139,7 +139,7 @@ test("a copy to etcd needs no large transaction, and names a key that exceeds et
   assert.equal((await copy()).stdout, 'copied 49 keys\n');
 });
 
-test('the TLS flags are for the cluster without http://, and are refused if there is none', async () => {
+test('TLS flags apply to the side without http://, and are rejected if both are plaintext', async () => {
   const authority = await CertificateAuthority.open(newPath());
   const tls = { ca: authority.ca, ...(await authority.issue('a', ['127.0.0.1'], 1)) };
   await using plain = await serveMember();

@@ -130,7 +130,7 @@ function parseAccess(given: Arguments, { env }: Terminal, from: string, to: stri
   if (own.length > 0)
     return [parseConnectOptions(new Arguments([], new Map(own)), {}, [from]), parseConnectOptions(given, env, [to])];
   const isPlain = (side: string): boolean => schemesOf(side).every((scheme) => scheme === 'http');
-  // TLS does not contradict one side's http://, if the other side uses it.
+  // TLS flags are allowed with an http:// source or destination, as long as the other side uses TLS.
   const servers = [from, to].filter(isServer);
   const shared = parseConnectOptions(
     given,
@@ -145,7 +145,7 @@ function isServer(typed: string): boolean {
   return /^[\s,]*https?:\/\/|^[^/\\]*:\d/i.test(typed);
 }
 
-/** Returns whether a side is a directory without a store. */
+/** Returns whether the source or destination is a local directory that holds no store yet. */
 async function isNewDirectory(typed: string): Promise<boolean> {
   return !isServer(typed) && (await ownerAfterMigration(typed)) === null;
 }

@@ -35,7 +35,8 @@ Example:
       {},
       {
         directory(backend) {
-          // Any of the other processes might run 0.10, and could no longer take the directory over.
+          // Another process that shares the directory might run 0.10, and could not become its owner once the format is
+          // raised.
           if (backend.isOwner) return raise(backend.grpc);
           throw new AdminError('the format was not raised: first stop all processes that share the directory');
         },

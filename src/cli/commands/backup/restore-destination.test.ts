@@ -33,7 +33,7 @@ async function damagedShop(t) {
   return { directory, path, writer, restore, owners };
 }
 
-test('a restore to a time prints the moment reached, keeps the key of an unknown lease, and can take over', async (t) => {
+test('a point-in-time restore prints the time reached, keeps keys of unknown leases, and can take over the backup', async (t) => {
   const { directory, restore, owners } = await damagedShop(t);
   const data = join(directory, 'data');
   const { stdout, stderr } = await restore('--at', '2026-03-01T15:05+01:00', '--data', data);
@@ -58,7 +58,7 @@ test('a restore to a time prints the moment reached, keeps the key of an unknown
   assert.deepEqual(await owners(), ['a1', BigInt(taken.clusterId).toString(16)]);
 });
 
-test('a restored store starts above every revision of the destination, and not only above its target', async (t) => {
+test('a restored store starts above every backed-up revision, not only the restore target', async (t) => {
   const { directory, writer, restore } = await damagedShop(t);
   writer.revision = 2 * revisionClock(0, Date.now());
   await writer.follow({ ahead: '' });
@@ -67,7 +67,7 @@ test('a restored store starts above every revision of the destination, and not o
   assert(JSON.parse((await restore(...flags)).stdout).revision > writer.revision);
 });
 
-test('members that are restored one by one form one cluster, although the old store goes on', async (t) => {
+test('members restored separately form one cluster while the old store keeps writing', async (t) => {
   const { directory, writer, restore, owners } = await damagedShop(t);
   const cluster = ['--cluster', 'a=127.0.0.1:1,b=127.0.0.1:2', '--json'];
   const member = (name, ...more) => restore(...cluster, '--name', name, '--data', join(directory, name), ...more);
@@ -76,7 +76,7 @@ test('members that are restored one by one form one cluster, although the old st
   assert.match(whole.stdout, /--take-over --endpoints HOST:PORT\n$/);
   const first = await member('a', '--revision', revision, '--take-over');
   assert.match(first.stderr, /restore the other members with --at 4"/);
-  writer.segments += 1; // the takeover has written one
+  writer.segments += 1; // the takeover has written a segment
   await writer.backUp();
   await writer.follow({ later: '' });
   const second = await member('b', '--revision', revision, '--at', at, '--take-over');
@@ -84,7 +84,7 @@ test('members that are restored one by one form one cluster, although the old st
   assert.equal((await owners()).length, 2);
 });
 
-test('restore --into fills a sharded cluster from a destination, and gives the destination to that cluster', async (t) => {
+test('restore --into loads a continuous backup into a sharded cluster, which takes the backup over', async (t) => {
   const { restore, owners } = await damagedShop(t);
   await using target = await serveMember();
   await enableSharding([target], ['t']);
@@ -127,7 +127,7 @@ test('--list shows the changes of each minute, and --check fails once a segment 
   assert(!existsSync(data));
 });
 
-test('every restore and check says how old its moment is', async (t) => {
+test('every restore and check prints the age of its restore point', async (t) => {
   const { directory, writer, restore } = await damagedShop(t);
   const nowMs = writer.nowMs + 3 * 3_600_000;
   const now = t.mock.method(Date, 'now', () => nowMs);
@@ -151,7 +151,7 @@ test('every restore and check says how old its moment is', async (t) => {
   assert.match((await runRecorded(['restore', file, ...data()])).stdout, /^restored .* That moment is 2 days old\n/);
 });
 
-test('without the start of its chain, every command leads to --chain, which restores and takes over', async (t) => {
+test("if a chain's start object is missing, every command suggests --chain, which restores and takes over", async (t) => {
   const { directory, path, writer, restore } = await damagedShop(t);
   await rm(join(path, writer.chain.folder.startPath));
   const data = join(directory, 'data');
@@ -171,7 +171,7 @@ test('without the start of its chain, every command leads to --chain, which rest
   assert.equal((await restore('--max-age', '1h')).code, 0);
 });
 
-test('a restore offers no takeover while the old store may be running, and no server to an embedded store', async (t) => {
+test('restore suggests no takeover while the old store may be running, and open() for an embedded store', async (t) => {
   const { directory, writer, restore } = await damagedShop(t);
   t.mock.method(Date, 'now', () => writer.nowMs + 61_000);
   const { stdout } = await restore('--at', '3', '--data', join(directory, 'old'));
@@ -180,7 +180,7 @@ test('a restore offers no takeover while the old store may be running, and no se
   assert.doesNotMatch(stdout, /--take-over/);
 });
 
-test('--check fails if only an earlier chain can be restored', async (t) => {
+test('--check fails if only an older backup chain can be restored', async (t) => {
   const { path, writer, restore } = await damagedShop(t);
   const { destination } = writer.chain.folder;
   const next = await ChainWriter.start(destination, { cause: 'gap', revision: 9, startedAtMs: writer.nowMs });

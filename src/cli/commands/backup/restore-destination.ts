@@ -27,17 +27,17 @@ import type { Terminal } from '../../terminal.ts';
 import { parseTarget } from '../../values/moment.ts';
 import { RestoreRun } from './restore-run.ts';
 
-/** Twice the time after which even an idle store uploads. */
+/** Maximum age of the last upload at which the old store counts as running: twice an idle store's upload interval. */
 const RUNNING_AGE_MS_MAX = 120_000;
 
-/** Calls `use` with the destination that is the command's argument. Requests that are still running then are aborted. */
+/** Opens the backup destination named on the command line and calls `use`. Aborts in-flight requests afterwards. */
 export async function withDestination<T>(
   given: Arguments,
   terminal: Terminal,
   use: (destination: Destination, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const requests = new AbortController();
-  setMaxListeners(0, requests.signal); // each of the parallel requests listens
+  setMaxListeners(0, requests.signal); // each parallel request adds an abort listener
   try {
     return await use(await openGivenDestination(given, terminal), requests.signal);
   } finally {
@@ -83,7 +83,10 @@ function describeReached({ chain, revision, timeMs }: Moment, { namesChains }: S
   return `revision ${revision}${timeMs === null ? '' : ` of ${formatTime(timeMs)}`}${namesChains ? ` in chain ${chain}` : ''}`;
 }
 
-/** The store starts above the revisions of every chain, because clients have seen those after the target too. */
+/**
+ * Chooses the restored store's first revision. It exceeds the revisions of every backup chain, because clients have
+ * also seen the revisions after the restore target.
+ */
 function chooseStartRevision(run: RestoreRun, catalog: Catalog, selection: Selection): number {
   const seen = highestSeen(catalog);
   const typed = parseStartRevision(run.given, seen.revision);
@@ -94,14 +97,19 @@ function chooseStartRevision(run: RestoreRun, catalog: Catalog, selection: Selec
   throw run.needsSameRevision(`${at}--revision ${unseen}`);
 }
 
-/** Deadlines also count while the store is idle, so with them only a time names the latest moment. */
+/**
+ * Returns the latest restorable moment of a chain. TTLs keep running while the store is idle, so if the backup tracks
+ * them, only a timestamp identifies that moment.
+ */
 function endOf({ tail, head }: ChainEntry): Pick<Moment, 'revision' | 'timeMs'> {
   if (tail === null) return { revision: head.revision, timeMs: null };
   const { revision, completeAtMs, clock } = tail.position;
   return { revision, timeMs: clock !== undefined && clock.atMs - completeAtMs <= LAG_MS_MAX ? clock.atMs : null };
 }
 
-/** Members that are restored with different data refuse each other. */
+/**
+ * Warns if separate restores of the other members could yield different data, because such members reject each other.
+ */
 function warnIfOthersMayDiffer(run: RestoreRun, selection: Selection, moment: Moment): void {
   if (!run.isOneOfSeveral) return;
   if (selection.target.type === 'latest') {
@@ -119,7 +127,9 @@ function flagsFor(
   return `${namesChains ? `--chain ${entry.number} ` : ''}--at ${timeMs === null ? revision : formatTime(timeMs)}`;
 }
 
-/** Takes the destination over if that was asked for. Returns the lines that say whose it is. */
+/**
+ * Transfers the backup destination to the restored store if `--take-over` is set. Returns text that names its owner.
+ */
 async function settleOwnership(
   run: RestoreRun,
   destination: Destination,

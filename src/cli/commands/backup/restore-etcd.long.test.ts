@@ -138,7 +138,7 @@ for (const [name, revision, keys] of [
   });
 }
 
-test("the database of etcd's data directory needs a flag, because it may lack writes", async () => {
+test("restoring the db file from etcd's data directory needs a flag, because it may lack writes", async () => {
   const [directory, data] = [newPath(), newPath()];
   const file = join(directory, 'member/snap/db');
   await mkdir(join(file, '..'), { recursive: true });
@@ -151,7 +151,7 @@ test("the database of etcd's data directory needs a flag, because it may lack wr
   assert.deepEqual(await keysOf(served), KEYS);
 });
 
-test('the valid meta page with the later transaction is used, whichever of the two it is', async () => {
+test('restore uses the valid bbolt meta page with the higher transaction id', async () => {
   const revisionOf = async (database) => (await checkRestoreFile(await saved(database), QUIET)).revision;
   const database = SNAPSHOT.subarray(0, -32);
   const [newer, older] = [database, fixture('empty.db')].map((file) => file.subarray(0, 4096));
@@ -172,7 +172,7 @@ test('a truncated, damaged or foreign file is refused, and no directory is made'
   await assertRefused(/bbolt database, but not etcd's/, await saved(withChecksum(edited(later, 'meta', 'metb'))));
 });
 
-test('damage to the header or the elements of any page is reported as such, or is harmless', async () => {
+test('a damaged bbolt page header or element is reported as damage, or is harmless', async () => {
   const database = SNAPSHOT.subarray(0, -32);
   let refusals = 0;
   for (let page = 8192; page < database.length; page += 4096) {
@@ -189,7 +189,7 @@ test('damage to the header or the elements of any page is reported as such, or i
   assert(refusals > 20);
 });
 
-test('a file that changes during the restore leaves no member behind', async () => {
+test('a snapshot file that changes during the restore leaves no data directory behind', async () => {
   const [file, one, other] = [await saved(SNAPSHOT), newPath(), newPath()];
   await mkdir(other);
   const { state } = await checkRestoreFile(file, QUIET);

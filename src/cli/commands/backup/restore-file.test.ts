@@ -27,7 +27,7 @@ async function keysOf(served, revision = 0) {
   return kvs.map((kv) => ({ ...kv, key: [...kv.key], value: [...kv.value] }));
 }
 
-/** Saves a backup without the rows that `isLeftOut` names. */
+/** Saves a backup without the rows that match `isLeftOut`. */
 async function backUp({ member }, isLeftOut = () => false) {
   async function pin() {
     const state = await member.pin();
@@ -52,7 +52,7 @@ async function leasesOf(served) {
   return Object.fromEntries(times.map(({ id, grantedTtlSeconds }) => [id, grantedTtlSeconds]));
 }
 
-test("restore --at goes back in a backup's history or an etcd snapshot's, as far as the compaction", async () => {
+test('restore --at restores any uncompacted revision of a backup or an etcd snapshot', async () => {
   await using source = await serveMember();
   await run(source, ...[6n, 7n, 8n].map((id) => ({ type: 'leaseGrant', id, ttlSeconds: 600 })));
   await run(source, set('a', 'first', 6n), set('a', 'good'), set('gone'), remove(bytes('gone')));
@@ -82,7 +82,7 @@ test("restore --at goes back in a backup's history or an etcd snapshot's, as far
   assert.deepEqual(await leasesOf(target), { 7: 600, 8: 60 });
 });
 
-test('a restore without --at also gives a missing lease 60 seconds, unless no key uses it any more', async () => {
+test('restore without --at recreates a missing lease with a 60 s TTL, unless no key uses it', async () => {
   await using source = await serveMember();
   await run(source, ...[7n, 8n].map((id) => ({ type: 'leaseGrant', id, ttlSeconds: 600 })));
   await run(source, set('a', '', 7n), set('b', '', 8n), set('b'));
@@ -92,7 +92,7 @@ test('a restore without --at also gives a missing lease 60 seconds, unless no ke
   assert.deepEqual(await leasesOf(restored), { 7: 60 });
 });
 
-test('the backup of a sharded store is refused at any revision, even if its rows look like a history', async () => {
+test("restore --at rejects a sharded store's backup, even if its rows look like a history", async () => {
   await using source = await serveMember();
   await run(source, together(set('a'), set('b')), together(set('c'), remove(bytes('b'))));
   assert.equal(await findOldestRevision(await checkBackup(await backUp(source))), 1);
@@ -107,7 +107,7 @@ const BEFORE_SHARDING = {
   'a compaction': [set('a'), set('a'), compact(3), set('b')],
 };
 for (const [name, requests] of Object.entries(BEFORE_SHARDING)) {
-  test(`an unmarked backup of a store that was sharded after ${name} has no history`, async () => {
+  test(`restore --at rejects a backup without a compaction marker if the store was sharded after ${name}`, async () => {
     await using source = await serveMember();
     await run(source, ...requests);
     assert.notEqual(await findOldestRevision(await checkBackup(await backUp(source))), null);
@@ -116,7 +116,7 @@ for (const [name, requests] of Object.entries(BEFORE_SHARDING)) {
   });
 }
 
-test('an unmarked backup that skips no revision has no history if it lacks a replaced version', async () => {
+test('restore --at rejects a backup that lacks an overwritten key version, even without revision gaps', async () => {
   await using source = await serveMember();
   await run(source, together(set('a'), set('b')), set('b'));
   await assertRefused(await backUp(source, (key) => key === rowKey(2, 1)), 2, /has no history/);

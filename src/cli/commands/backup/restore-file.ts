@@ -21,7 +21,9 @@ export const SKIP_HASH_CHECK_FLAG: Flag = {
   help: "Accept etcd's member/snap/db, which has no checksum and may lack recent writes",
 };
 
-/** Whose command line is parsed. That of etcdutl has no way to agree on a starting revision. */
+/**
+ * Which tool's command-line syntax is parsed. etcdutl has no flag by which members can agree on a starting revision.
+ */
 type Syntax = 'coterie' | 'etcdutl';
 
 export async function restoreFromFile(
@@ -40,7 +42,11 @@ export async function restoreFromFile(
   return await withBackupInput(given.at(0), terminal, (file) => restoreFile(file, at, run, syntax));
 }
 
-/** @param at  the revision to go back to, or null for that of the file */
+/**
+ * Restores a store from a backup file.
+ *
+ * @param at  the revision to restore, or null for the file's own revision
+ */
 async function restoreFile(file: string, at: number | null, run: RestoreRun, syntax: Syntax): Promise<number> {
   const { given, terminal, onProgress } = run;
   if (await holdsEtcdData(file)) {
@@ -64,7 +70,7 @@ async function restoreFile(file: string, at: number | null, run: RestoreRun, syn
   const revision = revisionOf(run, backup, syntax);
   await using versions = new LatestVersions();
   const source = at === null ? backup.source : await readFileAt(backup, at, versions, onProgress);
-  // etcdutl keeps two restores of one file apart by their token, because they start at the same revision.
+  // etcdutl distinguishes two restores of one file by the cluster token, because both start at the same revision.
   const token = syntax === 'etcdutl' ? given.text('initial-cluster-token') : undefined;
   const state = token === undefined ? backup.state : { ...backup.state, id: `${backup.state.id} ${token}` };
   const { json, text } = await run.write(at === null ? { source, state } : { source }, {
@@ -77,7 +83,11 @@ async function restoreFile(file: string, at: number | null, run: RestoreRun, syn
   return run.print({ json: { ...json, backup: found, reached, ageMs: at === null ? ageMs : null }, text });
 }
 
-/** @param isForEtcd  whether the file may yet be restored into etcd */
+/**
+ * Prints warnings about a backup file, such as a missing checksum.
+ *
+ * @param isForEtcd  whether the file may later be restored into etcd
+ */
 export function warnAboutFile(
   given: Arguments,
   terminal: Terminal,

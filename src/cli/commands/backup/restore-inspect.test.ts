@@ -34,7 +34,7 @@ async function threeDays(t) {
   return { ...chain, backups };
 }
 
-test('--check --since says what it has read and what not, and never calls the backup intact', async (t) => {
+test('--check --since reports what it read and skipped, and never calls the backup intact', async (t) => {
   const { path, restore } = await threeDays(t);
   const { code, stdout } = await restore('--check', '--since', '25h');
   const summary = `
@@ -55,7 +55,7 @@ No problem found in what was checked of ${path}
   assert.equal((await restore('--check', '--since', '25')).code, 2);
 });
 
-test('--check --since finds damage since the time, damage that the latest moment meets, and any loss', async (t) => {
+test('--check --since finds recent damage, damage that affects the latest restore point, and missing objects', async (t) => {
   const check = async (since, harm, pathOf) => {
     const { path, folder, backups, restore } = await threeDays(t);
     await harm(join(path, pathOf(folder, backups)));
@@ -72,7 +72,7 @@ test('--check --since finds damage since the time, damage that the latest moment
   }
 });
 
-test('both checks fail once the newest full backup is three days older than the latest moment', async (t) => {
+test('full and partial checks fail once the newest full backup trails the latest restore point by three days', async (t) => {
   const { writer, restore } = await newChain(t);
   await writer.follow({ a: '' });
   for (const flags of CHECKS) assert.match((await restore(...flags)).stderr, CAUSES);
@@ -94,7 +94,7 @@ test('both checks fail once the newest full backup is three days older than the 
   assert.equal((await restore('--max-age', '31d')).code, 0);
 });
 
-/** Returns the exit codes of both checks and of `--max-age`. */
+/** Returns the exit codes of `--check`, `--check --since` and `--max-age`. */
 async function codesOf(restore) {
   const codes = [];
   for (const flags of [...CHECKS, ['--max-age', '99d']]) codes.push((await restore(...flags)).code);
@@ -102,7 +102,7 @@ async function codesOf(restore) {
 }
 
 for (const recordsUsers of [true, false]) {
-  test(`a full backup that is running is no failure, until a day after the first attempt (records: ${recordsUsers})`, async (t) => {
+  test(`checks tolerate an unfinished full backup for a day after the first attempt (auth records: ${recordsUsers})`, async (t) => {
     const { path, writer, folder, restore } = await newChain(t);
     const beginBackup = async () => await rm(join(path, folder.manifestPath((await writer.backUp()).backup)));
     t.mock.method(Date, 'now', () => writer.nowMs);
@@ -119,7 +119,7 @@ for (const recordsUsers of [true, false]) {
   });
 }
 
-test('every check fails once a change of the users has had no full backup for an hour, unless one is running', async (t) => {
+test('checks fail if no full backup has finished or is running an hour after an auth change', async (t) => {
   const { path, writer, folder, restore } = await newChain(t);
   t.mock.method(Date, 'now', () => writer.nowMs);
   await writer.backUp();
@@ -142,12 +142,12 @@ test('every check fails once a change of the users has had no full backup for an
   assert.doesNotMatch((await restore('--check')).stderr, /is due/);
 });
 
-test('a file that cannot be read is a problem with its error, and nothing advises to move or delete it', async (t) => {
+test('an unreadable file is reported with its error, without advice to move or delete it', async (t) => {
   const { path, folder, backups, restore } = await threeDays(t);
   const realNow = performance.now.bind(performance);
   t.mock.method(performance, 'now', () => 1_000 * realNow());
   for (const object of [folder.manifestPath(backups[0]), folder.startPath]) {
-    // Unlike a file without permissions, a folder in its place fails for root too.
+    // Replace the file with a folder: unlike missing permissions, that makes the read fail for root too.
     await rm(join(path, object));
     await mkdir(join(path, object));
     const listed = await restore('--list');

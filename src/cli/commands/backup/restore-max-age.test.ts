@@ -14,7 +14,7 @@ async function backedUp(t) {
   return { directory, path };
 }
 
-test('--max-age passes up to its limit, and fails for an older moment or one in the future', async (t) => {
+test('--max-age passes up to its limit, and fails if the latest restore point is older or in the future', async (t) => {
   const { path } = await backedUp(t);
   const now = t.mock.method(Date, 'now');
   const check = (ageMs, ...more) => {

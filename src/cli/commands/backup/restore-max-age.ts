@@ -12,7 +12,7 @@ import type { Terminal } from '../../terminal.ts';
 import { parseDuration } from '../../values/duration.ts';
 import { parseChain, withDestination } from './restore-destination.ts';
 
-/** Enough for the largest segment on a link of 2 Mbit/s. */
+/** Long enough to download the largest backup segment at 2 Mbit/s. */
 const REQUEST_TIMEOUT_MS = 30_000;
 const STOPPED =
   "The backup has stopped or is behind, or the store is closed: read the store's warnings, or the log of " +

@@ -1,4 +1,4 @@
-/** What every restore does, whether its data comes from a file or from a continuous backup. */
+/** Steps shared by restores from a file and from a continuous backup. */
 import { pluralize } from '../../../kernel/text/pluralize.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { splitList } from '../../../runtimes/host/net/endpoint.ts';
@@ -24,11 +24,11 @@ import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
 import type { Terminal } from '../../terminal.ts';
 
 export interface WriteOptions {
-  /** Describes the data, after the word "restored". */
+  /** Description of the restored data, printed after the word "restored". */
   readonly what: string;
-  /** Completes "That moment is …". Null if the source records no time. */
+  /** Age of the restored data, printed after "That moment is". Null if the source records no time. */
   readonly age: string | null;
-  /** Where the restored store starts. */
+  /** Revision at which the restored store starts. */
   readonly revision: number;
   /** Whether the operator already knows that the store's revisions have more than 14 digits. */
   readonly isLongExpected: boolean;
@@ -55,7 +55,7 @@ export class RestoreRun implements Disposable {
     this.progress = new ProgressLine(terminal, given.has('json'));
   }
 
-  /** Whether the other members are restored by other runs, which must get the same result. */
+  /** Whether the other members are restored by separate invocations, which must produce identical data. */
   get isOneOfSeveral(): boolean {
     return this.plan.directories.size < this.plan.members.size;
   }
@@ -67,7 +67,9 @@ export class RestoreRun implements Disposable {
     );
   };
 
-  /** Returns the error for a run that is one of several and lacks these flags. */
+  /**
+   * Returns the error for a per-member restore that lacks the `flags` that make all members start at the same revision.
+   */
   needsSameRevision(flags: string): UsageError {
     const orCopy = this.given.has('cluster') ? ', or omit --name and copy the restored directories to them' : '';
     return new UsageError(
@@ -85,7 +87,7 @@ export class RestoreRun implements Disposable {
   }
 
   /**
-   * Fails if a directory is not empty or the cluster is not there, so that it is known before the data is read.
+   * Fails early, before the backup is read, if a target directory is not empty or the target cluster is unreachable.
    * Returns the id of the cluster of `--into`, or null without that flag.
    */
   async checkTarget(): Promise<bigint | null> {
@@ -105,7 +107,7 @@ export class RestoreRun implements Disposable {
 
   /** Creates the data directories, or fills the cluster of `--into`. */
   async write(found: FoundContents, options: WriteOptions): Promise<Report & { readonly clusterId: bigint }> {
-    // Each step of a restore into a cluster is retried for a minute, so a cluster that is not there must fail first.
+    // Each step of a restore into a cluster is retried for a minute, so check first that the cluster is reachable.
     const targetId = await this.checkTarget();
     const { unknownLeases, ...contents } = await restoreLeases(found);
     const leases = describeUnknownLeases(unknownLeases);

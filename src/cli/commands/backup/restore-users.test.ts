@@ -16,7 +16,7 @@ import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const REFUSED = /users or roles (changed|may have changed) after the full backup.* add --accept-older-users\n$/s;
 
-/** A store with the key `early`, in a full backup without the role `late`. */
+/** Starts a store with the key `early`, and takes a full backup before the role `late` exists. */
 async function setUp(t, { shards = null } = {}) {
   const served = await serveMember();
   t.after(() => served[Symbol.asyncDispose]());
@@ -69,7 +69,10 @@ async function setUp(t, { shards = null } = {}) {
   };
 }
 
-/** Returns the keys of the earlier moment that the refusal names. That moment, and the flag, give the old users. */
+/**
+ * Asserts that the restore is refused, and that the suggested earlier time and the override flag both restore the old
+ * users. Returns the keys at that earlier time.
+ */
 async function assertRefused({ restore }, keys, ...flags) {
   const { code, stderr } = await restore(...flags);
   assert.equal(code, 1);
@@ -83,7 +86,7 @@ async function assertRefused({ restore }, keys, ...flags) {
 }
 
 for (const folder of ['parts', 'full']) {
-  test(`damage in "${folder}" of the newest full backup is refused if the users have changed, and only then`, async (t) => {
+  test(`with "${folder}" of the newest full backup damaged, restore falls back only if users are unchanged`, async (t) => {
     const store = await setUp(t);
     const { member, clock, follow, pathsOf, flipBit, restore } = store;
     clock.advance(DAY_MS);
@@ -107,7 +110,7 @@ for (const folder of ['parts', 'full']) {
 }
 
 for (const shards of [null, ['m']]) {
-  test(`a change of the users is refused while large uploads fail, and earlier moments are not (shards: ${shards})`, async (t) => {
+  test(`while full backups fail, restore refuses points after an auth change, but not before (shards: ${shards})`, async (t) => {
     const store = await setUp(t, { shards });
     const { member, destination, clock, follow, pathsOf, restore } = store;
     await using uploader = follow();
@@ -129,7 +132,7 @@ for (const shards of [null, ['m']]) {
   });
 }
 
-test('a change of the users is recorded before the next segment, even if no probe has seen it', async (t) => {
+test('an auth change is recorded before the next segment, even if no probe has seen it', async (t) => {
   const store = await setUp(t);
   const { member, clock, follow } = store;
   const withoutProbes = {
@@ -146,7 +149,7 @@ test('a change of the users is recorded before the next segment, even if no prob
   assert.deepEqual(await assertRefused(store, ['early', 'public', 'secret']), ['early', 'public']);
 });
 
-test('close() records a change of the users without a write, although a full backup is failing', async (t) => {
+test('close() records an auth change with no later write, even while full backups fail', async (t) => {
   const store = await setUp(t);
   store.clock.advance(DAY_MS);
   store.refuseParts();
@@ -157,7 +160,7 @@ test('close() records a change of the users without a write, although a full bac
   assert.deepEqual(await assertRefused(store, ['early']), ['early']);
 });
 
-test('a restart records nothing unless the users have changed, and a burst of changes ends restorable', async (t) => {
+test('an uploader restart writes no auth record unless users changed, and a burst of changes stays restorable', async (t) => {
   const { member, follow, pathsOf, changeUsers, restore } = await setUp(t);
   await write(member, 'later');
   await follow().close();
@@ -175,7 +178,7 @@ test('a restart records nothing unless the users have changed, and a burst of ch
   assert.equal(pathsOf('users').length, count);
 });
 
-test('in a chain without records, a skipped full backup with other users is refused, and so is a change found later', async (t) => {
+test('without auth records, restore refuses outdated users, whether a skipped full backup or a later check reveals them', async (t) => {
   const store = await setUp(t);
   const { member, destination, clock, follow, pathsOf, flipBit } = store;
   const deleteAll = (paths) => paths.map((path) => destination.objects.delete(path));
@@ -190,14 +193,14 @@ test('in a chain without records, a skipped full backup with other users is refu
   const keys = ['early', 'public', 'secret'];
   assert.deepEqual(await assertRefused(store, keys), ['early']);
 
-  // As if that full backup had never been uploaded. Nothing shows when the users changed.
+  // Simulate that the full backup was never uploaded. Nothing then shows when the users changed.
   deleteAll([pathsOf('full').at(-1), pathsOf('parts').at(-1)]);
   store.refuseParts();
   await follow().close();
   assert.deepEqual(await assertRefused(store, keys), ['early']);
 });
 
-test('a version of the users that was read earlier does not date their change', async (t) => {
+test('a stale cached auth version is not used to date an auth change', async (t) => {
   const store = await setUp(t);
   const { member, clock, follow, pathsOf } = store;
   const real = followMember(member);
@@ -214,7 +217,7 @@ test('a version of the users that was read earlier does not date their change', 
   assert.deepEqual(await assertRefused(store, ['early', 'secret']), ['early']);
 });
 
-test('an unreadable record stops no upload, and pruning deletes the records with their segments', async (t) => {
+test('an unreadable auth record blocks no upload, and pruning deletes auth records with their segments', async (t) => {
   const { member, destination, clock, follow, pathsOf, changeUsers, restore } = await setUp(t);
   const [first] = pathsOf('users');
   destination.before = (method, path) => {
@@ -232,7 +235,7 @@ test('an unreadable record stops no upload, and pruning deletes the records with
   assert.deepEqual((await restore()).roles, ['late']);
 });
 
-test('the flags that a restore suggests for a member of a cluster do not lead to older users', async (t) => {
+test('the restore flags suggested for other cluster members do not restore outdated users', async (t) => {
   const store = await setUp(t);
   store.refuseParts();
   await store.changeUsers();
@@ -247,7 +250,7 @@ test('the flags that a restore suggests for a member of a cluster do not lead to
   assert.match(stderr, REFUSED);
 });
 
-test('the loss of the record of a change does not date that change later', async (t) => {
+test('restore still refuses a point after an auth change whose record was lost', async (t) => {
   const store = await setUp(t);
   const { member, destination, clock, follow, pathsOf, restore } = store;
   await store.changeUsers();
@@ -262,7 +265,7 @@ test('the loss of the record of a change does not date that change later', async
   assert.equal((await restore('--at', `${secret}`)).code, 1);
 });
 
-test('changes that were uploaded while the version of the users was unknown do not date a change of it', async (t) => {
+test('segments uploaded while the auth version was unknown are not used to date an auth change', async (t) => {
   const store = await setUp(t);
   const { member, clock, follow, pathsOf, restore } = store;
   const real = followMember(member);
@@ -292,7 +295,7 @@ test('changes that were uploaded while the version of the users was unknown do n
   assert(code === 1 || roles.includes('late'), 'a revision after the change has the users before it');
 });
 
-test('in a chain without records, an unfinished full backup with the same users refuses nothing', async (t) => {
+test('without auth records, an unfinished full backup with unchanged users does not block a restore', async (t) => {
   const { member, destination, clock, follow, pathsOf, restore } = await setUp(t);
   clock.advance(DAY_MS);
   await write(member, 'later');
@@ -301,7 +304,7 @@ test('in a chain without records, an unfinished full backup with the same users 
   assert.partialDeepStrictEqual(await restore(), { code: 0, stderr: '' });
 });
 
-test('the moment that another refusal names is not refused for its users', async (t) => {
+test('the earlier restore point suggested after damage is not refused for outdated users', async (t) => {
   const store = await setUp(t);
   const { member, clock, follow, pathsOf, flipBit, restore } = store;
   store.refuseParts();
@@ -316,7 +319,7 @@ test('the moment that another refusal names is not refused for its users', async
   assert.partialDeepStrictEqual(await restore('--at', named), { code: 0, stderr: '' });
 });
 
-test('in a chain without records, a full backup that began early and has lost its manifest is refused', async (t) => {
+test('without auth records, restore refuses if a full backup began early and lost its manifest', async (t) => {
   const store = await setUp(t);
   await store.changeUsers();
   await write(store.member, 'secret');
@@ -325,7 +328,7 @@ test('in a chain without records, a full backup that began early and has lost it
   assert.deepEqual(await assertRefused(store, ['early', 'secret']), ['early']);
 });
 
-test("a change of the users that is undone during a full backup causes another, as etcd 3.4's version comes back", async (t) => {
+test('an auth change undone during a full backup triggers another, even if the auth version reverts (etcd 3.4)', async (t) => {
   const store = await setUp(t);
   const { member, clock, follow, restore } = store;
   const real = followMember(member);

@@ -41,7 +41,10 @@ async function serveAsEtcd(t, memberOptions = {}) {
   return { member: served.member, address: listener.address, plainAddress: served.address, logged };
 }
 
-/** Writes keys on both sides of "m", alone and together. Returns the revisions of the writes. */
+/**
+ * Writes keys on both sides of the shard boundary "m", separately and in one transaction. Returns the writes'
+ * revisions.
+ */
 async function writeHistory(member) {
   const set = (key, value, lease = 0n) => put(bytes(key), bytes(value), { lease });
   for (const id of [7n, 8n, 9n]) await member.call({ type: 'leaseGrant', id, ttlSeconds: 600 }, LONG_TIMEOUT);
@@ -139,7 +142,7 @@ for (const layout of ['single-group', 'sharded']) {
   });
 }
 
-test('users move to etcd and back, and those whose passwords etcd cannot verify are named', { skip }, async (t) => {
+test('users migrate to etcd and back, with a warning for passwords that etcd cannot verify', { skip }, async (t) => {
   const { member, address, logged } = await serveAsEtcd(t);
   const long = 'x'.repeat(73);
   const hash = await hashPassword('before', '');
@@ -187,7 +190,7 @@ test('users move to etcd and back, and those whose passwords etcd cannot verify 
   assert.match(users.renewed.passwordHash, /^\$2a\$/);
 });
 
-test('etcd continues at the revision of a store whose last write is far below it', { skip }, async (t) => {
+test("etcd resumes at the store's revision, even if the last write has a far lower one", { skip }, async (t) => {
   const [first, data] = [await serveAsEtcd(t), newPath()];
   await first.member.call(put(bytes('a'), bytes('x')), LONG_TIMEOUT);
   const { revision } = JSON.parse(
@@ -198,7 +201,7 @@ test('etcd continues at the revision of a store whose last write is far below it
   assert.equal(JSON.parse(await etcdctl(etcd, 'snapshot', 'status', file, '-w', 'json')).revision, revision);
   assert.equal(JSON.parse(await etcdctl(etcd, 'put', 'b', 'y', '-w', 'json')).header.revision, revision + 1);
   assert.equal(await etcdctl(etcd, 'get', '', '--prefix'), 'a\nx\nb\ny\n');
-  // The row that carries the revision must not be taken for a key.
+  // The placeholder row that carries the revision must not appear as a key.
   assert.equal(
     /^etcd_debugging_mvcc_keys_total (.*)/m.exec(await (await fetch(`http://${etcd}/metrics`)).text())[1],
     '2',

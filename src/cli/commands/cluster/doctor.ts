@@ -57,7 +57,10 @@ Example:
   },
 };
 
-/** Asks the cluster first, because it knows whether a disk hangs. The machine comes first in the report. */
+/**
+ * Examines the cluster before the local machine, because the cluster reports a stalled disk, on which the local check
+ * could hang. The report still lists the machine first.
+ */
 async function* examine(given: Arguments, terminal: Terminal): AsyncGenerator<Measurement | Finding> {
   const cluster: (Measurement | Finding)[] = [];
   for await (const result of examineMembers(given, terminal)) {

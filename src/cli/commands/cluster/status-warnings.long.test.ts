@@ -27,7 +27,7 @@ async function pageOf({ monitor, member }: Served): Promise<string> {
 }
 
 for (const isSharded of [false, true]) {
-  test(`status, the page and one log line say when history is most of a ${isSharded ? 'sharded' : 'single-group'} store`, async (t) => {
+  test(`status, the cluster page and the log warn when history is most of a ${isSharded ? 'sharded' : 'single-group'} store`, async (t) => {
     const events: unknown[] = [];
     const directory = await directoryWithoutRetention(t);
     await using served = await serveMember({ directory, onLog: (_, fields) => events.push(fields?.event) });

@@ -36,7 +36,7 @@ function described(...states: State[]): string {
   return describeFindings(checkCluster(viewOfAll(members, Date.now(), suggest)));
 }
 
-test('status says what is wrong, with whom, and what to do', () => {
+test('status reports each problem, the affected member and the remedy', () => {
   assert.equal(described({}, { lag: 5 }, {}), '');
   assert.match(described(null, {}, {}), /from a; one more failure stops.*--join b:2379 --replace a/s);
   assert.match(described({}, {}, {}, {}, null), /from e; 1 more may fail/);
@@ -59,7 +59,7 @@ test('status says what is wrong, with whom, and what to do', () => {
   assert.match(described({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
 });
 
-test('status blames the disk of a member that has cut itself off, and counts it as no spare', () => {
+test('status blames the stalled disk of a self-isolated member, and excludes it from fault tolerance', () => {
   const stalledDisks = [{ member: 'c', stalledMs: 12_000, isCutOff: true }];
   const sick = { stalledDisks, leader: null, lag: 500 };
   const finding = described({ stalledDisks }, {}, sick);
@@ -80,7 +80,7 @@ function reaching(others: Record<string, Reachability>): State {
   return { seesQuorum: true, members };
 }
 
-test('status advises no recovery or replacement for members that are only out of its reach', () => {
+test('status advises no recovery or replacement for members that only the CLI cannot reach', () => {
   const [all, withoutC] = [
     reaching({ b: 'reachable', c: 'reachable' }),
     reaching({ b: 'reachable', c: 'unreachable' }),
@@ -99,16 +99,16 @@ test('status advises no recovery or replacement for members that are only out of
   }
 });
 
-test('status does not suspect a member that another member reaches', () => {
+test('status does not report a member as down if another member reaches it', () => {
   assert.doesNotMatch(described(reaching({ c: 'unreachable' }), reaching({ c: 'reachable' }), null), /is running/);
 });
 
-test('status advises a replacement only if a majority has lost the member, and counts the members that it reaches', () => {
+test('status advises replacing a member only if a majority cannot reach it, and counts reachable members', () => {
   const view = reaching({ d: 'reachable', e: 'unreachable' });
   assert.match(described(view, view, view, null, null), /from e; 1 more may fail.*--replace e.*d is not reachable/s);
 });
 
-test('status names no command that recovers, because a member that sees no quorum may be cut off', () => {
+test('status suggests no recovery command, because a member without a quorum may just be partitioned', () => {
   const cutOff = { leader: null, groups: 3, leaderlessGroups: 3 };
   for (const text of [
     described({ leader: null }, null, null),
@@ -120,19 +120,19 @@ test('status names no command that recovers, because a member that sees no quoru
   }
 });
 
-test('a voter that is low on disk space is no spare', () => {
+test('a voter that is low on disk space does not count toward fault tolerance', () => {
   const low = { disk: { freeBytes: 2e6, totalBytes: 1e9, isLow: true } };
   assert.match(described(low, {}, {}), /^note: a \(2.0 MB free\) is low on disk space: writes need a majority/);
   assert.match(described(low, {}, {}, {}, null), /from e; one more failure stops writes/);
   assert.match(described(low, {}, null), /from c; too few of the others have disk space/);
   assert.match(described({}, {}, {}, {}, { ...low, learner: true }, null), /from f; 1 more may fail/);
   assert.match(described({ ...low, groups: 3 }, {}, {}), /^note: a .* each group with a replica there.* shards\n$/s);
-  // A member's own report is later than its peer's.
+  // A member's own disk report is more recent than its peer's report about it.
   const leader = { otherDisks: [{ member: 'b', freeBytes: 2e6, isLow: true }] };
   assert.equal(described(leader, { disk: { ...low.disk, isLow: false } }, {}), '');
 });
 
-test('the free disk follows the columns of earlier releases, which scripts find by position', async (t) => {
+test('the free-disk column comes after the older columns, which scripts select by position', async (t) => {
   await using served = await serveMember({ directory: temporaryDirectory(t) });
   await served.member.call(put(Buffer.of(1), Buffer.of(1)));
   const { stdout } = await runRecorded(['status', '--endpoints', served.address]);
@@ -156,7 +156,7 @@ test('status reports under-replicated groups, as a problem if the nodes could ho
   assert.match(described({ groups: 3 }, learner, learner), /^problem: the core has only 1 of 3 voters.*--moves 8/s);
 });
 
-test('status notices endpoints of two clusters, though their members have one name', async () => {
+test('status detects endpoints of two clusters, even if their members have the same name', async () => {
   await using one = await serveMember();
   await using other = await serveMember();
   for (const { member } of [one, other]) await member.call(put(Buffer.of(1), Buffer.of(1)));
@@ -164,7 +164,7 @@ test('status notices endpoints of two clusters, though their members have one na
   assert.deepEqual([code, JSON.parse(stdout).findings[0].code], [1, 'severalClusters']);
 });
 
-test('doctor says what is too slow, with the numbers, and leaves nothing behind', async (t) => {
+test('doctor reports what is too slow, with measurements, and cleans up after itself', async (t) => {
   const directory = temporaryDirectory(t);
   await using served = await serveMember({ peerAddress: { host: '127.0.0.1', port: 1 } });
   await served.member.call(put(Buffer.of(1), Buffer.of(1)));

@@ -50,7 +50,7 @@ Example:
   },
 };
 
-/** A new column goes last, because scripts find the others by position. */
+/** Formats the member table. Add new columns at the end, because scripts select columns by position. */
 function table(members: readonly MemberReport[]): string {
   const hasCertificates = members.some(({ status }) => status?.certificates?.length);
   const hasDisks = members.some(({ status }) => status?.disk !== undefined);
@@ -88,7 +88,7 @@ function table(members: readonly MemberReport[]): string {
   ]);
 }
 
-/** Shows the leader's retention, because a store without a setting follows the leader's option. */
+/** Describes the leader's history retention, which applies when the store has no cluster-wide retention setting. */
 function describeHistory(members: readonly MemberReport[]): string {
   const leader = members.find(({ name, status }) => status?.leader === name)?.status;
   if (leader?.keepHistory === undefined) return '';
@@ -96,7 +96,7 @@ function describeHistory(members: readonly MemberReport[]): string {
   return `history: keeps ${describeRetention(leader.keepHistory)}${origin}\n`;
 }
 
-/** A backup that fails or lags is among the findings. */
+/** Describes healthy continuous backups. Failing or lagging backups are reported as findings instead. */
 function describeBackups(members: readonly MemberReport[]): string {
   const lines = members.flatMap(({ name, status }) => {
     if (status?.backup === undefined || ['failing', 'lagging'].includes(backupState(status.backup))) return [];

@@ -1,5 +1,5 @@
 // Slow: the quick run omits this file.
-/** The `collection` commands beside concurrent writers, on the stores that differ from a single member. */
+/** Tests the `collection` commands with concurrent writers, against a sharded store and against etcd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Etcd, isEtcdMissing } from '../../../../test/support/servers/etcd.ts';

@@ -19,7 +19,7 @@ async function faultsOf(command) {
   ];
 }
 
-test('verify finds each kind of fault and writes nothing, and repair leaves only those of the entries', async () => {
+test('verify finds each kind of fault without writing, and repair fixes index rows but not entries', async () => {
   for (const key of ['a', 'b', 'c', 'd']) await users.put(key, { email: key });
   assert.deepEqual(await faultsOf('verify users/'), [0]);
   await store.delete('users/a');
@@ -60,7 +60,7 @@ test('indexes on arrays and on missing values are listed, verified and repaired'
   assert.deepEqual(await faultsOf('verify posts/ --namespace t1/'), [0]);
 });
 
-test('a repair does not make an index ready, and the rows that a build has not reached are no faults', async () => {
+test('repair does not mark an index ready, and rows not yet built are not faults', async () => {
   for (const key of ['old', 'new']) await store.put(`users/${key}`, JSON.stringify({ email: key }));
   // This stores the definitions. A new unique value would also build the index.
   await users.put('new', { email: 'new' });
@@ -94,7 +94,7 @@ test('a collection or an index that does not exist is a usage error, and unreada
   }
 });
 
-test('verify and repair report an indexed time in another spelling, and name the remedy', async () => {
+test('verify and repair report an indexed timestamp in a non-canonical format, and name the remedy', async () => {
   const times = store.collection('times/', z.any(), { indexes: { at: { fields: ['at'] } } });
   await store.put('times/old', '{"at":"2030-01-01T14:00:00+02:00"}');
   await times.index('at').build();

@@ -37,7 +37,7 @@ test('odd keys and values survive an export and an import exactly', async () => 
   await rm(file);
 });
 
-test('an entry keeps its deadline, and its index row and its marker expire with it', async () => {
+test('an exported entry keeps its expiry time, which also applies to its index row and marker', async () => {
   await usersOf(store).put('u1', { email: 'a' }, { ttlMs: HOUR_MS });
   await usersOf(store.namespace('copy/')).index('email').build();
   const { stdout, stderr } = await cli('collection export users/');
@@ -50,7 +50,7 @@ test('an entry keeps its deadline, and its index row and its marker expire with 
   assert.ok(ttlSeconds >= 3_500 && ttlSeconds < 4_600 && keys.length === 3, shown.stdout);
 });
 
-test('a value that is not JSON is named and fails the export, and locks, queues and indexes are left out', async () => {
+test('export names a non-JSON value and fails, and omits locks, queues and indexes', async () => {
   await usersOf(store).put('u1', { email: 'a' });
   await store.queue('mail').add(1);
   await using _lock = await store.lock('users/u1');
@@ -73,7 +73,7 @@ test('a value that is not JSON is named and fails the export, and locks, queues 
   assert.deepEqual([refused.code, /reserved for queues: use a backup/.test(refused.stderr)], [2, true]);
 });
 
-test('an export waits for its reader, shows one revision, and goes on after a compaction', async () => {
+test('export applies backpressure, reads at one revision, and continues after a compaction', async () => {
   const keys = Array.from({ length: 30 }, (_, at) => `k${10 + at}`);
   for (const key of keys) await store.put(`big/${key}`, JSON.stringify('x'.repeat(100_000)));
   const exportWhile = async (change) => {
@@ -94,7 +94,7 @@ test('an export waits for its reader, shows one revision, and goes on after a co
   assert.match(compacted.stderr, /warning: the export is not one snapshot/);
 });
 
-test('an export that fails leaves the earlier file, and one whose reader has gone does not succeed', async () => {
+test('a failed export leaves the existing file intact, and a closed pipe fails the export', async () => {
   await store.put('a/1', '1');
   const file = join(directory, 'kept.jsonl');
   await writeFile(file, 'earlier');
@@ -107,7 +107,7 @@ test('an export that fails leaves the earlier file, and one whose reader has gon
   assert.deepEqual([broken.code, broken.stderr], [1, 'coterie: cannot write to standard output: write EPIPE\n']);
 });
 
-test('an export from a namespace without keys warns, and one of an empty collection does not', async () => {
+test('export warns about a namespace without keys, but not about an empty collection', async () => {
   await store.put('acme/other', '1');
   assert.match((await cli('collection export users/ --namespace acne/')).stderr, /the namespace has no keys/);
   assert.equal((await cli('collection export users/ --namespace acme/')).stderr, 'exported 0 entries\n');

@@ -89,7 +89,10 @@ async function exportTo(
   return await withNamespace(given, terminal, exportFrom, { signal });
 }
 
-/** A check for a warning must not fail the export, as for a user who may read only the collection. */
+/**
+ * Returns whether the namespace has no keys. Errors, such as a denied read, are ignored, because the result only
+ * decides a warning.
+ */
 async function isEmpty(namespace: Namespace): Promise<boolean> {
   const keys = namespace.range({ prefix: '' }, { limit: 1, keysOnly: true })[Symbol.asyncIterator]();
   const first = await keys.next().catch(() => null);

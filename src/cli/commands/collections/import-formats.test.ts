@@ -77,14 +77,14 @@ test('Extended JSON becomes plain JSON with all its digits', async () => {
   assert.match(stderr, /^coterie: warning: integers beyond 2\^53, such as 9007199254740993 in '13'.*\n$/);
 });
 
-test('a date is never stored as another day', async () => {
+test('importing a date never changes its calendar day', async () => {
   const dates = ['2023-02-29T00:00:00Z', '2024-04-31T00:00:00Z', '2024-02-29T23:30:00-01:00', '0001-01-01 00:00:00Z'];
   const { stderr } = await cli(IMPORT, stdin(dates.map(($date) => JSON.stringify({ _id: { $date } })).join('\n')));
   assert.deepEqual(await stored('keyText'), ['users/0001-01-01T00:00:00.000Z', 'users/2024-03-01T00:30:00.000Z']);
   assert.match(stderr, /line 1 .*"\$date" must be.*\n.*line 2 /);
 });
 
-test('a key is a string or an integer, and may be nested', async () => {
+test('the key field may be a string or an integer, and may be nested', async () => {
   const ids = ['7.0E+06', '{"$numberLong":"9007199254740993"}', '{"$oid":"ab"}', '1.5', 'null', '""', '{"a":1}'];
   const input = stdin(ids.map((id) => `{"user":{"id":${id}}}\n`).join(''));
   const { stdout } = await cli('collection import users/ --key-field user.id', input);
@@ -105,7 +105,7 @@ test('an indented line below a malformed one does not stop the import', async ()
   assert.equal(stdout, 'imported 3 entries, 4 documents refused\n');
 });
 
-test('a nested object of a document of several lines is never imported as a document', async () => {
+test('an object nested in a multi-line document is never imported as its own document', async () => {
   const rest = ' "items": [\n  {"_id": "nested"}\n ]}\n';
   for (const start of ['{"_id": "a"}\n{\n "_id": "b",\n', '{"_id": "a", "owner": {},\n']) {
     const { code, stderr } = await cli(IMPORT, stdin(start + rest));

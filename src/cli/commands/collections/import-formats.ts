@@ -20,7 +20,7 @@ const FROM_ARRAY = `convert an array of entries with jq -c '.[]'. ${FOR_DOCUMENT
 export interface ImportFormat {
   /** What the report calls one item of the file. */
   readonly unit: 'line' | 'document';
-  /** Follows the name of a file whose first items are all malformed. */
+  /** Error text printed after the file's name if its first items are all malformed. */
   readonly mismatch: string;
   split(chunks: AsyncIterable<Uint8Array>, name: string): AsyncIterable<readonly ImportLine[]>;
   parse(text: string): ParsedEntryLine;
@@ -68,7 +68,10 @@ function documents(keyField: string, warn: (message: string) => void): ImportFor
   };
 }
 
-/** Refuses a file that is one JSON document, some of whose lines may look like entries. */
+/**
+ * Splits JSON Lines input. Rejects a file that is a single JSON document, because some of its lines may look like
+ * entries.
+ */
 async function* jsonLines(chunks: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<Line[]> {
   let first: Line | undefined;
   for await (const lines of jsonLineBatches(chunks, name, `put each entry on its own line, and ${FROM_ARRAY}`)) {

@@ -62,7 +62,7 @@ test('--overwrite replaces values, index rows and TTLs', async () => {
   assert.equal((await store.get('users/u2')).lease, 0n);
 });
 
-test('a key that an earlier line has is refused with both lines, in every run and with --overwrite', async () => {
+test('a duplicate key is rejected with both line numbers, on every run and with --overwrite', async () => {
   const between = Array.from({ length: 20 }, (_, at) => [`k${at}`, at] as const);
   const input = entries(['7', 'first'], ['7', 'first'], ...between, ['7', 'last']);
   for (const flags of [' --overwrite', ' --overwrite', '']) {
@@ -73,7 +73,7 @@ test('a key that an earlier line has is refused with both lines, in every run an
   }
 });
 
-test('an interrupted import says how far it came, and the next one writes only the rest, in batches', async () => {
+test('an interrupted import reports its progress, and a rerun writes only the rest, in batches', async () => {
   await users.index('email').build();
   const pairs = Array.from({ length: 900 }, (_, at) => [`u${at}`, { email: `${at}@a`, team: 'red' }] as const);
   const pipe = new PassThrough();
@@ -113,7 +113,7 @@ test('an import maintains an index that is added while it runs', async () => {
   assert.equal(await ownerOf('b'), 'u2');
 });
 
-test('a key of a queue, or of an indexed collection with another prefix, is refused', async () => {
+test('import rejects keys that belong to a queue or to another indexed collection', async () => {
   await users.index('email').build();
   await usersOf(store.namespace('t1/')).index('email').build();
   const input = entries(['users/u1', {}], ['queue/mail/x', 1], ['', 1], ['notes/1', 1]);

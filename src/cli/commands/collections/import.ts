@@ -31,10 +31,10 @@ const CHUNK_BYTES = 256 * 1024;
 const ENTRIES_PER_SECOND_MAX = 1_000_000;
 
 interface Input {
-  /** Names the input in messages. */
+  /** Name of the input in messages. */
   readonly name: string;
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** Null for a pipe. */
+  /** Size of the input, or null for a pipe. */
   readonly totalBytes: number | null;
 }
 
@@ -105,8 +105,9 @@ Example:
 };
 
 /**
- * A command must not hold a directory's lock while it waits for a pipe. Nor can it be the client of an export at the
- * pipe's other end, which ends first.
+ * Returns whether piped input must be buffered before the data directory is opened. The import must not hold the
+ * directory's lock while it waits for the pipe. Nor can it open the directory through an export that writes to the
+ * pipe, because the export exits first.
  */
 async function needsSpooling(given: Arguments, { totalBytes }: Input): Promise<boolean> {
   const directory = given.text('data');
@@ -181,7 +182,7 @@ function explainHiddenIndexes(error: unknown, given: Arguments, prefix: string):
   return Object.assign(new CommandFailure(message, { cause: error }), { code: error.code });
 }
 
-/** An interruption also ends the wait for a pipe that has nothing to read. */
+/** Yields the input's chunks. `signal` also aborts a read that is blocked on an empty pipe. */
 async function* readChunks(
   { name, chunks }: Input,
   signal: AbortSignal | undefined,

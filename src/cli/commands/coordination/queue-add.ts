@@ -128,7 +128,10 @@ function lastIndexesOf(duplicates: readonly string[], ids: readonly string[]): S
   return new Set(duplicates.flatMap((id) => indexesById.get(id)?.pop() ?? []));
 }
 
-/** The library names a job by its index, which is not its line: lines count from 1, and may be blank. */
+/**
+ * Rewrites an error to name the job's input line. The library reports an array index, which differs because lines count
+ * from 1 and may be blank.
+ */
 function withPlace(error: unknown, places: readonly string[]): unknown {
   if (!(error instanceof Error && 'jobIndex' in error)) return error;
   const outcome = isTooLarge(error) ? '. No job was added' : '';
@@ -136,7 +139,7 @@ function withPlace(error: unknown, places: readonly string[]): unknown {
   return error;
 }
 
-/** Returns the jobs in order, each under the name that errors use for it. */
+/** Returns the jobs in input order, keyed by the label that error messages use for each. */
 async function parseJobs(given: Arguments, terminal: Terminal): Promise<Map<string, NewJob<unknown>>> {
   const options = parseAddOptions(given);
   if (given.at(1) !== '-') {
@@ -154,7 +157,7 @@ async function parseJobs(given: Arguments, terminal: Terminal): Promise<Map<stri
   return jobs;
 }
 
-/** The library validates the values of the fields. */
+/** Checks that a parsed line is an object with only known job fields. The library validates their values. */
 function asJob(line: unknown, what: string): NewJob<unknown> {
   if (typeof line !== 'object' || line === null || !('value' in line)) {
     throw new UsageError(`with --with-options, ${what} must be an object such as {"value":"hello","priority":5}`);
@@ -192,7 +195,7 @@ function parseAddOptions(given: Arguments): AddOptions & DebounceOption {
   };
 }
 
-/** A script may compute the delay from a time that has just passed, so a negative one counts as 0. */
+/** Parses a delay. A negative delay counts as 0, because a script may compute it from a time that has just passed. */
 export function parseDelay(text: string, what: string): number {
   const unsigned = text.replace(/^-(?=[\d.])/, '');
   const delayMs = parseDuration(unsigned, what, { bareMs: SECOND_MS, minMs: 0, maxMs: 3_000_000_000 * SECOND_MS });

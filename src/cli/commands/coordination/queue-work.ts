@@ -78,7 +78,7 @@ Example:
       ttlSeconds: parseTtlSeconds(given),
       // A fatal error stops the worker and is rethrown below, and `reportOutages` covers outages.
       onError: (error: unknown, job: Job<unknown> | undefined): void => {
-        const subject = error instanceof JobError ? '' : `job '${job?.id}': `; // such an error names its job
+        const subject = error instanceof JobError ? '' : `job '${job?.id}': `; // a JobError already names its job
         if (job !== undefined) terminal.warn(`coterie: ${subject}${describeFailure(error).error}`);
         else if (!isFatal(error)) terminal.warn(`coterie: ${describeFailure(error).error}`);
       },
@@ -108,7 +108,7 @@ Example:
   },
 };
 
-/** Returns the job's result. */
+/** Runs the user's program for one job, and returns the job's result. */
 async function runJob(given: Arguments, job: Job<unknown>, noRetryCode: number | undefined): Promise<unknown> {
   const { id, value, attempt, group = '', signal } = job;
   const output: Buffer[] = [];

@@ -121,7 +121,7 @@ test('jobs are added from stdin, shown, cancelled and paused', async (t) => {
   assert.equal(await printed('queue drain mail --json'), '{"removed":0}\n');
 });
 
-test('a worker stores results, fails without a retry, and gives up a job at its shutdown deadline', async (t) => {
+test('a worker stores results, fails a job without retrying, and releases a job at its shutdown deadline', async (t) => {
   const { store, printed, refused, work } = await setUp(t);
   const script = 'v=$(cat); case $v in 0) exit 65;; 1) sleep 600;; *) echo "[$v]";; esac';
   const stop = work('q --result --no-retry-code 65 --rate-limit 100/s --shutdown-timeout 0', script);
@@ -139,7 +139,7 @@ test('a worker stores results, fails without a retry, and gives up a job at its 
   assert.equal(await printed('queue result q slow'), '"second try"\n');
 });
 
-test('groups, duplicates and dead letters, and discard without an id', async (t) => {
+test('the CLI supports job groups, deduplication, dead letters, and discard without an id', async (t) => {
   const { store, run, printed, refused, work } = await setUp(t);
   await refused('queue add q 1 --group g --priority 1', 2, /--priority cannot be combined with --group/);
   await refused('queue add q 1 --dead-letter q', 2, /another queue/);
@@ -159,7 +159,7 @@ test('groups, duplicates and dead letters, and discard without an id', async (t)
   assert.equal(await printed('queue discard q'), '2\n');
 });
 
-test('debounced jobs, and changing a delay', async (t) => {
+test("the CLI debounces jobs and changes a job's delay", async (t) => {
   const { printed, refused } = await setUp(t);
   await refused('queue add q 1 --debounce-key k --id a', 2, /--debounce-key cannot be combined with --id/);
   const id = (await printed('queue add q 1 --debounce-key k --delay 1h')).trim();
@@ -169,7 +169,7 @@ test('debounced jobs, and changing a delay', async (t) => {
   assert.equal(await printed('queue list q'), `${id}\tdelayed\t0\t2\n`);
   const { dueAt } = JSON.parse(await printed('queue list q --json'));
   assert.match(await printed(`queue get q ${id}`), new RegExp(`\ndue +${dueAt}\n$`));
-  // Scripts take whatever follows the value for the job's error.
+  // Scripts read everything after the value as the job's error.
   assert.deepEqual((await printed('queue list q --long')).split('\t').slice(9), ['2\n']);
   assert.equal(await printed(`queue change-delay q ${id} 0 --json`), '{"delayMs":0}\n');
   await refused(`queue change-delay q ${id} 0`, 1, /its state is waiting/);
@@ -204,7 +204,7 @@ test('crons are listed, triggered and removed', async (t) => {
   for (const verb of ['trigger', 'remove']) await refused(`cron ${verb} report`, 4, /no cron/);
 });
 
-test('cron trigger takes the time that the run stands for, and cron list shows a pending retry', async (t) => {
+test("cron trigger accepts the run's scheduled time, and cron list shows a pending retry", async (t) => {
   const { store, printed, refused } = await setUp(t);
   const ran = Promise.withResolvers<Date>();
   await using _cron = await store.cron('c', '0 0 0 1 1 * 2199', ({ at }) => ran.resolve(at));

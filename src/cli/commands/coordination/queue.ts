@@ -337,7 +337,10 @@ function historyOf({ group, addedAt, startedAt, finishedAt, host, pid }: JobDeta
   return { group, added, started, finished, host, pid };
 }
 
-/** No field can be added: scripts select fields by position, and take whatever follows the value for the error. */
+/**
+ * Formats a job as one line. Do not add fields: scripts select them by position, and read everything after the value as
+ * the error.
+ */
 function toLine(job: JobStatus<unknown>, isLong: boolean): string {
   const { id, state, attempts, value, error } = job;
   const cells = [

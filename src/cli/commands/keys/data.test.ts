@@ -44,7 +44,7 @@ async function smallBackup(): Promise<string> {
   return (await saveBackup(streamBackup(served.member), newPath())).file;
 }
 
-test('a backup holds one moment, though all is deleted, compacted and flushed while it is read', async () => {
+test('a backup is a consistent snapshot, even if all keys are deleted, compacted and flushed meanwhile', async () => {
   await using served = await serveMember({ directory: newPath() });
   await using store = connect(served.address);
   await Promise.all(Array.from({ length: 1_200 }, (_, n) => store.put(`k${n % 700}`, `${n}`)));
@@ -66,14 +66,14 @@ test('a backup holds one moment, though all is deleted, compacted and flushed wh
   assert.deepEqual(await everything(restored), before);
 });
 
-test('a backup that is cut off leaves the file of its name as it was, and nothing else', async () => {
+test('an interrupted backup leaves the existing file unchanged, and no temporary file', async () => {
   const file = await smallBackup();
   const [whole, names] = [await readFile(file), await readdir(root)];
   await assert.rejects(saveBackup(Readable.from([whole.subarray(0, 544)]), file), { code: 'backupDamaged' });
   assert.deepEqual([await readFile(file), await readdir(root)], [whole, names]);
 });
 
-test('restore refuses damaged files and used directories, and makes nothing then', async () => {
+test('restore rejects damaged files and non-empty directories, and creates nothing', async () => {
   const [file, other, data] = [await smallBackup(), newPath(), newPath()];
   const whole = await readFile(file);
   const flipped = (at: number) => whole.map((byte, index) => (index === at ? byte ^ 1 : byte));
@@ -89,7 +89,7 @@ test('restore refuses damaged files and used directories, and makes nothing then
   await refused(/is not empty .* give another directory/, 'restore', file, '--data', root);
 });
 
-test('a second restore of one backup begins above the revisions of the first, as another cluster', async () => {
+test("restoring a backup again creates a new cluster that starts above the first restore's revisions", async () => {
   const file = await smallBackup();
   const live = async () => {
     const data = newPath();
@@ -102,7 +102,7 @@ test('a second restore of one backup begins above the revisions of the first, as
   assert.notEqual(second.clusterId, first.clusterId);
 });
 
-test('members that are restored apart are of one cluster only at one revision', async () => {
+test('separately restored members form one cluster only if they start at the same revision', async () => {
   const typed = ['restore', await smallBackup(), '--cluster', 'a=x:1,b=y:1', '--json'];
   const idOf = async (name: string, revision: string) =>
     JSON.parse(await printed(...typed, '--data', newPath(), '--name', name, '--revision', revision)).clusterId;
@@ -112,7 +112,7 @@ test('members that are restored apart are of one cluster only at one revision', 
   assert.notEqual(await idOf('b', '101'), id);
 });
 
-test('who joins a restored store is sent its keys, which no log has', async () => {
+test('a member that joins a restored store receives the restored keys, which are not in the log', async () => {
   const directory = newPath();
   const { clusterId } = JSON.parse(await printed('restore', await smallBackup(), '--data', directory, '--json'));
   const [a, b] = (await freePorts(2)).map((port) => ({ host: '127.0.0.1', port }));
@@ -145,7 +145,7 @@ test('--every and --keep leave the newest backups, and all other files', async (
   assert.deepEqual([code, left], [0, [join(directory, 'by-hand.backup'), ...saved]]);
 });
 
-test('keys and leases go from an etcd through directories and a server back to it', withEtcd, async (t) => {
+test('copy moves keys and leases from etcd through directories and a server back to etcd', withEtcd, async (t) => {
   const etcd = await Etcd.start();
   t.after(() => etcd.stop());
   await using served = await serveMember();
@@ -164,7 +164,7 @@ test('keys and leases go from an etcd through directories and a server back to i
   await copy(etcd.address, served.address); // the lease is there already
   await etcdctl(etcd.address, 'lease', 'revoke', lease);
   await store.delete({ all: true });
-  // Between two servers nothing but the copy keeps a process going.
+  // In a copy between two servers, only the copy itself keeps the process alive.
   const back = await coterie(['copy', served.address, etcd.address, '--accept-lower-tokens']);
   assert.equal(back.stdout, 'copied 2 keys and 1 lease\n');
   assert.deepEqual(await held(), before);
@@ -173,7 +173,7 @@ test('keys and leases go from an etcd through directories and a server back to i
 });
 
 test(
-  'either protocol raises NOSPACE beyond the quota, which outlasts a restart and ends as in etcd',
+  'exceeding the quota raises NOSPACE over both protocols, and the alarm survives a restart and clears as in etcd',
   withEtcd,
   async () => {
     const options = { directory: newPath(), quotaBytes: 10_000 };
@@ -206,7 +206,7 @@ test(
   },
 );
 
-test('users come along, and logged-in watchers continue', async () => {
+test('a restore preserves users, and authenticated watchers resume on the restored store', async () => {
   const [file, directory] = [newPath(), newPath()];
   await using old = await serveMember();
   const at = ['--endpoints', old.address];
@@ -232,7 +232,7 @@ test('users come along, and logged-in watchers continue', async () => {
   assert.deepEqual([copied.code, copied.stdout], [0, 'copied 1 key\n']);
 });
 
-test('a store that keeps two revisions compacts the others by itself', async () => {
+test('a store that retains two revisions auto-compacts the older ones', async () => {
   await using store = await open(':memory:', { keepHistory: { revisions: 2 } });
   for (let revision = 2; revision <= 9; revision += 1) await store.put('k', `${revision}`);
   await until(

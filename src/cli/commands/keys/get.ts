@@ -11,7 +11,7 @@ import { writePieces } from '../../output/pieces.ts';
 import type { Terminal } from '../../terminal.ts';
 
 const HELD_BYTES_MAX = 64 * 1024 * 1024;
-/** Estimated memory of a key in addition to its bytes. */
+/** Estimated memory overhead per key-value pair. */
 const KEY_OVERHEAD_BYTES = 256;
 
 interface Found {
@@ -80,16 +80,16 @@ Example:
   },
 };
 
-/** A missing key is an error, because its output would equal that of an empty value. */
+/** Prints only the value. A missing key is an error, because its output would look like an empty value. */
 function printRaw(terminal: Terminal, typedKey: string, { kvs: [kv] }: Found): Promise<void> {
   if (kv === undefined) throw new CommandFailure(`the key '${typedKey}' does not exist`);
   return terminal.write(terminal.isTty ? valueLine(terminal, kv.value) : kv.value);
 }
 
 /**
- * Reads the keys at one revision, and yields them in at least one batch. The first batch is large, so that a read that a
- * compaction overtakes can start again as a single request, before anything is printed.
- * @param revision  the revision to read, unless the user has named one. A read that starts again yields its own
+ * Reads the keys at one revision, and yields them in at least one batch. The first batch is large, so that if a
+ * compaction removes that revision, the read can be retried as a single request before anything is printed.
+ * @param revision  the revision to read, unless the user has named one. A retried read yields its own revision
  */
 async function* readAll(
   store: Namespace,

@@ -7,7 +7,7 @@ import { cliAt, servedCollections } from '../collections/served-collections.fixt
 
 const { store, cli } = await servedCollections();
 
-test('a deadline shows its remaining time, is not listed, and cannot be revoked or renewed', async () => {
+test('a per-key deadline shows its TTL like a lease, but cannot be listed, revoked or renewed', async () => {
   await cli('put t/k v --ttl 1h');
   const id = leaseDigits((await store.get('t/k')).lease);
   assert.match((await cli(`lease ttl ${id}`)).stdout, /^3\d\d\d s until the deadline\nt\/k\n$/);
@@ -28,7 +28,7 @@ test('a deadline shows its remaining time, is not listed, and cannot be revoked 
   assert.equal(await store.count({ prefix: 't/' }), 2);
 });
 
-test('in a store without deadlines, a lease may have the id of a deadline', async () => {
+test('in a store without per-key deadlines, a lease may use an id from their range', async () => {
   await using served = await serveMember({ avoidsDeadlines: true });
   const [run, id] = [cliAt(served.address), deadlineIdAfter(0)];
   await served.member.call({ type: 'leaseGrant', id, ttlSeconds: 600 });

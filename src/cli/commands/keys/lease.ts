@@ -201,7 +201,7 @@ function leaseNotFound(id: string): CommandFailure {
   return new CommandFailure(`lease ${id} not found: it has expired, was revoked, or was never granted`);
 }
 
-/** Runs `use` on the whole store, to which leases belong. */
+/** Runs `use` on the whole store, because leases are not scoped to a namespace. */
 function withLeases<T>(
   given: Arguments,
   terminal: Terminal,

@@ -26,7 +26,7 @@ test('--stdin works with the other flags, and --hex applies only to the key', as
   assert.notEqual(lease, 0n);
 });
 
-test('a value that is missing, empty on stdin, given twice or endless leaves the key as it was', async () => {
+test('put leaves the key unchanged if the value is missing, empty on stdin, given twice or endless', async () => {
   await store.put('config', 'kept');
   async function* endless() {
     for (const chunk = Buffer.alloc(2 ** 20); ;) yield chunk;
@@ -48,7 +48,7 @@ test('a value that is missing, empty on stdin, given twice or endless leaves the
   assert.equal((await store.get('config')).valueText, 'kept');
 });
 
-test('a dash is a value, with a warning if input is piped', async () => {
+test('put stores "-" literally, with a warning if stdin is piped', async () => {
   assert.equal((await cli('put a -')).stderr, '');
   assert.equal((await cli('put b other', { isInputPiped: () => true })).stderr, '');
   const { code, stderr } = await cli('put c -', { ...stdin('unread'), isInputPiped: () => true });
@@ -88,7 +88,7 @@ test('get --raw distinguishes an empty value from a missing key, reads old revis
   });
 });
 
-test('get --raw refuses the flags that print more or less than one value', async () => {
+test('get --raw rejects flags that would print anything but a single value', async () => {
   for (const flag of ['--prefix', '--range z', '--keys-only', '--json']) {
     const { code, stdout, stderr } = await cli(`get k --raw ${flag}`);
     assert.deepEqual([code, stdout], [2, '']);

@@ -42,7 +42,8 @@ Example:
     if (ttlMs !== undefined && typed !== undefined)
       throw new UsageError('--ttl and --lease cannot be combined: give only one');
     const ifAbsent = given.has('if-absent');
-    // Before the store is opened, because the input may come from a command that needs the same directory.
+    // Read the value before opening the store, because stdin may come from a command that needs the same data
+    // directory.
     const value = await readValue(given, terminal);
     const { revision, succeeded } = await withNamespace(given, terminal, async (store) => {
       const result = await store.put(key, value, { lease, ttlMs, ifAbsent });

@@ -64,7 +64,7 @@ Example:
   },
 };
 
-/** The library's advice after a compaction names its options, and not this command's flags. */
+/** Rewords a compaction error so that its advice names this command's flags instead of the library's options. */
 function withFlagName(error: unknown): unknown {
   if (!(error instanceof WatchCompactedError)) return error;
   const problem = `the watch needs revision ${error.nextRevision}, but history before revision ${error.oldestRevision} is compacted`;

@@ -29,7 +29,8 @@ describe('coterie ask', () => {
       const { code, stdout, stderr } = await ask(question(name));
       assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
       const golden = fileURLToPath(new URL(`../../golden/ask-${name}.txt`, import.meta.url));
-      const told = stdout.replace(/\d+ distinct states/, 'N distinct states'); // it changes with any change of the protocol
+      // The count varies with any change to the protocol.
+      const told = stdout.replace(/\d+ distinct states/, 'N distinct states');
       t.assert.fileSnapshot(told, golden, { serializers: [String] });
     });
   }
@@ -62,7 +63,7 @@ describe('coterie ask', () => {
     assert.deepEqual([generals.isPossible, generals.agreeing], [false, '32']);
   });
 
-  it('exits with 3 if the search was cut short, and claims nothing that it does not know', async () => {
+  it('exits with 3 and makes no unproven claim if the search stopped early', async () => {
     const { code, stdout } = await ask(question('2-both-time-out'), '--states', '20');
     assert.equal(code, 3);
     assert.match(stdout, /^FOUND SO FAR: .*There may be more\.$/m);

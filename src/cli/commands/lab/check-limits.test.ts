@@ -4,7 +4,7 @@ import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const CHECK = ['check', 'raft', '--nodes', '7'];
 
-test('a search that fills the memory is cut short, and says so', async (t) => {
+test('a search that reaches the memory limit stops early, and reports the limit', async (t) => {
   t.mock.method(process.memoryUsage, 'rss', () => 2 ** 40);
   const { code, stdout, stderr } = await runRecorded(CHECK);
   assert.equal(code, 3);

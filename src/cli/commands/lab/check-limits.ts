@@ -1,4 +1,6 @@
-/** The limits of a search without `--states`. They end it with an inconclusive verdict, before the process is killed. */
+/**
+ * Default limits of a model check without `--states`. They stop it with an inconclusive verdict before memory runs out.
+ */
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { grouped } from '../../../runtimes/check/counted.ts';

@@ -23,10 +23,10 @@ async function refused(typed: readonly string[], message: RegExp): Promise<void>
   assert.match(stderr, message);
 }
 
-/** Makes a module one that asks for something. */
+/** Source text that gives a module one trivial property to check. */
 const ASKING = 'export const spec = { invariants: { any: () => null } };';
 
-/** It counts to 99, and 13 must not come. It is written as JavaScript, with no imports. */
+/** A model that counts to 99, with the invariant that 13 is never reached. Plain JavaScript, with no imports. */
 const COUNTER = `
 export const model = {
   initial: () => [0],
@@ -50,7 +50,7 @@ describe('coterie check', () => {
     return file;
   }
 
-  it('exits with 0 if everything was searched and holds', async () => {
+  it('exits with 0 if the search is exhaustive and every property holds', async () => {
     const { code, stdout, stderr } = await check(NAIVE);
     assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
     assert.match(
@@ -60,7 +60,7 @@ describe('coterie check', () => {
     assert.match(stdout, /'twoHadIt' is reached in 6 steps/);
   });
 
-  it('exits with 1 if something is violated, and reports the run', async () => {
+  it('exits with 1 on a violation, and prints the counterexample', async () => {
     const { code, stdout } = await check(NAIVE, '--faults', 'crashes=1');
     assert.equal(code, 1);
     assert.match(stdout, /'mutualExclusion' is violated after 6 steps: ann and bob hold the lock at once/);
@@ -68,7 +68,7 @@ describe('coterie check', () => {
     assert.match(stdout, /ann: holds was false, is now true/);
   });
 
-  it('says of a protocol that writes which crashes were left out, and finds what they lose on request', async () => {
+  it('reports which crashes it skipped for a protocol that writes to disk, and finds their data loss on request', async () => {
     const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
     const text = `import { Process } from '${kernel}';
 class Keeper extends Process {
@@ -102,7 +102,7 @@ export const spec = { invariants: { isKept: (world) => (isLost(world) ? 'it is l
       assert.doesNotMatch((await check('transport', ...flags)).stderr, /disk: 'explicit'/);
   });
 
-  it('exits with 0 if all holds within a bound that was asked for, and says which', async () => {
+  it('exits with 0 if every property holds within a requested bound, and prints the bound', async () => {
     for (const [limit, bound] of [
       [['--depth', '12'], 'at most 4 timers fire in a run; at most 12 steps per run'],
       [['--states', '2000', '--faults', 'timers=9'], 'at most 9 timers fire in a run; the first 2,000 states'],
@@ -117,7 +117,7 @@ export const spec = { invariants: { isKept: (world) => (isLost(world) ? 'it is l
     assert.equal(verdict, 'holdsWithinBound');
   });
 
-  it('exits with 3 if the search was cut short and found nothing, or a goal lies beyond the bound', async () => {
+  it('exits with 3 if the search stopped early without a violation, or a goal lies beyond the bound', async () => {
     const sampled = await check(LOCK, '--search', 'walk', '--walks', '5');
     const short = await check(LOCK, '--depth', '3');
     for (const { code, stdout } of [sampled, short]) {
@@ -127,7 +127,7 @@ export const spec = { invariants: { isKept: (world) => (isLost(world) ? 'it is l
     assert.match(short.stdout, /'twoHadIt' was not reached/);
   });
 
-  it('counts what a budget of timers leaves out as beyond the bound', async () => {
+  it('treats states cut off by the timer budget as beyond the bound', async () => {
     const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
     const ticking = (spec: string): Promise<string> =>
       module(`import { Process } from '${kernel}';
@@ -141,7 +141,7 @@ export const check = { budgets: { timers: 2 } };`);
     assert.equal((await check(invariant, '--faults', 'timers=3')).code, 1);
   });
 
-  /** Returns the commands that a search suggests, as they are typed behind the name of the program. */
+  /** Returns the commands that a search suggests, each as the words after the program's name. */
   function suggestions(stdout: string): string[][] {
     const [, told = ''] = stdout.split('To search further:');
     return [...told.matchAll(/^ +coterie (.*)$/gm)].map(([, typed = '']) => typed.split(' '));
@@ -165,7 +165,7 @@ export const score = (world) => -[...world.processes()].length;`);
     assert.equal((await check(NAIVE)).stdout.includes('To search further'), false);
   });
 
-  it('reports an exception with its file and line, and the run from the start on', async () => {
+  it('reports an exception with its file, line and the full trace', async () => {
     const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
     const file = await module(`import { address, Process } from '${kernel}';
 class Server extends Process {
@@ -192,7 +192,7 @@ export const spec = { invariants: { any: () => null } };`);
     assert.match(violation.steps.at(-1).details[0], /^a throws: Cannot read/);
   });
 
-  it('says what is likely a mistake in the module', async () => {
+  it('warns about likely mistakes in the module', async () => {
     const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
     const process = async (body: string): Promise<Printed> => {
       const head = `import { address, Process } from '${kernel}';\nclass A extends Process { n = 0; onMessage() {} ${body} }`;
@@ -211,7 +211,7 @@ export const spec = { invariants: { any: () => null } };`);
     assert.match(thrown.stderr, /node 'a' threw during boot: boom\n {2}at A\.onStart \(.*\.js:2:\d+\)/);
   });
 
-  it('exits with the line that shows the violation in the studio, from whichever start it came', async () => {
+  it('prints the command that opens the violation in the studio, for any start state', async () => {
     for (const name of sample(['transport', 'byzantine-generals'], (each) => each === 'transport')) {
       const { code, stdout } = await check(name, '--mistake');
       assert.equal(code, 1);
@@ -222,7 +222,7 @@ export const spec = { invariants: { any: () => null } };`);
     }
   });
 
-  it('saves the run to a violation, which can be read back, and searched on from', async () => {
+  it('saves a counterexample trace, which can be loaded and used to start another search', async () => {
     const out = join(directory, 'lock.trace');
     const { stdout } = await check(NAIVE, '--faults', 'crashes=1', '--trace', out);
     assert.match(stdout, /trace saved; to view it: .* studio .*lock\.trace\n$/);
@@ -239,7 +239,7 @@ export const spec = { invariants: { any: () => null } };`);
     await refused([NAIVE, '--from', out, '--faults', 'crashes=1', '--step', '7'], /--step must be at most 6/);
   });
 
-  it('says so if there is no run to save', async () => {
+  it('reports that there is no counterexample to save', async () => {
     const { code, stderr } = await check(NAIVE, '--trace', join(directory, 'none.trace'));
     assert.equal(code, 0);
     assert.match(stderr, /none\.trace was not written: there is no counterexample to save/);
@@ -260,7 +260,7 @@ export const spec = { invariants: { any: () => null } };`);
     );
   });
 
-  it('says what an invariant has to return, as sim does, if it returns true or nothing', async () => {
+  it('explains, like sim, what an invariant must return if it returns true or undefined', async () => {
     for (const answer of ['true', 'undefined']) {
       const file = join(directory, `returns-${answer}.mjs`);
       await writeFile(
@@ -287,9 +287,10 @@ export const spec = { invariants: { fine: () => ${answer} } };`,
     assert.ok(best.states < 20, 'the score leads straight to it');
   });
 
-  it('follows the score of worlds, too', async () => {
+  it("best-first search uses the module's score function", async () => {
     const naive = new URL('../../../../examples/lock/naive.ts', import.meta.url);
-    const score = `export const score = (world) => -[...world.processes()].length;`; // first where the server is down
+    // Prefers states in which the server is down.
+    const score = `export const score = (world) => -[...world.processes()].length;`;
     const file = await module(`export { nodes, spec, check } from '${naive}';\n${score}`);
     const { code, stdout } = await check(file, '--search', 'best-first', '--faults', 'crashes=1', '--json');
     assert.equal(code, 1);
@@ -313,7 +314,7 @@ export const spec = { invariants: { fine: () => ${answer} } };`,
     }
   });
 
-  it('says what is wrong with what it is given', async () => {
+  it('reports invalid arguments', async () => {
     await refused(['nowhere.ts'], /cannot load nowhere\.ts: no such file/);
     await refused(['examples/lock/spec.ts'], /exports no nodes: write, for example/);
     await refused(

@@ -102,11 +102,14 @@ Example:
 
 const EXIT_CODES = { holds: EXIT.ok, holdsWithinBound: EXIT.ok, violated: EXIT.violated, cut: EXIT.cutShort } as const;
 
-/** These flags ask for one particular search, so an entry's further instances are left out. */
+/**
+ * Flags that request one specific search. With any of them, a catalogue protocol's additional instances are not
+ * checked.
+ */
 const SEARCH_FLAGS = ['search', 'depth', 'states', 'seconds', 'faults', 'no-symmetry', 'no-reduction', 'from', 'exec'];
 
 interface Searched {
-  /** The arguments, with the instance that was searched as the subject. */
+  /** The command's arguments, with the subject replaced by the protocol instance that was checked. */
   readonly given: Arguments;
   readonly system: ProcessModelOptions<unknown>;
   readonly model: ProcessModel<unknown>;
@@ -129,14 +132,17 @@ async function searchProcesses(
   return { given, system, model, report: { ...report, ...(restrictions !== null && { restrictions }) } };
 }
 
-/** Whether a search was neither violated nor stopped. It may still be inconclusive, because it missed a goal. */
+/**
+ * Returns whether a search finished without a violation and was not stopped. It may still be inconclusive, if it missed
+ * a goal.
+ */
 function allowsFurtherSearch({ report: { result } }: Searched): boolean {
   return result.verdict !== 'violated' && !result.cuts.some(({ by }) => by === 'caller');
 }
 
 /**
- * Searches the module, and then a catalogue entry's further instances. Reports the first violation, or else the first
- * search that is inconclusive.
+ * Model-checks the module, and then a catalogue protocol's additional instances. Reports the first violation, or else
+ * the first inconclusive search.
  */
 async function checkProcesses(
   typed: Arguments,

@@ -7,14 +7,14 @@ import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const directory = temporaryDirectory();
 
-/** Writes a protocol as a user does; its text begins in line 2. */
+/** Writes a protocol module as a user would. `text` starts on line 2. */
 async function protocol(name: string, text: string): Promise<string> {
   const file = join(directory, `${name}.ts`);
   await writeFile(file, `import { Process } from 'coterie/kernel';${text}`);
   return file;
 }
 
-test('no world is judged before all nodes have booted, nor between the starts of one node', async () => {
+test("invariants are not checked until all nodes have booted, or midway through a node's boot", async () => {
   const file = await protocol(
     'bank',
     `
@@ -44,14 +44,14 @@ const COPIES = `
   export const spec = { invariants: { aCopyIsLeft: (world) => (world.all(Replica).some(([, { has }]) => has) ? null : 'none') } };
   export const faults = [];`;
 
-test('a run that lacks something is reported with all who had it, and without who had no part', async () => {
+test('a counterexample about lost data shows every node that held it, and omits uninvolved nodes', async () => {
   const { stdout } = await runRecorded(['sim', await protocol('copies', COPIES)]);
   assert.match(stdout, /violates aCopyIsLeft .*\n.*\nthe counterexample needs no faults\n/);
   for (const node of ['a', 'b']) assert.match(stdout, new RegExp(`${node}: has was true, is now false`));
   assert.doesNotMatch(stdout, /c starts/);
 });
 
-test('a run keeps the crash that an invariant does not bear', async () => {
+test('a shrunk counterexample keeps the crash that makes an invariant throw', async () => {
   const file = await protocol(
     'unguarded',
     `
@@ -63,7 +63,7 @@ test('a run keeps the crash that an invariant does not bear', async () => {
   assert.match((await runRecorded(['sim', file])).stdout, /injected fault:\n.* a crashed\n(?:.*\n)*.* a crashes\n/);
 });
 
-test('what a process finds in its storage is reported with the step that wrote it', async () => {
+test('a counterexample includes the step that wrote what a process reads from storage', async () => {
   const file = await protocol(
     'stored',
     `
@@ -88,7 +88,7 @@ test('what a process finds in its storage is reported with the step that wrote i
   );
 });
 
-test('a loss in the middle of a long run is among its steps, and is not said to be over', async () => {
+test('a message lost midway through a long run is shown, and not described as recovered', async () => {
   const file = await protocol(
     'pings',
     `
@@ -164,7 +164,7 @@ test('an exception on a real node is reported with its file and line', async () 
   assert.match(stderr, /a failed: .*reading 'field'.*\n {2}at Careless\.onTimer \(.*real\.ts:2:\d+\)\n/);
 });
 
-test('what a node throws ends a real run, whatever its cause is', async () => {
+test('an exception in a node ends a real run, whatever its cause', async () => {
   const file = await protocol(
     'uncloneable',
     `
@@ -180,7 +180,7 @@ test('what a node throws ends a real run, whatever its cause is', async () => {
   assert.match(stderr, /a failed: boom\n {2}at Careless\.onTimer /);
 });
 
-test('a file is named as it is called, with spaces, parentheses and any letters', async () => {
+test('stack frames keep file names with spaces, parentheses and non-ASCII letters', async () => {
   const file = await protocol(
     'büro (copy)',
     `${QUIET.replace('GOAL', 'oops()')}\nexport const nodes = { a: () => new Quiet() };`,
@@ -189,7 +189,7 @@ test('a file is named as it is called, with spaces, parentheses and any letters'
   assert.deepEqual([failing.property, failing.frames[0].file], ['some', file]);
 });
 
-/** Each node turns its switch at these times. */
+/** A protocol in which each node toggles a boolean at given times. */
 const SWITCHES = `
   class Switch extends Process {
     isOn = false;
@@ -206,7 +206,7 @@ for (const [kind, spec] of Object.entries({
   invariants: "(world) => (isOn(world, 'b') && !isOn(world, 'a') ? 'b is alone' : null)",
   steps: "(before, after) => (!isOn(before, 'b') && isOn(after, 'b') && !isOn(after, 'a') ? 'b is alone' : null)",
 })) {
-  test(`a process that has come back to how it began has a part in what ${kind} find`, async () => {
+  test(`a counterexample for ${kind} includes a process that has returned to its initial state`, async () => {
     const file = await protocol(kind, `${SWITCHES}\nexport const spec = { ${kind}: { together: ${spec} } };`);
     assert.match(
       (await runRecorded(['sim', file])).stdout,
@@ -215,7 +215,7 @@ for (const [kind, spec] of Object.entries({
   });
 }
 
-test('an invariant that remembers what it has seen clears nobody', async () => {
+test('a counterexample for a stateful invariant omits no process', async () => {
   const spec = `let wasOn = false; export const spec = { invariants: { first: (world) => {
     const was = wasOn;
     wasOn = !isOn(world, 'b') && (was || isOn(world, 'a'));
@@ -240,21 +240,25 @@ const BOSSES = `
   export const nodes = { a: firm(), b: firm() };
   export const faults = ['crashes'];`;
 
-test('processes that were spawned are reported with who spawned each', async () => {
+test('spawned processes are reported with their parents', async () => {
   const spec = "export const spec = { invariants: { one: (world) => (world.all(Worker).length > 1 ? 'two' : null) } };";
   const { stdout } = await runRecorded(['sim', await protocol('spawned', BOSSES + spec)]);
   for (const node of ['a', 'b']) assert.match(stdout, new RegExp(`${node}/boss spawns 'worker'`));
 });
 
 for (const [claim, code, spec] of [
-  ['a crash is judged', 1, "invariants: { up: (world) => (world.all(Boss).length === 0 ? 'down' : null) }"],
   [
-    'a retirement is part of its step',
+    'invariants are checked after a crash',
+    1,
+    "invariants: { up: (world) => (world.all(Boss).length === 0 ? 'down' : null) }",
+  ],
+  [
+    'step properties see the removal of a child process',
     1,
     "steps: { stay: (one, next) => (next.all(Boss).length === 2 && next.all(Worker).length < one.all(Worker).length ? 'gone' : null) }",
   ],
   [
-    'processes start within the step that makes them',
+    'processes start within the step that spawns them',
     0,
     "steps: { ready: (one, next) => ([...one.all(Worker), ...next.all(Worker)].every(([, { isReady }]) => isReady) ? null : 'half') }",
   ],

@@ -119,7 +119,7 @@ for (const command of ['check', 'sim']) {
   });
 }
 
-test('sim reports a workload or judge that is not deterministic, also as JSON', async () => {
+test('sim reports a nondeterministic workload or history check, also as JSON', async () => {
   for (const more of [
     'export const workload = () => (Math.random(), []);',
     'export const judge = () => (Date.now(), null);',
@@ -144,7 +144,7 @@ function nodesThat(act) {
   return new Map([['a', () => new Actor()]]);
 }
 
-test('the library throws, and restores the platform afterwards', () => {
+test('the library throws on nondeterminism, and restores the patched globals afterwards', () => {
   const platform = () => [
     Math.random,
     Date,
@@ -165,7 +165,7 @@ test('the library throws, and restores the platform afterwards', () => {
   assert.equal(new Simulation({ seed: 1, nodes, checkDeterminism: false }).run(), 'idle');
 });
 
-test('a reference to Math.random from before the run is found by repeating steps', () => {
+test('a Math.random reference captured before the run is detected by re-executing steps', () => {
   const nodes = nodesThat(Math.random);
   assert.throws(() => explore(processModel({ nodes })), /Actor.onTimer at .* different results/);
   assert.throws(

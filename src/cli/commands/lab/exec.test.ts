@@ -11,7 +11,7 @@ import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const skip = skipWithout('sh');
 const LOCK = 'examples/external/lock.ts';
-/** A lock server that grants every request, and one that does nothing. */
+/** Shell programs for two external nodes: a lock server that grants every request, and a server that does nothing. */
 const GENEROUS = `while read -r line; do case $line in *'"src":"ann"'*) to=ann;; *) to=bob;; esac; printf '{"state":{"last":"%s"},"send":[{"dest":"%s","body":{"type":"granted"}}]}\\n' $to $to; done`;
 const SILENT = `while read -r line; do echo '{"state":0}'; done`;
 

@@ -5,7 +5,7 @@ import { registerHooks } from 'node:module';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
-test('check explores the further instances of a catalogue entry, unless a flag changes the search', async () => {
+test("check also explores a catalogue protocol's additional instances, unless a flag changes the search", async () => {
   const { code, stdout } = await runRecorded(['check', 'central-lock']);
   assert.equal(code, 0);
   assert.match(stdout, /\n {2}central-lock\/checks\/two-turns: holds, \d+ states\n/);
@@ -20,7 +20,7 @@ test('check explores the further instances of a catalogue entry, unless a flag c
   assert.equal((await reportOf('--faults', 'drops=0')).checks, undefined);
 });
 
-/** Plants a bug in a file of the catalogue, which this process must not have loaded yet. */
+/** Injects a bug into a catalogue file, which this process must not have loaded yet. */
 function plant(t: TestContext, file: string, code: string, replacement: string): void {
   const hooks = registerHooks({
     load(url, context, nextLoad) {
@@ -33,7 +33,7 @@ function plant(t: TestContext, file: string, code: string, replacement: string):
   t.after(() => hooks.deregister());
 }
 
-test('a bug that only a further instance shows fails the check, which names that instance', async (t) => {
+test('a bug found only in an additional instance fails the check, which names that instance', async (t) => {
   plant(t, 'message-broker/topics.ts', 'return words.length === 0;', 'return true;');
   const { code, stdout } = await runRecorded(['check', 'message-broker']);
   assert.equal(code, 1);
@@ -44,7 +44,7 @@ test('a bug that only a further instance shows fails the check, which names that
   assert.match(stdout, /to view: .* studio message-broker\/checks\/routing /);
 });
 
-test("a further instance's counterexample is reported, although the entry's own search missed a goal", async (t) => {
+test("an additional instance's counterexample is reported even if the main search missed a goal", async (t) => {
   plant(t, 'lease/lease.ts', "this.send(from, { type: 'granted'", "if (!from.endsWith('bob')) $&");
   const { code, stdout } = await runRecorded(['check', 'lease']);
   assert.match(stdout, /^lease\/checks\/every-client: Violation found.*'everyClientGetsTheLease' is violated/s);

@@ -13,7 +13,7 @@ const call = (process: number, f: string, asked: unknown, answered = asked) => [
 ];
 const history = (...calls: object[][]) => JSON.stringify(calls.flat());
 
-test('JSON events may be in an array or indented, and have fields of their own', async () => {
+test('JSON events may be in an array or indented, and may have extra fields', async () => {
   for (const [read, code] of [
     ['"}]', 0],
     ['other', 1],
@@ -31,7 +31,7 @@ test('JSON events may be in an array or indented, and have fields of their own',
   }
 });
 
-test('a damaged array is refused, and a wrong event in it with its line', async () => {
+test('a malformed array is rejected, and an invalid event is reported with its line', async () => {
   const [begin, end] = call(0, 'write', 1).map((event) => JSON.stringify(event));
   for (const [text, message] of [
     [`[${begin},\n${end}`, /not valid JSON: .*line 2/],
@@ -44,7 +44,7 @@ test('a damaged array is refused, and a wrong event in it with its line', async 
   }
 });
 
-test('a comment is refused in every layout', () => {
+test('a comment in a history file is rejected in every layout', () => {
   const events = [...call(0, 'write', 'http://a/*b*/ # ;'), ...call(1, 'read', null, 'http://a/*b*/ # ;')];
   const oneLine = events.map((event) => JSON.stringify(event));
   const slashes = ['// a "note: {', '/* a } note */', '/* a\n{"note":1}\n*/', '/* not closed', '# a note'];
@@ -83,7 +83,7 @@ test('text that only resembles a comment is not reported as one', async () => {
   assert.equal((await verify(edn, '--model register')).code, 0);
 });
 
-test('any process may release a mutex, but two cannot hold it', async () => {
+test('the mutex model lets any process release the lock, but not two hold it', async () => {
   assert.equal((await verify(history(call(0, 'acquire', null), call(1, 'release', null)), '--model mutex')).code, 0);
   assert.equal((await verify(history(call(0, 'acquire', null), call(1, 'acquire', null)), '--model mutex')).code, 1);
 });

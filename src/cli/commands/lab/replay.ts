@@ -160,8 +160,8 @@ function notExecuted(stamp: Stamp): NotExecuted {
 }
 
 /**
- * Returns the result for a recording that may span an upgrade. Steps of another version that this one executes
- * differently are only printed, and the remaining steps are re-executed.
+ * Returns the result for a recording that may span an upgrade. Steps that another version recorded and this version
+ * would execute differently are only printed. The other steps are re-executed.
  */
 function partlyExecuted(listed: NonNullable<RecordedRun['listed']>, count: number): NotExecuted {
   if (listed.steps === count) return notExecuted(listed);
@@ -289,7 +289,11 @@ function describeLength(trace: Trace): string {
   return trace.header.origin === 'check' ? `${steps} (${counted(trace.steps.length, 'event')})` : steps;
 }
 
-/** @param file  the trace, or null for a recording */
+/**
+ * Describes whether the replay matched the recorded run.
+ *
+ * @param file  the trace, or null for a recording
+ */
 function verdict(result: Result, file: Trace | null): string {
   if (result.type === 'notExecuted') return result.why;
   if (result.type === 'same')

@@ -22,7 +22,7 @@ function secretsIn(trace: string, secrets = [MARKER, 'scrypt']): string[] {
   return secrets.filter((secret) => trace.includes(secret) || trace.includes(Buffer.from(secret).toString('hex')));
 }
 
-/** Returns the session ids and the secrets of nonces in a saved trace, in each form in which a trace can have them. */
+/** Returns the session ids and nonce secrets found in a saved trace, in any encoding that a trace uses. */
 function sessionSecretsIn(trace: string): string[] {
   const ids = Array.from(trace.matchAll(/"(?:session":|client":")(\d{16})/g), ([, id]) => Number(id));
   const nonces = Array.from(trace.matchAll(/"nonce":"(\w{16})/g), ([, nonce]) => nonce);
@@ -62,7 +62,7 @@ async function addUsers(served) {
   await asRoot(served, 'auth enable');
 }
 
-/** Opens several sessions at once, so that one step executes several. */
+/** Opens several sessions concurrently, so that a single step executes more than one open. */
 async function openSessions({ address }) {
   const write = async () => {
     await using store = connect(address, LONG_TIMEOUT);
@@ -122,7 +122,7 @@ async function useValues(store) {
 }
 
 for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m'], 'hash partitions': 2 })) {
-  test(`a shared trace of ${layout} has no value, password hash or session id, and runs like its recording`, async (t) => {
+  test(`a redacted trace of ${layout} has no value, password hash or session id, and replays like its recording`, async (t) => {
     const [first, second] = [recorded(t), recorded(t)];
     const [a, b] = (await freePorts(2)).map((port) => ({ host: '127.0.0.1', port }));
     {
@@ -137,7 +137,8 @@ for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m']
       await store.compact((await store.put('compacted', MARKER)).revision);
     }
     {
-      // After a restart, the secrets are in the recovered log, in rows from the disk, and in what a new member fetches.
+      // After a restart, secrets appear in the recovered log, in rows read from disk, and in the data that a new member
+      // fetches.
       await using served = await serveMember({ ...first, listen: a });
       await using store = connect(served.address, ROOT);
       await using joined = await addLearner(served, store, second, { a, b });
@@ -160,7 +161,7 @@ for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m']
     }
   });
 
-  test(`a shared trace of ${layout} has no counter's value, and replays with a warning`, async (t) => {
+  test(`a redacted trace of ${layout} has no counter values, and replays with a warning`, async (t) => {
     const options = recorded(t);
     {
       await using served = await serveMember(options);
@@ -183,7 +184,7 @@ for (const [layout, shards] of Object.entries({ 'one group': null, ranges: ['m']
   });
 }
 
-test('a shared trace has no secret of a snapshot, at its sender or its receiver', async (t) => {
+test('a redacted trace has no secrets from a snapshot, on the sender or the receiver', async (t) => {
   const [first, second] = [recorded(t), recorded(t)];
   const [a, b] = (await freePorts(2)).map((port) => ({ host: '127.0.0.1', port }));
   {
@@ -192,7 +193,7 @@ test('a shared trace has no secret of a snapshot, at its sender or its receiver'
     await openSessions(served);
     await addUsers(served);
     await store.put('a', MARKER);
-    // A new file of the recording leaves at most 1 MiB of the log in memory.
+    // When the recording starts a new file, at most 1 MiB of the log stays in memory.
     await store.put('large', 'x'.repeat(2 ** 20));
     served.member.startRecordingFile();
     await eventually(() => served.member.core.acceptor.log.bytes < 2 ** 20, 'a short log');
@@ -207,7 +208,7 @@ test('a shared trace has no secret of a snapshot, at its sender or its receiver'
   }
 });
 
-test('a shared trace has nothing of a backup that was restored into the shards', async (t) => {
+test('a redacted trace has no data from a backup that was restored into the shards', async (t) => {
   const options = recorded(t);
   const backup = join(temporaryDirectory(t), 'backup');
   {

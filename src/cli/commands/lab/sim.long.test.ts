@@ -20,7 +20,7 @@ test('a protocol that holds under the faults of every seed exits with 0', async 
   assert.match(stdout, /goals reached by every seed: everybodyIsDone\n/);
 });
 
-test('a violation is shrunk, printed step by step, saved, and repeated by the line that is printed', async () => {
+test('a violation is shrunk, printed step by step, saved, and reproduced by the printed command', async () => {
   const trace = join(directory, 'forgetful.trace');
   const found = await runRecorded(['sim', FORGETFUL, '--seeds', '5', '--trace', trace]);
   assert.equal(found.code, 1);
@@ -47,7 +47,7 @@ test('a violation is shrunk, printed step by step, saved, and repeated by the li
   );
 });
 
-test('a replay reports the steps that are asked for', async () => {
+test('replay prints the requested range of steps', async () => {
   const trace = join(directory, 'asked.trace');
   await runRecorded(['sim', EXAMPLE, '--seed', '2', '--trace', trace]);
   const { stdout } = await runRecorded(['replay', trace, '--from', '3', '--to', '9', '--node', 'server', '--json']);
@@ -60,7 +60,7 @@ test('a replay reports the steps that are asked for', async () => {
   for (const { number, what } of lines) assert.ok(number >= 3 && number <= 9 && what.startsWith('server'), what);
 });
 
-test('a replay to a step before the first is a usage error, and so is searching on from a trace of the simulator', async () => {
+test('replay with --to below --from, or check --from with a simulator trace, is a usage error', async () => {
   const trace = join(directory, 'bounds.trace');
   await runRecorded(['sim', EXAMPLE, '--seed', '2', '--trace', trace]);
   const replayed = await runRecorded(['replay', trace, '--from', '5', '--to', '2']);
@@ -71,7 +71,7 @@ test('a replay to a step before the first is a usage error, and so is searching 
   assert.match(checked.stderr, /--from requires a trace saved by 'check --trace': .* comes from the simulator/);
 });
 
-test('a run that fails nondeterministically, or because of a missing message, is reported as such', async () => {
+test('a failure caused by nondeterminism or by a missing message is reported with that cause', async () => {
   const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
   const printed = async (body: string, network: string): Promise<{ stdout: string; stderr: string }> => {
     const file = join(directory, `told-${body.length}.js`);
@@ -91,7 +91,7 @@ test('a run that fails nondeterministically, or because of a missing message, is
   );
 });
 
-test('a run in which something never comes reports which message was lost, and why', async () => {
+test('a liveness violation reports which message was lost, and why', async () => {
   const file = join(directory, 'once.js');
   const text = `import { Process } from '${new URL('../../../exports/kernel.ts', import.meta.url)}';
 class Server extends Process { onMessage(from) { this.send(from, { type: 'answer' }); } }
@@ -128,7 +128,7 @@ test('the naive lock of the tutorial fails with a counterexample nearly as short
   assert.ok([...stdout.matchAll(/^ +\d+\. /gm)].length <= 9, stdout);
 });
 
-test('a crash is reported if what it took away is missing at the end', async () => {
+test("a counterexample includes a crash if the violation is the crashed process's absence", async () => {
   const file = join(directory, 'absent.ts');
   await writeFile(
     file,
@@ -186,7 +186,7 @@ export const spec = { invariants: {
   }
 });
 
-test('a replay exits with 1 and the step when the protocol is no longer what it was', async () => {
+test('replay exits with 1 and names the diverging step if the protocol has changed', async () => {
   const trace = join(directory, 'changed.trace');
   await runRecorded(['sim', EXAMPLE, '--seed', '2', '--trace', trace]);
   await writeFile(
@@ -198,7 +198,7 @@ test('a replay exits with 1 and the step when the protocol is no longer what it 
   assert.match(stdout, /replay diverges at step \d+ \(line \d+ of the file\): expected .*turn: 9.*, found .*turn: 1/);
 });
 
-test('a scenario file names a module, and what happens to it', async () => {
+test('a scenario file specifies a module and its faults', async () => {
   const file = join(directory, 'server-crash.json');
   const text = `{
     // The server goes down in the middle of it.
@@ -214,14 +214,14 @@ test('a scenario file names a module, and what happens to it', async () => {
   assert.deepEqual([verdict, counts.crashes, seeds], ['holds', 1, 1]);
 });
 
-test('an interrupted simulation says how far it came, and exits with 3', async () => {
+test('an interrupted simulation reports its progress, and exits with 3', async () => {
   const interrupted = async (): Promise<void> => {};
   const { code, stdout } = await runRecorded(['sim', EXAMPLE, '--seeds', '100000'], { interrupted });
   assert.equal(code, 3);
   assert.match(stdout, /cut short after \d+ of 100000 seeds, with no violation\n/);
 });
 
-test('what cannot be simulated or replayed is refused with 2, and what to do', async () => {
+test('input that cannot be simulated or replayed exits with 2 and a remedy', async () => {
   const bad = join(directory, 'bad.json');
   await writeFile(bad, '{\n  "system": "./x.ts",\n  "durationMs": "long"\n}\n');
   const misspelt = join(directory, 'misspelt.json');

@@ -158,7 +158,7 @@ class Report {
     const excerpt = given.has('all') ? null : selectExcerpt(trace, protocol, property);
     const { steps } = describeTrace(trace, nodesInTrace(protocol), (step) => excerpt?.steps.has(step) ?? true);
     const exec = given.has('exec') ? `${shellLine(execWords(given))} ` : '';
-    // The step that throws shows a program's whole traceback.
+    // Keep only the first line: the listing of the step that threw already shows the program's whole traceback.
     const headline = given.has('exec') && property === THROWN ? what.replace(/:?\n.*/s, '') : what;
     const hint =
       saved === undefined
@@ -176,12 +176,12 @@ class Report {
     return EXIT.violated;
   }
 
-  /** Describes what the seeds tried. */
+  /** Summarizes what the simulated runs covered. */
   #summary(): string {
     return this.#tally.scope.describe() + describeTotals(this.#trial, this.#tally, this.#ticker.seconds);
   }
 
-  /** Says how to add faults, if the seeds tried none. */
+  /** Returns advice on how to add faults, if no simulated run injected any. */
   #faultAdvice(): string {
     if (this.#tally.scope.hasFaults) return '';
     const advice = this.#given.has('without')

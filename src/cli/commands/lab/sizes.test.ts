@@ -6,7 +6,7 @@ import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const run = (line: string) => runRecorded(line.split(' '));
 
-test('--nodes resizes the instance of check and of sim, and says what it counts', async () => {
+test('--nodes sets the node count for check and sim, and the output says which nodes it counts', async () => {
   const checked = await run('check central-lock --nodes 2');
   assert.equal(checked.code, 0);
   assert.match(checked.stdout, /^central-lock@2: Every property holds.*Bounds: 3 nodes/s);
@@ -18,7 +18,7 @@ test('--nodes resizes the instance of check and of sim, and says what it counts'
   assert.match(simulated.stdout, /up to 7 nodes/);
 });
 
-test('the verdict states the restrictions of a default instance, but not for its further instances', async () => {
+test("the verdict states the default instance's restrictions, but not for additional instances", async () => {
   const { stdout } = await run('check decentralized-mutex --states 100');
   assert.match(stdout, /Restricted at this size: Each of the two clients makes one attempt.*Liveness is not checked/);
   assert.doesNotMatch((await run('check decentralized-mutex/checks/answers')).stdout, /Restricted/);
@@ -37,7 +37,7 @@ for (const command of ['check', 'sim']) {
   });
 }
 
-test('--from says if the trace has another size', async (t) => {
+test('--from reports a trace that was recorded with another node count', async (t) => {
   const directory = temporaryDirectory(t);
   const trace = join(directory, 'sized.trace');
   const checkAt = (nodes: string, flag: string) =>

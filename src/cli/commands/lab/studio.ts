@@ -200,7 +200,7 @@ async function loadContent(given: Arguments, terminal: Terminal, external: Exter
     subject,
     `'${subject}', which is neither a module (.ts, .js) nor listed by 'coterie protocols'`,
   ).catch((error) => {
-    refuseScenarioFile(subject); // not before reading it, because a trace may have any extension
+    refuseScenarioFile(subject); // only after the read has failed, because a trace may have any extension
     throw error;
   });
   if (trace.header.hasStates === true) {

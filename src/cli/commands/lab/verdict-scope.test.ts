@@ -34,7 +34,7 @@ test('a check with faults states those that it tried and those that it did not, 
   assert.deepEqual([bounds.nodes.length, bounds.timers, bounds.depth], [3, 1, 99]);
 });
 
-test('the options of a model that add or restrict faults are part of its verdict', async () => {
+test("the verdict lists the model's options that add or restrict faults", async () => {
   const { options } = await loadCheckable(NAIVE);
   const verdict = (changes) => {
     const model = processModel({ nodes: options.nodes, ...changes });
@@ -47,7 +47,7 @@ test('the options of a model that add or restrict faults are part of its verdict
   assert.match(verdict({ network: 'fifo', timely: true }), /arrive in order; every message arrives before any timeout/);
 });
 
-test('a check says first that it has not tried a fault whose runs an entry prunes', async () => {
+test("check warns first about a requested fault that the protocol's model prunes", async () => {
   const typed = ['check', 'byzantine-generals', '--nodes', '5', '--faults', 'drops=1'];
   assert.match(
     await printed(...typed),
@@ -57,7 +57,7 @@ test('a check says first that it has not tried a fault whose runs an entry prune
   assert.deepEqual([faultsTried, faultsNotTried.includes('drops'), faultsLeftOut], [{}, true, ['drops']]);
 });
 
-test('a general that crashes counts as a traitor at any size, and its runs are followed to the decision', async () => {
+test('a crashed Byzantine general counts as a traitor at any size, and the search continues to the decision', async () => {
   const { options } = await loadCheckable('byzantine-generals@5');
   const decisionWithoutA = (world) =>
     !('decision' in (world.process('a') ?? {})) &&
@@ -68,7 +68,7 @@ test('a general that crashes counts as a traitor at any size, and its runs are f
   assert.deepEqual([verdict, scope.faultsTried], ['holdsWithinBound', { crashes: 1 }]);
 });
 
-test('the default army says that it leaves out the runs with two faulty generals', async () => {
+test('the default Byzantine generals check reports that it skips runs with two faulty generals', async () => {
   const stdout = await printed('check', 'byzantine-generals', '--faults', 'crashes=2', '--depth', '3');
   assert.match(stdout, /\nRestricted at this size: Runs in which more than 1 of the generals are faulty/);
 });
@@ -91,7 +91,7 @@ test('a simulation without faults says so, and shows a command that adds them', 
   assert.deepEqual(lastCommand(stdout), ['sim', NAIVE]);
 });
 
-test('a seed whose faults all had no effect says so, and does not ask for faults to be added', async () => {
+test('a run whose faults all had no effect reports that, and does not suggest adding faults', async () => {
   const stdout = await printed('sim', 'bully', '--seed', '1');
   assert.match(stdout, /\n {2}no fault had an effect\n.*\n {2}\d+ faults, of which none had an effect\n/s);
   assert.doesNotMatch(stdout, /to add faults/);

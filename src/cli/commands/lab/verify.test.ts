@@ -15,7 +15,10 @@ async function refused(typed: readonly string[], message: string): Promise<void>
   assert.deepEqual(await verify(...typed), { code: 2, stdout: '', stderr: `coterie: ${message}\n` });
 }
 
-/** 60 adds at once, and a read of what is no sum of them: a search would have to try each subset. */
+/**
+ * Returns an intractable history: 60 concurrent adds and a read that matches no sum of them, so every subset must be
+ * tried.
+ */
 function hopeless(): string {
   const adds = Array.from({ length: 60 }, (_, index) => ({ type: 'add', by: 2 ** (index % 50) + index }));
   const lines = adds.map((input, index) => ({ client: `c${index}`, invokeAt: 0, completeAt: 10, input }));
@@ -32,7 +35,7 @@ describe('coterie verify', () => {
     return path;
   }
 
-  it('exits with 0 if it holds and with 1 if it is violated, and prints both as JSON', async () => {
+  it('exits with 0 for a valid history and 1 for a violation, also with JSON output', async () => {
     const violated = await verify(STALE, '--model', 'register', '--json');
     assert.equal(violated.code, 1);
     const { verdict, operations, placed, cannotPlace } = JSON.parse(violated.stdout);
@@ -54,7 +57,7 @@ describe('coterie verify', () => {
     assert.equal(JSON.parse(skew.stdout).anomalies[0].name, 'G2-item');
   });
 
-  it('exits with 3 if it is cut short, and shows how far it is meanwhile', async () => {
+  it('shows progress, and exits with 3 if the search stops early', async () => {
     const path = await file('hopeless.jsonl', hopeless());
     const shown: string[] = [];
     const progress = (line: string | null): void => void shown.push(line ?? '');
@@ -68,7 +71,7 @@ describe('coterie verify', () => {
     assert.equal(shown.at(-1), '');
   });
 
-  it('takes fractions of a second', async () => {
+  it('accepts a time limit in fractions of a second', async () => {
     const path = await file('hopeless.jsonl', hopeless());
     const { code } = await verify(path, '--model', 'counter', '--seconds', '0.01');
     assert.equal(code, 3);
@@ -98,7 +101,7 @@ describe('coterie verify', () => {
     assert.equal((await verify(path, '--model', 'rw-register', '--isolation', 'snapshot')).code, 1);
   });
 
-  it('warns if no outcome is known, as nothing could be wrong then', async () => {
+  it('warns if every operation has an unknown outcome, because the check is then vacuous', async () => {
     const path = await file('open.jsonl', '{"client":"a","invokeAt":0,"input":{"type":"read"}}\n');
     assert.deepEqual((await verify(path, '--model', 'register')).stderr.split('\n'), [
       `coterie: warning: no operation in ${path} is known to have succeeded, so the check passes trivially: does the history lack its completion records (type ok, or a completeAt field)?`,
@@ -107,7 +110,7 @@ describe('coterie verify', () => {
     assert.equal((await verify(STALE, '--model', 'register')).stderr, '');
   });
 
-  it('shows sets and maps to programs', async () => {
+  it('includes sets and maps in JSON output', async () => {
     const read = '{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value #{{1 2}}}';
     const { stdout } = await verify(await file('set.edn', read), '--model', 'register', '--json');
     assert.deepEqual(JSON.parse(stdout).cannotPlace.output, [[[1, 2]]]);
@@ -120,7 +123,7 @@ describe('coterie verify', () => {
     assert.match(stdout, /^-: violated/);
   });
 
-  it('draws the history, with what is wrong marked', async () => {
+  it('draws the history, with the violation marked', async () => {
     const out = join(directory, 'stale.html');
     const { stdout } = await verify(STALE, '--model', 'register', '--html', out);
     assert.ok(stdout.endsWith(`timeline saved to ${out}\n`));
@@ -133,7 +136,7 @@ describe('coterie verify', () => {
     );
   });
 
-  it('says what is wrong with what was typed, with a history, or with a model', async () => {
+  it('reports invalid arguments, histories and models', async () => {
     await refused(
       [STALE],
       'missing --model; expected one of: register, cas-register, kv, queue, lock, counter, mutex, list-append, rw-register',

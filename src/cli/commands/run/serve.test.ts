@@ -4,7 +4,7 @@ import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const CLUSTER = 'a=127.0.0.1:2380';
 
-test('--join overrides a cluster from the settings, but not one on the command line', async () => {
+test('--join overrides --cluster from the environment, but conflicts with --cluster on the command line', async () => {
   // A malformed address stops the command at the check that follows, before it dials anything.
   const fromSettings = await runRecorded(['serve', '--join', 'no:port'], { env: { COTERIE_CLUSTER: CLUSTER } });
   assert.match(fromSettings.stderr, /--join must be/);

@@ -36,7 +36,7 @@ test('a quarantined replica that has left its group can be salvaged, and then di
   await succeed('shards move 2 a,b');
   await eventually(() => !c.member.core.machine.state.map.groups.get(2).replicas.includes('c'));
   await store.put('key', 'after');
-  await succeed('shards set --dead-after 1h'); // with this entry, c records that the move is chosen
+  await succeed('shards set --dead-after 1h'); // this log entry makes c record that the replica move is committed
 
   await c[Symbol.asyncDispose]();
   await runRecorded(['member', 'salvage', join(directory, 'c'), join(directory, 'salvaged')]);

@@ -29,7 +29,7 @@ import { shardToJson } from '../../output/shards-report.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import { SECOND_MS, wholeUnits } from '../../values/duration.ts';
 
-/** From ten seconds to ten years. */
+/** Allowed range of `--lease-ttl`: ten seconds to ten years. */
 const LEASE_TTL = wholeUnits(SECOND_MS, 10, 3_650 * 86_400);
 const LEASE_TTL_RISKS =
   'With a short one, such as 10s, keys that nobody keeps alive are deleted early, even if they had a month left.\n' +
@@ -97,7 +97,7 @@ Example:
     }
     if (!given.has('json')) await terminal.write(`${describePlan(plan)}\n`);
     const differences = [...findDifferences(plan, confirmation), ...(lacksLeaseTtl(plan) ? [LEASE_TTL_MISSING] : [])];
-    // Starting a node helps only if the plan gives up a node that the operator did not name.
+    // Advise starting nodes only if the plan treats as lost a node that the operator did not list.
     const losesMore = plan.lost.some(({ node }) => !confirmation.lost.includes(node));
     if (differences.length > 0)
       throw new AdminError(
@@ -181,7 +181,7 @@ function describePlan(plan: RecoveryPlan): string {
   ].join('');
 }
 
-/** Returns null if no lease can be lost. */
+/** Describes the TTL that lost leases get. Returns null if the plan cannot lose a lease. */
 function describeLeaseTtl(plan: RecoveryPlan): string | null {
   if (!mayLoseLeases(plan)) return null;
   const choice =
@@ -210,7 +210,10 @@ function toJson(plan: RecoveryPlan): Record<string, unknown> {
   };
 }
 
-/** Returns null once every group has a leader, and as many replicas as the nodes can host. */
+/**
+ * Describes the progress of re-replication. Returns null once every group has a leader, and as many replicas as the
+ * nodes can host.
+ */
 function describeRepair(overview: Overview): string | null {
   const { groups, nodes, settings } = overview;
   const layout = new Layout(overview);

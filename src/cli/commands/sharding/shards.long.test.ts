@@ -36,7 +36,7 @@ const at = ({ address }: Served, line: string) => runRecorded([...line.split(' '
 const reportOften = ({ member }: Served) =>
   member.run({ type: 'wish', wish: { type: 'grow', settings: { reportMs: 200 } } }, LONG_TIMEOUT);
 
-test('the picture shows leaders, moves, splits and the silent, and no key steers a terminal or a browser', (t: TestContext) => {
+test('the shard diagram shows leaders, moves, splits and unresponsive nodes, and escapes keys for terminals and browsers', (t: TestContext) => {
   const shard = { group: 2, epoch: 1, from: '', to: '<b>\x1b\xff', partition: null };
   const group = {
     shard: null,
@@ -91,7 +91,7 @@ test('the picture shows leaders, moves, splits and the silent, and no key steers
   assert.doesNotMatch(shardsSection(overview, false).markup, /x1b/);
 });
 
-test('the overview shows a merge while it copies, and while its sources await deletion', () => {
+test('the shard overview shows a merge while it copies, and while its source groups await deletion', () => {
   const left = { group: 2, epoch: 1, from: '', to: 'm', partition: null };
   const right = { ...left, group: 3, from: 'm', to: MAX_KEY };
   const merged = { ...left, group: 4, to: MAX_KEY };
@@ -135,7 +135,7 @@ test('a split that times out behind a slow split of its range names that split',
   assert.match((await at(served, 'shards split b')).stderr, /timed out/);
 });
 
-test('an operator cancels a split by any of its groups, and is told when there is nothing to cancel', async (t) => {
+test('a split can be cancelled by any of its group ids, and having nothing to cancel is reported', async (t) => {
   await using served = await serveMember();
   await served.member.catchUp(LONG_TIMEOUT.timeoutMs);
   const kept = { group: 3, epoch: 2, from: 'm', to: 'x', partition: null };
@@ -178,7 +178,7 @@ test('a blocked merge reports only what blocks it, and how it was canceled', asy
   assert.doesNotMatch(stderr, /moves are off/);
 });
 
-describe('an operator of three members', () => {
+describe('shard administration on a three-member cluster', () => {
   let all: Served[];
   let a: Served;
   after(() => Promise.all(all.map((one) => one[Symbol.asyncDispose]())));
@@ -188,7 +188,7 @@ describe('an operator of three members', () => {
     await a.member.catchUp(LONG_TIMEOUT.timeoutMs);
   });
 
-  it('reports that the store is not sharded, and what to do', async () => {
+  it('reports that the store is not sharded, and how to shard it', async () => {
     assert.match((await at(a, 'shards')).stdout, /is not sharded.*shards grow/s);
     assert.match((await at(a, 'shards set --replicas 1')).stderr, /shards grow/);
     assert.match((await at(a, 'shards split k')).stderr, /the store is not sharded/);
@@ -196,7 +196,7 @@ describe('an operator of three members', () => {
     assert.match((await at(a, 'shards grwo')).stderr, /did you mean 'shards grow'/);
   });
 
-  it('gets no wish through that has another form', async () => {
+  it('rejects malformed admin requests', async () => {
     using client = new TestClient(a.address);
     const wishes = [
       null,
@@ -210,7 +210,7 @@ describe('an operator of three members', () => {
       await assert.rejects(client.call(shardsService.change, { json }), /INVALID_ARGUMENT/);
   });
 
-  it('grows it, splits a range and changes a setting', async () => {
+  it('enables sharding, splits a range and changes a setting', async () => {
     await at(a, 'put early 1');
     assert.match((await at(a, 'shards grow --at p,g --moves 0')).stdout, /^4 groups on 3 nodes: 1 key/);
     assert.match((await at(a, 'shards split ü')).stdout, /^group 5 holds the range from "ü", on a, b, c/);
@@ -224,7 +224,7 @@ describe('an operator of three members', () => {
     );
   });
 
-  it('finds the revision of a write, and the same hash, at every member', async () => {
+  it("every member reports a write's revision and the same hash", async () => {
     const { revision } = JSON.parse((await at(a, 'put z 1 --json')).stdout);
     const hashes = new Set<number>();
     for (const { address } of all) {
@@ -235,7 +235,7 @@ describe('an operator of three members', () => {
     assert.deepEqual([hashes.size, hashes.has(0)], [1, false]);
   });
 
-  it('sees everywhere that a group has no leader, while the members stay ready', async () => {
+  it('every member reports a leaderless group, and stays ready', async () => {
     const get = async (path: string) => (await fetch(`http://${a.address}${path}`)).text();
     assert.match((await at(a, 'shards move 2 c')).stderr, /needs 3 replicas, but the list has 1/);
     await at(a, 'shards set --replicas 1');
@@ -252,7 +252,7 @@ describe('an operator of three members', () => {
   });
 });
 
-test('the quota counts all groups together, and compaction by itself frees space', async () => {
+test('the quota covers all groups together, and automatic compaction frees space', async () => {
   await using served = await serveMember({ quotaBytes: 150_000, keepHistory: { seconds: 0.5 } });
   await enableSharding([served], ['m']);
   await reportOften(served);
@@ -270,7 +270,7 @@ test('the quota counts all groups together, and compaction by itself frees space
   await store.put('k', '');
 });
 
-test('groups report their leases, and each revision once, by which history is kept', async () => {
+test('groups report their leases, and history retention counts a cross-shard revision once', async () => {
   await using served = await serveMember({ keepHistory: { revisions: 4 } });
   await enableSharding([served], ['m']);
   await reportOften(served);
@@ -310,14 +310,14 @@ describe('the directory of a member of a sharded store', () => {
       await using store = connect(served.address, LONG_TIMEOUT);
       await store.put('z', 'secret');
       served.member.watches.openWatch(WatchCreate.of({ key: Buffer.from('z') }), () => {});
-      served.member.node.record(); // a file begins while the member leads, and is watched
+      served.member.node.record(); // starts a new recording file while the member is leader and has a watcher
       if (isFirst) await enableSharding([served], ['m']);
       await store.txn().then(op.put('a', 'secret'), op.put('z', 'secret'), op.get('a')).commit();
       await store.txn().then(op.put('a', 'secret'), op.get('a')).commit(); // the shard's reply carries the response
     }
   });
 
-  it('has a recording that is repeated, and can be passed on without its values', async () => {
+  it('has a recording that replays, and can be shared with its values redacted', async () => {
     for (const asked of [{ from: 1 }, { last: 20 }]) {
       const { divergence, trace } = await loadRecording(join(directory, 'recording'), asked);
       assert.equal(divergence, null);
@@ -328,12 +328,12 @@ describe('the directory of a member of a sharded store', () => {
     assert.match((await runRecorded(['replay', directory, '--from', '1'])).stdout, /group\/\d/);
   });
 
-  it('has one that begins while it leads and is watched, once the oldest files are gone', async () => {
+  it('has a recording that replays without its oldest files, starting as a leader with watchers', async () => {
     for (const path of recordingFiles(join(directory, 'recording')).slice(0, -1)) await rm(path);
     assert.equal((await loadRecording(join(directory, 'recording'), {})).divergence, null);
   });
 
-  it('is opened by a program, which ends without closing it', async () => {
+  it('can be opened by a program that exits without closing it', async () => {
     const library = import.meta.resolve('../../../exports/coterie.ts');
     const program = `const store = await (await import(process.argv[2])).open(process.argv[1]);
       await store.put('b', ''); console.log(await store.count({ prefix: '' }))`;

@@ -194,7 +194,8 @@ Example:
       requireBoundary(before, at);
       const sources = before.groups.map(({ group }) => group);
       await store.change({ type: 'merge', at });
-      // The request may have joined a merge that the store had started, and which the store may cancel.
+      // The request may have attached to an automatic merge that was already running, which the store may cancel by
+      // itself.
       let isAutomatic = false;
       const overview = await store.waitFor((now) => {
         isAutomatic = now.merges?.findLast(({ right }) => right.from === at)?.isAutomatic ?? isAutomatic;
@@ -236,7 +237,8 @@ Example:
       const transfer = findTransfer(overview, group);
       if (transfer === undefined) throw new CommandFailure(describeNothingToCancel(overview, group));
       const { type, at, sources } = transfer;
-      // The store may restart a blocked split or merge with another new group just as the request arrives.
+      // Repeat the cancel, because the store may restart a blocked split or merge with a new target group just as the
+      // request arrives.
       for (let next: typeof transfer | undefined = transfer; next?.at === at;) {
         await store.change({ type: 'cancel', group: next.target });
         next = findTransfer(await store.show(), sources[0] ?? group);
@@ -300,7 +302,10 @@ Example:
 
 export const shards: readonly Command[] = [show, grow, set, split, merge, cancel, move, discard];
 
-/** Finds the group's split or merge. The new group of a merge that has handed off may be in a later one, which comes first. */
+/**
+ * Finds the split or merge that involves `group`. After its handoff, a merge's target group may already be part of a
+ * later split or merge, which takes precedence.
+ */
 function findTransfer({ splits, merges = [] }: Overview, group: number) {
   const ofSplits = splits.flatMap(({ kept, heirs: targets }) =>
     targets.map((target) => ({ type: 'split', at: kept.to, sources: [kept.group], target: target.group })),
@@ -322,7 +327,10 @@ function describeNothingToCancel({ version, groups }: Overview, group: number): 
   return `group ${group} is not splitting or merging, so there is nothing to cancel`;
 }
 
-/** Only a group that is down or full delays a split or merge. The other obstacles concern moves. */
+/**
+ * Returns the obstacles that delay a split or merge: groups that are down or full. Other obstacles only affect replica
+ * moves.
+ */
 function obstaclesToCopying(overview: Overview): readonly string[] {
   return findFullGroups(overview).length > 0 ? overview.obstacles : (overview.blockedTransfers ?? []);
 }
@@ -332,8 +340,8 @@ function findRange({ groups }: Overview, key: string): GroupView | undefined {
 }
 
 /**
- * Refuses a key at which no range starts. The store would grant that merge, because it cannot tell the request from the
- * retry of one that has finished.
+ * Rejects a merge at a key that is not a range boundary. The store would report success, because it cannot distinguish
+ * the request from a retry of a finished merge.
  */
 function requireBoundary(overview: Overview, at: string): void {
   if (overview.version === 0)
