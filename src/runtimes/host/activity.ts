@@ -28,7 +28,10 @@ export class Activity {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Runs `report` without counting the events that it queues. A check would otherwise keep itself running. */
+  /**
+   * Runs `report` without counting the events that it queues as activity. Otherwise a periodic check would keep the
+   * node from going idle.
+   */
   ignore(report: () => void): void {
     const wasIgnoring = this.#isIgnoring;
     this.#isIgnoring = true;

@@ -3,12 +3,12 @@ import { hostname, uptime } from 'node:os';
 import { crc32 } from 'node:zlib';
 import { realWallNow } from './time.ts';
 
-/** Where the system does not name its boots, their times are compared to this precision. */
+/** Precision to which boot times are compared on systems without a boot id. */
 const BOOT_TIME_STEP_MS = 10_000;
 
 /**
- * Returns a name that differs after a restart of this machine, and on another machine. While the name stays the same, no
- * write has been lost for lack of a sync. One boot may get two names, so a new name does not prove a restart.
+ * Returns an id of the current boot, which differs after a reboot and on another machine. While the id stays the same,
+ * no unsynced write has been lost. One boot may get two ids, so a new id does not prove a reboot.
  */
 export function nameBoot(): string {
   try {

@@ -5,7 +5,7 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return remainder;
 });
 
-/** Continues the CRC-32C `seed`, which is 0 at the start. Node's `crc32` uses another polynomial. */
+/** Computes a CRC-32C, continuing from `seed` (0 for the first chunk). Node's `crc32` uses another polynomial. */
 export function crc32c(bytes: Uint8Array, seed: number): number {
   let crc = ~seed;
   for (const byte of bytes) crc = (crc >>> 8) ^ (TABLE[(crc ^ byte) & 0xff] as number);

@@ -4,7 +4,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 
 /** Decodes an input or config file, without its byte order mark. Returns null unless it is UTF-8 text. */
 export function decodeText(bytes: Uint8Array): string | null {
-  // No text has a NUL. UTF-16 without a byte order mark does, and is often valid UTF-8.
+  // Reject NUL bytes. They indicate UTF-16 without a byte order mark, which is often also valid UTF-8.
   if (bytes.includes(0)) return null;
   try {
     return decoder.decode(bytes);

@@ -21,8 +21,8 @@ export function reserveOf(totalBytes: number): Reserve {
 }
 
 /**
- * Returns the free space that a copy of the data file must leave, which is normally the reserve. If the log lacks its
- * part, only a smaller file can make writes resume, so the copy may take half of what is left.
+ * Returns the free space that a copy of the data file must leave, normally the reserve. If even the log's part of the
+ * reserve is gone, only a smaller data file lets writes resume, so the copy may use half of the remaining space.
  */
 export function bytesKeptBesideCopy({ freeBytes, totalBytes }: DiskSpace): number {
   const reserve = reserveOf(totalBytes);

@@ -12,7 +12,7 @@ const WITH_FAULTS = { skip: process.platform === 'win32' && 'Windows does not co
 
 const rowsOf = (count: number, row: typeof CACHED) => Array.from({ length: count }, () => row);
 
-/** Reads rows in one slice, in virtual time, until the slice has waited for the disk. */
+/** Reads rows in one time slice, in virtual time, until the detector reports a disk wait. */
 function readSlice(t: TestContext, rows: readonly (typeof CACHED)[]) {
   const total = { rows: 0, ms: 0, faults: 0 };
   const clock = t.mock.method(process, 'uptime', () => total.ms / 1_000).mock;
@@ -30,7 +30,7 @@ function readSlice(t: TestContext, rows: readonly (typeof CACHED)[]) {
   return result;
 }
 
-test('a slice of cached rows reads the clock for only a few of them', (t) => {
+test('a time slice of cached rows reads the clock for only a few rows', (t) => {
   for (const count of [30, 100, 1_000]) {
     const { rows, ms, clockReads, systemCalls } = readSlice(t, rowsOf(count, CACHED));
     assert.equal(rows, count);
@@ -39,22 +39,26 @@ test('a slice of cached rows reads the clock for only a few of them', (t) => {
   }
 });
 
-test('a slice of cold rows ends after three of them, even if the slice before was cached', WITH_FAULTS, (t) => {
+test('a time slice ends after three uncached rows, even if the previous slice was cached', WITH_FAULTS, (t) => {
   readSlice(t, rowsOf(100, CACHED));
   assert.equal(readSlice(t, rowsOf(100, COLD)).rows, 3);
 });
 
-test('a slice of cold rows on a fast disk ends within two milliseconds', WITH_FAULTS, (t) => {
+test('a time slice of uncached rows on a fast disk ends within two milliseconds', WITH_FAULTS, (t) => {
   assert.ok(readSlice(t, rowsOf(100, COLD_ON_FAST_DISK)).ms < 2);
 });
 
-test('cold rows end a slice after at most nine waits, however many cached rows precede them', WITH_FAULTS, (t) => {
-  for (let cached = 1; cached <= 300; cached += 1) {
-    const { faults } = readSlice(t, [...rowsOf(cached, CACHED), ...rowsOf(100, COLD)]);
-    assert.ok(faults <= 9, `${faults} waits after ${cached} cached rows`);
-  }
-});
+test(
+  'uncached rows end a time slice after at most nine disk waits, however many cached rows precede them',
+  WITH_FAULTS,
+  (t) => {
+    for (let cached = 1; cached <= 300; cached += 1) {
+      const { faults } = readSlice(t, [...rowsOf(cached, CACHED), ...rowsOf(100, COLD)]);
+      assert.ok(faults <= 9, `${faults} waits after ${cached} cached rows`);
+    }
+  },
+);
 
-test('a slice that is slow without page faults goes on', (t) => {
+test('a slow time slice without page faults is not ended', (t) => {
   assert.equal(readSlice(t, rowsOf(100, SLOW_BUT_CACHED)).rows, 100);
 });

@@ -2,25 +2,28 @@ import { setDiskWaitDetector } from '../../kernel/disk-waits.ts';
 import { processMajorFaults } from './page-faults.ts';
 import { realNow } from './time.ts';
 
-/** Work that is shorter than this makes no system call. Work that waits for the disk ends after two such periods. */
+/**
+ * Interval between reads of the page-fault count. Shorter work makes no system call. Work that waits for the disk is
+ * stopped after two intervals.
+ */
 const PERIOD_MS = 0.5;
 /**
- * Reading the clock at each check makes a page of cached rows several percent slower. So the number of checks from one
- * reading to the next doubles up to this, and starts again at 1 in each period. Cold rows that follow cached ones may
- * therefore wait this many times before it is noticed.
+ * Maximum number of checks between two clock reads. Reading the clock at every check makes a page of cached rows
+ * several percent slower, so the stride doubles up to this limit, and resets to 1 in each period. Uncached rows that
+ * follow cached ones may therefore wait for the disk this many times before it is detected.
  */
 const STRIDE_MAX = 8;
 
 let periodEndMs = 0;
-/** The count at the end of the last period, or null in the first. */
+/** The page-fault count at the end of the previous period, or null during the first period. */
 let faultsBefore: number | null = null;
 let stride = 1;
-/** The next check that reads the clock. */
+/** Number of the next check that reads the clock. */
 let nextCheck = 1;
 
 /**
- * A `DiskWaitDetector` that looks for major page faults, so that work on cached rows keeps its long steps. The faults of
- * other threads count too, which only ends a step sooner.
+ * A `DiskWaitDetector` based on major page faults, so that work on cached rows is not split into short steps. Other
+ * threads' faults count too, which only ends a step sooner.
  */
 export function detectDiskWait(check: number): boolean {
   if (check > 1 && check < nextCheck) return false;
@@ -37,7 +40,7 @@ export function detectDiskWait(check: number): boolean {
   return false;
 }
 
-/** Runs one slice of work outside a process. */
+/** Runs one time slice of work that belongs to no `Process`, with disk-wait detection enabled. */
 export function runSlice<Result>(work: () => Result): Result {
   setDiskWaitDetector(detectDiskWait);
   try {

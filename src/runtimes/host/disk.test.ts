@@ -27,7 +27,7 @@ describe('making a directory', () => {
 
   afterEach(() => rm(parent, { recursive: true }));
 
-  it('makes those above it too, and may be repeated', async () => {
+  it('creates parent directories, and is idempotent', async () => {
     const path = join(parent, 'a', 'b', 'c');
     await makeDirectory(path);
     await makeDirectory(path);
@@ -49,7 +49,7 @@ describe('making a directory', () => {
   });
 
   it(
-    'fails where the system makes none, instead of trying for ever',
+    'fails instead of looping if the file system refuses to create it',
     { skip: process.platform !== 'linux' && 'needs Linux' },
     () => assert.rejects(makeDirectory('/proc/coterie/data'), { message: 'cannot create a directory in "/proc"' }),
   );

@@ -20,7 +20,9 @@ export interface DispatcherCallbacks {
 /** Length of a time slice. After it, the dispatcher yields so that sockets and timers are served. */
 const SLICE_MS_MAX = 5;
 const EVENTS_PER_CLOCK_READ = 32;
-/** A request may follow up on its first read this often, before it takes its turn behind the waiting calls. */
+/**
+ * Maximum number of follow-up reads that keep a request's read priority. Further reads queue behind the waiting calls.
+ */
 const READ_DEPTH_MAX = 2;
 /** `SETTLED.then` queues a microtask without the async resource that `queueMicrotask` allocates on every call. */
 const SETTLED = Promise.resolve();
@@ -36,9 +38,9 @@ export class Dispatcher {
   #handled = 0;
   #hasHandledTimer = false;
   readonly #paced = new PacedEvents();
-  /** The lane of the paced event whose consequences are being handled. Null after a call has caused its first read. */
+  /** Lane of the paced event that caused the events now being handled. Null once a call has issued its first read. */
   #cause: Lane | null = null;
-  /** The `depth` of that paced event. */
+  /** The `depth` (number of follow-up reads) of the paced event being handled. */
   #depth = 0;
   #isScheduled = false;
   #isRefillScheduled = false;
@@ -79,7 +81,7 @@ export class Dispatcher {
   enqueuePaced(lane: Lane, queued: QueuedEvent): void {
     if (this.#state === 'stopped') return;
     this.#callbacks.onEnqueue();
-    // A test relies on all work being done before its next fake timer fires.
+    // Under fake timers, bypass pacing, because a test expects all work to be done before its next timer fires.
     if (fakeNow() !== null && this.#paced.size === 0) this.#queue.push(queued);
     else if (lane === 'timeout' && !this.#paced.hasReads) this.#queue.push(queued);
     else if (lane === 'read' && queued.armed === null) this.#addRead(queued);
@@ -87,15 +89,15 @@ export class Dispatcher {
     this.#schedule();
   }
 
-  /** Queues a read message. Its place depends on the paced event that has caused it. */
+  /** Queues a read message, in a lane that depends on the paced event that caused it. */
   #addRead(read: QueuedEvent): void {
     if (this.#cause === 'call') {
-      // A call's first read follows at once, so that nothing comes between the two.
+      // Queue a call's first read directly, so that no other paced event runs between the call and its read.
       this.#cause = null;
       this.#queue.push(read);
     } else if (this.#cause !== 'read') this.#paced.add('read', read);
     else if (this.#depth < READ_DEPTH_MAX) this.#paced.add('read', { ...read, depth: this.#depth + 1 });
-    else this.#paced.add('call', read); // the pages of a scan follow each other, and would keep all calls waiting
+    else this.#paced.add('call', read); // demote a long scan, whose consecutive pages would starve the waiting calls
   }
 
   /** Handles events synchronously until the queue is empty. Paced events may remain. */
@@ -145,13 +147,17 @@ export class Dispatcher {
     return true;
   }
 
-  /** Handles paced events, each with all its consequences, until the lanes are empty or the budget is used up. */
+  /**
+   * Handles paced events, each with all the events that it causes, until the lanes are empty or the time budget is used
+   * up.
+   */
   #handlePaced(): void {
     const paced = this.#paced;
     let lane = paced.nextLane;
     if (lane === null) return;
     for (let startMs = performance.now(); lane !== null;) {
-      // What a timer has sent leaves at once. A write must not leave with it, ahead of the batch of earlier reads.
+      // End the slice first. Messages sent by a timer are flushed at once, and a write must not be flushed with them,
+      // ahead of the batch of earlier reads.
       if (lane === 'call' && this.#hasHandledTimer) this.#endSlice();
       paced.move(lane, this.#queue);
       this.#cause = lane;

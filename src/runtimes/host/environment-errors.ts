@@ -25,7 +25,10 @@ const REMEDIES: ReadonlyMap<unknown, string> = new Map([
   ['ERR_DLOPEN_DISABLED', 'Native addons are disabled: pass --allow-addons with --permission, and omit --no-addons'],
 ]);
 
-/** Returns what to do about such an error, or about an error that it has caused. Returns null for any other error. */
+/**
+ * Returns the remedy if the error or one of its causes is a resource or permission limit. Returns null for any other
+ * error.
+ */
 export function environmentRemedy(error: unknown): string | null {
   if (!isError(error)) return null;
   return REMEDIES.get('code' in error ? error.code : null) ?? environmentRemedy(error.cause);

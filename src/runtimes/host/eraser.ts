@@ -7,7 +7,10 @@ import { recordingFiles } from './recording/recording-ring.ts';
 import { now } from './runtime.ts';
 import type { Wal } from './wal/wal.ts';
 
-/** What a purge needs to replace those files of a running node that keep bytes of deleted rows and superseded records. */
+/**
+ * Lets a purge replace those files of a running node that still contain bytes of deleted rows and superseded log
+ * records.
+ */
 export class Eraser {
   readonly #data: NodeData;
   readonly #node: Pick<Node, 'residents'>;
@@ -23,7 +26,7 @@ export class Eraser {
     return this.#data.wal;
   }
 
-  /** The path of the storage's file. Each copy has another. */
+  /** Path of the storage's data file. It changes with each compacted copy. */
   get dataFile(): string | undefined {
     return this.#data.storage.file;
   }
@@ -33,7 +36,7 @@ export class Eraser {
     return this.#data.storage.isPinned;
   }
 
-  /** Whether the directory has the files that a migration keeps, which only their owner may delete. */
+  /** Whether the directory still has the old files kept by a format migration, which only the user may delete. */
   get hasMigratedFiles(): boolean {
     return existsSync(this.#data.directory.file('format-2'));
   }

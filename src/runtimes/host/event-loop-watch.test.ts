@@ -34,7 +34,7 @@ function watched(t: TestContext, options = {}) {
 
 const COLD = { ms: NODE_TICK_MS + 2_000, majorFaults: 500, userMs: 40 };
 
-test('a block by page faults is logged with their number, and its advice is repeated only after minutes', (t) => {
+test('an event-loop stall from page faults is logged with their count, and the advice is rate-limited', (t) => {
   const { logged, tickAfter } = watched(t);
   tickAfter(COLD);
   assert.match(logged[0].line, /blocked for 2000 ms.* in 500 major page faults.* more memory$/);
@@ -61,7 +61,7 @@ for (const [cause, used, options] of [
   });
 }
 
-test('faults while the node was idle do not explain a later block', (t) => {
+test('page faults while the node was idle are not blamed for a later stall', (t) => {
   const { logged, pass, tickAfter, resume } = watched(t);
   pass(COLD);
   resume();
@@ -72,7 +72,7 @@ test('faults while the node was idle do not explain a later block', (t) => {
   );
 });
 
-test('the time lost to faults is the same before and after the late tick, and excludes punctual ticks', (t) => {
+test('time lost to page faults is the same before and after the late tick, and excludes on-time ticks', (t) => {
   const { watch, pass, tickAfter } = watched(t);
   pass(COLD);
   assert.equal(watch.faultingMsWithin(2_100), 2_000);

@@ -4,22 +4,25 @@ import { isDueToFaults, readThreadUsage, type ThreadUsage } from './page-faults.
 import { NODE_TICK_MS } from './tick.ts';
 
 const LATE_MS_MIN = 500;
-/** An embedded store emits the advice as a process warning, and those have no rate limit of their own. */
+/**
+ * Minimum interval between repeats of the advice. An embedded store emits it as a process warning, which has no rate
+ * limit of its own.
+ */
 const ADVICE_INTERVAL_MS = 600_000;
-/** A write to the log spans only a few turns of the event loop. */
+/** Number of recent stalls to remember. A few suffice, because a log write spans only a few event-loop turns. */
 const DELAYS_KEPT = 8;
 
-/** By how much a tick is late. */
+/** The delay of a late tick, which indicates an event-loop stall. */
 interface Delay {
   readonly ms: number;
   readonly endMs: number;
-  /** Since the previous tick. Null if unknown. */
+  /** Major page faults since the previous tick, or null if unknown. */
   readonly majorFaults: number | null;
   readonly isDueToFaults: boolean;
 }
 
 interface WatchOptions {
-  /** The data directory as its user gave it, or null for none. */
+  /** The data directory's path as the user wrote it, or null if there is none. */
   readonly directory: string | null;
   readonly onLog?: Log | undefined;
   readonly onTick: () => void;
@@ -52,7 +55,7 @@ export class EventLoopWatch {
     });
   }
 
-  /** Returns for how much of the last `ms` page faults have blocked the event loop. It errs on the short side. */
+  /** Returns how many of the last `ms` milliseconds the event loop was blocked by page faults. May underestimate. */
   faultingMsWithin(ms: number): number {
     const current = this.#measure(this.#readUsage());
     const startMs = current.endMs - ms;

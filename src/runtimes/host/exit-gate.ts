@@ -9,14 +9,20 @@
  */
 import { realSleep } from './time.ts';
 
-/** Only a stalled disk takes this long. A thread can be terminated safely while it waits for the sync of its commit. */
+/**
+ * Maximum wait for threads to leave a transaction. Only a stalled disk takes this long, and a thread that is waiting
+ * for its commit's sync can be terminated safely.
+ */
 const WAIT_MS_MAX = 5_000;
 const POLL_MS = 5;
 const [IS_CLOSED, INSIDE] = [0, 1];
 
 class GateClosedError extends Error {}
 
-/** In shared memory: whether the gate is closed, and how many threads are inside. */
+/**
+ * A barrier around a thread's write transactions, in shared memory: whether it is closed, and how many threads are
+ * inside.
+ */
 export type ExitGate = Int32Array;
 
 /** The gates of the running threads that this thread has started. */
@@ -28,7 +34,7 @@ export function createGate(): ExitGate {
 
 /** Makes the exit of this thread close the gate. */
 export function addGate(gate: ExitGate): void {
-  // Run first, because a listener that throws, or that calls `process.exit`, skips those after it.
+  // Prepend the listener, because an exit listener that throws or calls `process.exit` skips the later ones.
   if (gates.size === 0) process.prependListener('exit', closeAllGates);
   gates.add(gate);
 }
@@ -51,7 +57,8 @@ export async function closeGate(gate: ExitGate): Promise<void> {
  */
 export function runInsideGates<Result>(ancestors: readonly ExitGate[], work: () => Result): Result {
   for (;;) {
-    // Enter before looking, so that either this thread sees the closed gate, or its ancestor sees this thread.
+    // Increment before checking, so that either this thread sees the closed gate, or its ancestor sees this thread
+    // inside.
     for (const gate of ancestors) Atomics.add(gate, INSIDE, 1);
     try {
       leaveIfClosed(ancestors);
@@ -65,7 +72,7 @@ export function runInsideGates<Result>(ancestors: readonly ExitGate[], work: () 
   }
 }
 
-/** Interrupts the work of `runInsideGates` if a gate is closed, by throwing an error that the work must pass on. */
+/** Aborts the work of `runInsideGates` if a gate is closed, by throwing an error that the work must propagate. */
 export function leaveIfClosed(ancestors: readonly ExitGate[]): void {
   for (const gate of ancestors) {
     if (Atomics.load(gate, IS_CLOSED) === 1) throw new GateClosedError('the thread is about to be terminated');
@@ -80,7 +87,7 @@ function closeAllGates(): void {
     for (; Atomics.load(gate, INSIDE) > 0 && waitedMs < WAIT_MS_MAX; waitedMs += POLL_MS)
       Atomics.wait(gate, IS_CLOSED, 1, POLL_MS);
   }
-  // This runs only if the program has emitted the event itself, or has kept the exit from happening.
+  // Reopen the gates if the process survives: the program emitted 'exit' itself, or prevented the exit.
   setImmediate(() => {
     for (const gate of closing) Atomics.store(gate, IS_CLOSED, 0);
   }).unref();

@@ -20,7 +20,10 @@ export function privateMode(file: string): number {
   return 0o666 & ~forbiddenBits(file);
 }
 
-/** Closes a file, or a folder and its contents, to other users. Follows no symbolic link. Returns the failures. */
+/**
+ * Removes other users' permissions from a file, or from a folder and its contents. Follows no symbolic link. Returns
+ * the failures.
+ */
 export function closeToOthers(path: string): string[] {
   if (process.platform === 'win32') return []; // modes do not control access there
   const failures: string[] = [];

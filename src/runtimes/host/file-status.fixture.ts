@@ -3,17 +3,20 @@ import fs, { type BigIntStats } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import type { TestContext } from 'node:test';
 
-/** `t.mock` cannot restore a method that a test has replaced twice. */
+/** The original functions, saved because `t.mock` cannot restore a method that a test has replaced twice. */
 const REAL = { statSync: fs.statSync, fstatSync: fs.fstatSync };
 const SECOND_NS = 1_000_000_000n;
 const MILLISECOND_NS = 1_000_000n;
 
-/** Until the test ends, a path has another inode number than the open file that it leads to. */
+/** Makes `statSync` and `fstatSync` report different inode numbers for the same file, until the test ends. */
 export function pretendUnstableInodes(t: TestContext): void {
   changeStatus(t, 'statSync', () => ({ ino: 1n }));
 }
 
-/** Until the test ends, the change time is in whole seconds, and the other times are in milliseconds. */
+/**
+ * Truncates file timestamps as Deno does, until the test ends: the change time to seconds, and the others to
+ * milliseconds.
+ */
 export function pretendTimesOfDeno(t: TestContext): void {
   for (const method of ['statSync', 'fstatSync'] as const)
     changeStatus(t, method, ({ ctimeNs, mtimeNs, birthtimeNs }) => ({
@@ -23,7 +26,7 @@ export function pretendTimesOfDeno(t: TestContext): void {
     }));
 }
 
-/** Until the test ends, files have no birth time. */
+/** Makes files report no birth time, until the test ends. */
 export function pretendNoBirthTimes(t: TestContext): void {
   for (const method of ['statSync', 'fstatSync'] as const) changeStatus(t, method, () => ({ birthtimeNs: 0n }));
 }

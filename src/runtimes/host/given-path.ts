@@ -1,21 +1,24 @@
-/** Fixes the meaning of a path at the moment it is given, because the program may change its working directory later. */
+/** Resolves a user's path as soon as it is passed in, because the program may change its working directory later. */
 import { basename, isAbsolute, join, resolve, sep } from 'node:path';
 
 export interface GivenPath {
-  /** Absolute. For every call to the file system. */
+  /** The absolute path, for all file system calls. */
   readonly path: string;
-  /** The path as its user wrote it. For messages. */
+  /** The path as the user wrote it, for messages. */
   readonly name: string;
 }
 
-/** Call it before the first `await`. Symbolic links remain in the path, so each use follows them anew. */
+/**
+ * Makes a path absolute. Call it before the first `await`. Symbolic links are not resolved, so each use follows them
+ * anew.
+ */
 export function givenPath(given: string | GivenPath): GivenPath {
   return typeof given === 'string' ? { path: absolutePath(given, workingDirectory()), name: given } : given;
 }
 
 /**
- * Returns the path of `file`, which is `target` or an entry of it, in the form in which `target` was given. It stays
- * absolute if the working directory has changed since.
+ * Returns the path of `file`, which is `target` or an entry of it, in the form in which the user wrote `target`.
+ * Returns the absolute path if the working directory has changed since.
  */
 export function asGiven(file: string, target: GivenPath): string {
   if (givenPath(target.name).path !== target.path) return file;
@@ -32,7 +35,7 @@ export function workingDirectory(): string {
 }
 
 /**
- * Unlike `resolve`, keeps a trailing slash and `link/..`, which the operating system reads differently.
+ * Makes a path absolute. Unlike `resolve`, keeps a trailing slash and `link/..`, which matter to the operating system.
  * @param base  a result of `workingDirectory`
  */
 export function absolutePath(path: string, base: string): string {

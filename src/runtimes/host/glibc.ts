@@ -1,4 +1,4 @@
-/** The calls on memory for which Node has no binding. They need glibc and the optional package koffi. */
+/** glibc's memory-management functions for which Node has no binding. They need the optional package koffi. */
 import { readFileSync } from 'node:fs';
 import { requireInstallation } from './installation.ts';
 
@@ -27,7 +27,7 @@ export function loadLibrary(name: string): Library {
   return requireInstallation()('koffi').load(name);
 }
 
-/** Undefined until the first use. */
+/** The loaded functions: undefined until first use, and null if they are unavailable. */
 let loaded: Glibc | null | undefined;
 
 export function loadGlibc(): Glibc | null {
@@ -54,7 +54,9 @@ export function dataFileMappings(maps: string = readMaps()): Mapping[] {
   }));
 }
 
-/** Returns no mappings if /proc is not mounted, or the process is out of file descriptors. */
+/**
+ * Reads /proc/self/maps. Returns the empty string if /proc is not mounted, or the process is out of file descriptors.
+ */
 function readMaps(): string {
   try {
     return readFileSync('/proc/self/maps', 'utf8');

@@ -18,7 +18,7 @@ type Pong = { readonly type: 'pong'; readonly round: number };
 
 type Large = { readonly type: 'large'; readonly bytes: Uint8Array };
 
-/** Tells what arrives. */
+/** Outputs each message that it receives. */
 class Echo extends Process<Pong> {
   private readonly tell: (message: Pong) => void;
 
@@ -157,7 +157,7 @@ test('an oversized message is dropped and logged, and the node keeps running', a
 
 type Poke = { readonly type: 'poke' } | { readonly type: 'echo'; readonly text: string };
 
-/** Sends and outputs before, after and in spite of a record. */
+/** Sends and outputs before a persist, after it, and `early` (without waiting for it). */
 class Teller extends Process<Poke, never, string, string> {
   override onMessage(_from: Address, message: Poke): void {
     if (message.type === 'echo') {
@@ -174,7 +174,7 @@ class Teller extends Process<Poke, never, string, string> {
   }
 }
 
-test('what a process sends after a record waits for the disk, in order; what it sends early does not', async (t) => {
+test('messages sent after a persist wait for the disk in order, but early messages do not', async (t) => {
   const disk = new MemoryDisk();
   const outputs: unknown[] = [];
   const early = Promise.withResolvers<void>();
@@ -241,7 +241,7 @@ test('a process that throws stops the node', async (t) => {
 
 type Tick = { readonly type: 'tick'; readonly count: number };
 
-/** Outputs the order in which timers and messages come to it. */
+/** Outputs the order in which it receives timers and messages. */
 class Ticker extends Process<Tick, string | { readonly type: 'batch'; readonly of: number }, never, string> {
   private batch = 0;
 
@@ -259,7 +259,7 @@ class Ticker extends Process<Tick, string | { readonly type: 'batch'; readonly o
   }
 }
 
-test('a timer of 0 fires once, after all that has arrived; an equal timer is the same; a cancelled one never fires', async (t) => {
+test('a zero-delay timer fires once after queued messages, even if set repeatedly, and a cancelled timer never fires', async (t) => {
   const outputs: unknown[] = [];
   const done = Promise.withResolvers<void>();
   const host = await openHost(temporaryDirectory(t), {
@@ -300,7 +300,7 @@ class Spinner extends Process<Count, 'stop', never, string> {
   }
 }
 
-test('a process that is never done keeps nobody from timers and sockets', async (t) => {
+test('a process that is always busy does not starve timers and sockets', async (t) => {
   const done = Promise.withResolvers<unknown>();
   const host = await openHost(temporaryDirectory(t), {
     definition: () => new Map([['spinner', new Spinner()]]),

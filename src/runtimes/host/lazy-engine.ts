@@ -74,7 +74,7 @@ export function inMemoryEngine(): LazyEngine {
 }
 
 class VolatileStorage extends MemoryStorage implements DurableStorage {
-  /** A row may outlive all that were written beside it. */
+  /** Copies a value out of any pooled buffer, because the row may outlive the other values in that buffer. */
   override set(key: string, value: Uint8Array): void {
     super.set(key, unpooled(value));
   }

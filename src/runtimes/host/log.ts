@@ -8,8 +8,8 @@ export interface LogFields {
 /** A logger. Receives a line of text for the operator, and the same information as structured fields. */
 export type Log = (line: string, fields?: LogFields) => void;
 
-/** Begins the line of the event `checkingData`. */
+/** Prefix of the log line of the event `checkingData`. */
 export const CHECKING_DATA = 'checking the data file';
 
-/** Lines that this process has not logged: warnings of requests over their rate, and lines that the output did not take. */
+/** Counts of dropped log lines: request warnings over their rate limit, and lines that the output did not accept. */
 export const droppedLogLines = { rateLimit: 0, output: 0 };

@@ -11,7 +11,7 @@ import { addIncarnations, type Count, Counter, openHost } from './test-host.fixt
 
 const definition = () => new Map([['counter', new Counter()]]);
 
-/** This happens to b's directory while it is down. */
+/** Damage done to b's directory while b is down. */
 type Accident = (directory: string, copy: string) => Promise<void>;
 
 const LISTEN = { host: '127.0.0.1', port: 0 };
@@ -21,14 +21,16 @@ interface Said {
   readonly byB: string;
 }
 
-/** A busy machine has more to say than what becomes of connections. */
+/** Filters the log to lines about connections, because a busy machine logs other things too. */
 function ofConnections(say: (line: string) => void): (line: string) => void {
   return (line) => {
     if (line.includes('connect')) say(line);
   };
 }
 
-/** Lets a and b meet, has an accident happen to b, and starts both again: what each says of the other then. */
+/**
+ * Connects a and b, applies the accident to b's directory, restarts both, and returns what each logs about the other.
+ */
 async function meetAgain(t: TestContext, accident: Accident): Promise<Said> {
   const path = temporaryDirectory(t);
   const [a, b, copy] = ['a', 'b', 'copy'].map((name) => join(path, name)) as [string, string, string];
@@ -50,14 +52,14 @@ async function meetAgain(t: TestContext, accident: Accident): Promise<Said> {
   return run();
 }
 
-/** Both sides say so: whoever operates b has to know, and whoever operates a. */
+/** Asserts that both nodes log the refusal, because the operators of both need to know. */
 function assertRefused({ byA, byB }: Said): void {
   const met = 'this node, "b", has lost data since it was last connected to node "a": its data directory was wiped';
   assert.ok(byA.startsWith(`no connection to node "b": it refused: ${met}`), byA);
   assert.ok(byB.startsWith(`refused a connection: ${met}`), byB);
 }
 
-test('a peer that comes back with all of its data is talked to', async (t) => {
+test('a peer that restarts with all of its data is accepted', async (t) => {
   const { byA, byB } = await meetAgain(t, async () => {});
   assert.deepEqual({ byA, byB }, { byA: 'connected to node "b"', byB: 'connected to node "a"' });
 });
@@ -67,7 +69,7 @@ test('a peer whose data were wiped is refused', async (t) => {
   assertRefused(said);
 });
 
-test('a peer that was put back from a copy is refused', async (t) => {
+test('a peer rolled back to an old copy of its data is refused', async (t) => {
   const said = await meetAgain(t, async (directory, copy) => {
     await rm(directory, { recursive: true });
     await cp(copy, directory, { recursive: true });
@@ -75,7 +77,7 @@ test('a peer that was put back from a copy is refused', async (t) => {
   assertRefused(said);
 });
 
-test('a peer that was put back from a copy is still refused after hundreds of starts', async (t) => {
+test('a peer rolled back to an old copy is still refused after hundreds of starts', async (t) => {
   const said = await meetAgain(t, async (directory, copy) => {
     await rm(directory, { recursive: true });
     await cp(copy, directory, { recursive: true });
@@ -84,7 +86,7 @@ test('a peer that was put back from a copy is still refused after hundreds of st
   assertRefused(said);
 });
 
-test('a peer with all of its data is accepted after a thousand crashes, and its history stays short', async (t) => {
+test('an intact peer is accepted after a thousand crashes, and its incarnation history stays short', async (t) => {
   const { byA } = await meetAgain(t, async (directory) => {
     await addIncarnations(directory, 1_000);
     const { lineage } = JSON.parse(await readFile(join(directory, 'identity.json'), 'utf8'));
@@ -102,7 +104,7 @@ test('a peer whose history was truncated by an earlier release is accepted', asy
   assert.equal(byA, 'connected to node "b"');
 });
 
-/** Has b count, and says when b has answered. */
+/** Sends b a count request, and outputs when b has replied. */
 class Asker extends Process<Count, never, never, null> {
   override onMessage(from: Address): void {
     if (nodeOf(from) === 'a') this.send(address('b'), { type: 'count' });
@@ -117,7 +119,7 @@ class AnsweringCounter extends Process<Count, never, number> {
   }
 }
 
-test('a peer that was put back from a copy made since its last start is refused', async (t) => {
+test('a peer rolled back to a copy made since its last start is refused', async (t) => {
   const path = temporaryDirectory(t);
   const [a, b, copy] = ['a', 'b', 'copy'].map((name) => join(path, name)) as [string, string, string];
   let answer = (): void => undefined;
@@ -170,7 +172,7 @@ async function counted(directory: string): Promise<void> {
   await host.close();
 }
 
-test('a node whose log is gone does not start, however often it is asked to', async (t) => {
+test('a node whose log is missing refuses to start, on every attempt', async (t) => {
   const directory = temporaryDirectory(t);
   await counted(directory);
   for (const name of await readdir(join(directory, 'wal'))) await rm(join(directory, 'wal', name));
@@ -192,7 +194,7 @@ test('data without an identity file is refused', async (t) => {
   });
 });
 
-test('a node that was stopped in the middle of its first start starts', async (t) => {
+test('a node that was stopped during its first start can start again', async (t) => {
   const directory = temporaryDirectory(t);
   const text = JSON.stringify({
     format: 8,
@@ -208,7 +210,7 @@ test('a node that was stopped in the middle of its first start starts', async (t
   assert.equal(lineage.starts, 1);
 });
 
-test('a file of known peers that can not be read is not guessed', async (t) => {
+test('an unreadable file of known peers is an error', async (t) => {
   const directory = temporaryDirectory(t);
   for (const text of ['', '{', 'null', '{"b":{"starts":1}}', '{"b":null}']) {
     await writeFile(join(directory, 'peers.json'), text);
@@ -231,5 +233,5 @@ test('a process that can not start makes the host fail to open, with its reason'
     code: 'nodeCannotStart',
     message: /cannot start from the data in ".*": this can not be\. Put/,
   });
-  await counted(directory); // and lets go of the directory
+  await counted(directory); // succeeds only if the failed open released the directory
 });

@@ -21,7 +21,7 @@ export function anonymousMemoryBytes(): number | null {
   }
 }
 
-/** Returns the memory that this process leaves the kernel for caching files. */
+/** Returns the memory left for the kernel's page cache after this process's own use. */
 export function pageCacheBytesMax(): number {
   return machineMemoryBytes() - (anonymousMemoryBytes() ?? 0);
 }
@@ -29,7 +29,7 @@ export function pageCacheBytesMax(): number {
 export interface MemoryLimits {
   /** See `machineMemoryBytes`. */
   readonly machineBytes: number;
-  /** The size of V8's heap at which this thread fails. */
+  /** V8's heap limit, at which this thread runs out of memory. */
   readonly heapBytes: number;
 }
 

@@ -6,13 +6,13 @@ export function nodeFlags(): string[] {
   return [...splitNodeOptions(process.env['NODE_OPTIONS'] ?? ''), ...process.execArgv];
 }
 
-/** Whether Node was told not to print a process warning. For one that cannot go through `emitWarning`. */
+/** Returns whether Node's flags suppress a process warning. For warnings that cannot go through `emitWarning`. */
 export function isWarningDisabled(type: string, code: string): boolean {
   const words = nodeFlags();
   let printsWarnings = true;
   for (const [at, word] of words.entries()) {
     const [name = '', value = words[at + 1]] = word.split('=');
-    const flag = name.replaceAll('_', '-'); // Node takes either
+    const flag = name.replaceAll('_', '-'); // Node accepts both underscores and dashes
     if (flag === '--disable-warning' && (value === type || value === code)) return true;
     if (flag === '--warnings' || flag === '--no-warnings') printsWarnings = flag === '--warnings';
   }

@@ -6,7 +6,7 @@ const START_REMEDY =
   'Put back the whole data directory as this node left it. If the data is lost, replace the member in a cluster ' +
   "('coterie serve --join HOST:PORT --replace NAME'), or restore a single-member store from a backup ('coterie restore FILE')";
 
-/** The codes of errors that give their own advice. */
+/** Codes of errors whose messages already include a remedy. */
 const SELF_EXPLAINING: readonly unknown[] = ['storageOpen', 'walWrite', 'bundled', 'directoryLost'];
 
 /** The node failed while its processes were starting, usually because the stored data is incomplete or damaged. */
@@ -29,7 +29,10 @@ function remedyFor(cause: Error, databaseFile: string | undefined): string {
   return `${databaseFile === undefined ? '' : `. The database file is "${databaseFile}"`}. ${START_REMEDY}`;
 }
 
-/** A failed system call or allocation says nothing about the data. V8 gives the latter no code. */
+/**
+ * Returns whether an error may indicate damaged data. A failed system call or allocation does not. V8's allocation
+ * error has no code, so it is matched by its message.
+ */
 function mayBeDamage(error: unknown): boolean {
   if (!isError(error)) return true;
   return !('syscall' in error) && error.message !== 'Array buffer allocation failed' && mayBeDamage(error.cause);

@@ -11,11 +11,11 @@ import type { Host } from './host.ts';
 import { MemoryDisk } from './memory-disk.fixture.ts';
 import { openHost } from './test-host.fixture.ts';
 
-/** The node crashes after so many milliseconds, in different runs, or as soon as it has output something. */
+/** When the node crashes in each run: after this many milliseconds, or at its first output. */
 const CRASHES = [0, 1, 2, 4, 8, 16, 32, 'output'] as const;
 const LATE_MS = 200;
 const DISK_MS = 3;
-/** Any work that a scenario has going on when its outcome is complete is over by then. */
+/** Time for a scenario's remaining work to finish once its outcome is complete. */
 const QUIET_MS = 50;
 
 const cleanings: (() => Promise<void>)[] = [];
@@ -35,7 +35,7 @@ after(async () => {
   for (const remove of cleanings) await remove();
 });
 
-/** Runs a node on a disk in memory, which is taken from it in a crash. */
+/** Runs a node on an in-memory disk, which a crash detaches from the node. */
 class Run {
   readonly #scenario: Scenario;
   readonly #moment: number | 'output' | null;

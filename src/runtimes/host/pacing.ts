@@ -15,7 +15,7 @@ import type { Resident } from '../../kernel/node.ts';
 import type { Event, Message, Timer } from '../../kernel/process.ts';
 import type { PendingTimer } from '../../kernel/timers.ts';
 
-/** Time per turn for all lanes together. The last event may overrun it. */
+/** Time budget per event-loop turn for all lanes together. The last event may overrun it. */
 const BUDGET_MS = 3;
 
 export type Lane = 'read' | 'timeout' | 'call';
@@ -23,18 +23,23 @@ export type Lane = 'read' | 'timeout' | 'call';
 /** Selects the events that a host paces. They may be overtaken by any event that is not paced. */
 export interface Pacing {
   isRead(process: string, message: Message): boolean;
-  /** Whether a timer without a delay continues to answer reads. It waits in their lane, and not for the next turn. */
+  /**
+   * Returns whether a zero-delay timer continues serving reads. Such a timer waits in the read lane, instead of for the
+   * next event-loop turn.
+   */
   continuesReads(timer: Timer): boolean;
-  /** Whether the timers of this process only resend and fail calls. */
+  /** Returns whether all timers of this process are call timeouts, which only resend or fail calls. */
   hasOnlyTimeouts(process: string): boolean;
-  /** Called when such a timer is due. The messages that it delivers are handled before the timer. */
+  /** Called when a call-timeout timer is due. The messages that it delivers are handled before the timer. */
   onTimeoutDue(): void;
 }
 
 export interface CallPacing {
-  /** The call is dropped if this has aborted by its turn. */
+  /** Abort signal. The call is dropped if it has aborted before the call is dequeued. */
   readonly signal?: { readonly aborted: boolean } | undefined;
-  /** For a process that reads nothing itself: how many consecutive calls with this field it receives together. */
+  /**
+   * Maximum number of consecutive batchable calls to deliver together. Only for a process that reads no rows itself.
+   */
   readonly batchMax?: number | undefined;
 }
 
@@ -44,13 +49,13 @@ export interface QueuedEvent extends CallPacing {
   readonly event: Event;
   /** The timer that fired, or null if this is not a timer event. */
   readonly armed: PendingTimer | null;
-  /** For a read: the number of reads in a row that have led to it. Default: 0. */
+  /** For a read: the number of consecutive reads that led to it. Default: 0. */
   readonly depth?: number;
 }
 
 export class PacedEvents {
   readonly #lanes = { read: new Fifo<QueuedEvent>(), timeout: new Fifo<QueuedEvent>(), call: new Fifo<QueuedEvent>() };
-  /** The part of the budget that is used. */
+  /** Time used of the current turn's budget. */
   spentMs = 0;
 
   get size(): number {
@@ -96,7 +101,7 @@ export class PacedEvents {
     for (const fifo of Object.values(this.#lanes)) fifo.clear();
   }
 
-  /** Faster than an access by a variable key. */
+  /** Returns a lane's queue. Branching is faster than a property access by a variable key. */
   #fifoOf(lane: Lane): Fifo<QueuedEvent> {
     const { read, timeout, call } = this.#lanes;
     if (lane === 'call') return call;

@@ -49,7 +49,7 @@ test('the faults of cold reads are counted for the thread that makes them, and f
   assert.ok((await faultsOfOther()) - otherBefore < total.faults);
 });
 
-/** Returns a function that makes it seem that the event loop has just been blocked, with so many faults. */
+/** Returns a function that fakes an event-loop stall with the given number of major page faults. */
 function fakeBlocks(t: TestContext): (majorFaults: number) => void {
   const [now, read] = [performance.now.bind(performance), fs.readFileSync];
   const added = { ms: 0, majorFaults: 0 };
@@ -72,7 +72,7 @@ for (const [cause, majorFaults] of [
   ['page faults', BLOCK_MS],
   ['something else', 0],
 ] as const) {
-  test(`a write to the log that ${cause} held up is ${majorFaults > 0 ? 'not ' : ''}called slow`, LINUX, async (t) => {
+  test(`a log write delayed by ${cause} is ${majorFaults > 0 ? 'not ' : ''}reported as slow`, LINUX, async (t) => {
     const block = fakeBlocks(t);
     const logged = [];
     const disk = new MemoryDisk();

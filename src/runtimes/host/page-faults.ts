@@ -4,14 +4,17 @@
  */
 import { readProcStat } from './proc-stat.ts';
 
-/** A fault that reads ahead from a busy cloud volume takes this long. Fewer faults than that explain no delay. */
+/**
+ * Longest plausible duration of one major fault, with readahead on a busy cloud volume. It bounds the delay that faults
+ * can explain.
+ */
 const FAULT_MS_MAX = 20;
-/** The same on every Linux that Node runs on. */
+/** Unit of the CPU times in /proc. It is the same on every Linux that Node runs on. */
 const CLOCK_TICK_MS = 10;
 
 export interface ThreadUsage {
   readonly majorFaults: number;
-  /** CPU time outside the kernel. The kernel's time includes the handling of faults. */
+  /** User-mode CPU time. Kernel time is excluded, because it includes the handling of page faults. */
   readonly userMs: number;
 }
 
@@ -29,7 +32,7 @@ export function readThreadUsage(): ThreadUsage | null {
     const { majorFaults, userTicks } = readProcStat('thread-self');
     return { majorFaults, userMs: userTicks * CLOCK_TICK_MS };
   } catch {
-    return null; // as without /proc, without a free descriptor, or under the permission model
+    return null; // for example without /proc, without a free file descriptor, or under Node's permission model
   }
 }
 
@@ -38,7 +41,7 @@ export function processMajorFaults(): number {
   return process.platform === 'win32' ? 0 : (process.resourceUsage?.().majorPageFault ?? 0);
 }
 
-/** Returns whether the faults can account for most of a delay, and the thread's own work cannot. */
+/** Returns whether page faults can explain most of a delay, and the thread's own CPU time cannot. */
 export function isDueToFaults(delayMs: number, { majorFaults, userMs }: ThreadUsage): boolean {
   return majorFaults * FAULT_MS_MAX >= delayMs / 2 && userMs < delayMs / 2;
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 export interface ProcStat {
-  /** One letter, such as `Z` for a zombie. */
+  /** The process state as one letter, such as `Z` for a zombie. */
   readonly state: string | undefined;
   readonly parent: number;
   readonly group: number;
@@ -13,7 +13,7 @@ export interface ProcStat {
   readonly startTicks: number;
 }
 
-/** Reads Linux's /proc/PID/stat, whose fields proc_pid_stat(5) numbers. Throws if the file cannot be read. */
+/** Reads Linux's /proc/PID/stat. Field numbers follow proc_pid_stat(5). Throws if the file cannot be read. */
 export function readProcStat(pid: number | 'thread-self'): ProcStat {
   const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
   // Field 2, the command, may contain spaces and brackets.

@@ -29,21 +29,21 @@ for (const [name, rename] of Object.entries({
   rename: () => renameAsync('a', 'b'),
   renameSync: async () => renameSync('a', 'b'),
 })) {
-  test(`on Windows, ${name} outlasts a program that has the file open`, async (t) => {
+  test(`on Windows, ${name} retries while another program has the file open`, async (t) => {
     pretendWindows(t);
     const attempts = failWith(t, ['EPERM', 'EBUSY', 'EACCES']);
     await rename();
     assert.equal(attempts.callCount(), 4);
   });
 
-  test(`on Windows, ${name} reports another error at once, and a lasting one in the end`, async (t) => {
+  test(`on Windows, ${name} throws other errors at once, and a persistent one after its retries`, async (t) => {
     pretendWindows(t);
     failWith(t, ['ENOENT', ...Array(100).fill('EPERM')]);
     await assert.rejects(rename(), { code: 'ENOENT' });
     await assert.rejects(rename(), { code: 'EPERM' });
   });
 
-  test(`elsewhere, ${name} does not retry`, { skip: skipWithoutPosix() }, async (t) => {
+  test(`outside Windows, ${name} does not retry`, { skip: skipWithoutPosix() }, async (t) => {
     failWith(t, ['EPERM']);
     await assert.rejects(rename(), { code: 'EPERM' });
   });

@@ -4,7 +4,10 @@ import { rename as renameOnce } from 'node:fs/promises';
 import { isError } from '../../kernel/realms.ts';
 import { realSleep } from './time.ts';
 
-/** About five seconds in all. A missing permission has the same codes, and is reported only after that time. */
+/**
+ * Retry delays, about five seconds in total. A missing permission has the same error codes, so it is reported only
+ * after that time.
+ */
 const RETRY_DELAYS_MS = [10, 20, 40, 80, 160, 320, 640, 1280, 2560];
 const IN_USE_CODES: readonly unknown[] = ['EPERM', 'EACCES', 'EBUSY'];
 
@@ -20,7 +23,7 @@ export async function rename(from: string, to: string): Promise<void> {
   await renameOnce(from, to);
 }
 
-/** Blocks the thread between attempts. */
+/** Like `rename`, but synchronous: it blocks the thread between attempts. */
 export function renameSync(from: string, to: string): void {
   for (const delayMs of RETRY_DELAYS_MS) {
     try {

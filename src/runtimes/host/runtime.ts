@@ -98,7 +98,10 @@ export function createRuntime(parts: RuntimeParts): Runtime<PendingTimer> {
   };
 }
 
-/** Rows stay in memory until the next flush, so they share buffers only with other rows of the same storage. */
+/**
+ * Copies values into a slab of its own. Rows stay in memory until the next flush, so they must not pin unrelated pooled
+ * buffers.
+ */
 class UnpooledStorage extends HeldStorage {
   readonly #slab = new Slab();
 

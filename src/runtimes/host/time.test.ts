@@ -34,7 +34,7 @@ it('rejects a sleep with the reason of its signal', async () => {
   await assert.rejects(sleeping, reason);
 });
 
-it('moves pending timers to fake time, and never goes back when that ends', (t) => {
+it('pending timers move to fake time, and the clock never goes back when fake time ends', (t) => {
   const call = t.mock.fn();
   new Timeout(3_600_000, call, false);
   t.mock.timers.enable({ apis: ['setTimeout'] });

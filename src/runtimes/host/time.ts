@@ -46,10 +46,13 @@ interface Source {
   readonly startMs: number;
 }
 
-/** Node's own method. A simulation replaces it, and a single reading of virtual time would move this clock for good. */
+/**
+ * Node's original `performance.now`. A simulation replaces the method, and a single reading of virtual time would shift
+ * this clock permanently.
+ */
 const inheritedNow: (() => number) | undefined = Object.getPrototypeOf(performance)?.now;
 
-/** A test's mock is an own property, and is followed. */
+/** Reads `performance.now` with Node's original method, unless a test has mocked it with an own property. */
 function readPerformance(clock: typeof performance): number {
   return inheritedNow === undefined || Object.hasOwn(clock, 'now') ? clock.now() : inheritedNow.call(clock);
 }
@@ -88,7 +91,7 @@ export function realNow(): number {
   return 1_000 * process.uptime();
 }
 
-/** `Date` of a context of its own, which neither a test nor a framework has replaced. Next.js wraps the global one. */
+/** `Date` from a separate VM context, which no test or framework has replaced. Next.js wraps the global `Date`. */
 let unpatchedDate: DateConstructor | null = null;
 
 /** Returns the machine's wall clock, whatever the global `Date` says. */
@@ -102,7 +105,7 @@ export function wallNow(): number | null {
   return isFake(setTimeout) ? null : realWallNow();
 }
 
-/** The time that a test controls. It is null without fake timers, and 0 if they come without a clock. */
+/** Returns a test's fake time: null without fake timers, and 0 if they do not fake the clock. */
 export function fakeNow(): number | null {
   if (!isTimeFaked() && !isDeferFaked()) return null;
   const { clock }: TimerFunction = isTimeFaked() ? setTimeout : setImmediate;
@@ -279,7 +282,7 @@ export function defer(call: () => void): void {
 
 let checked = { immediate: setImmediate, isFake: isFake(setImmediate) };
 
-/** Returns whether `defer` takes a microtask, because `setImmediate` is a fake. */
+/** Returns whether `setImmediate` is faked, so that `defer` uses a microtask. */
 function isDeferFaked(): boolean {
   if (setImmediate !== checked.immediate) checked = { immediate: setImmediate, isFake: isFake(setImmediate) };
   return checked.isFake;

@@ -1,5 +1,5 @@
 /**
- * Finds a data directory once, when it is given. A running store thus stays in its own directory, even if the program
+ * Resolves a data directory's path once, up front. A running store thus stays in its own directory, even if the program
  * changes its working directory or a deploy repoints a symbolic link.
  */
 
@@ -17,7 +17,8 @@ export interface DataPath extends GivenPath {
 }
 
 /**
- * Call it before the first `await`.
+ * Resolves a data directory's path. Call it before the first `await`, while the working directory is still the
+ * caller's.
  * @throws DirectoryError if the path is relative, and the working directory was deleted
  */
 export function dataPath(given: string | DataPath): DataPath {
@@ -30,7 +31,7 @@ export function dataPath(given: string | DataPath): DataPath {
   return { path: findDirectory(given, base), name: given, base };
 }
 
-/** Like `givenPath`, but a path into the data directory stays in that directory. */
+/** Like `givenPath`, but resolves the symbolic links of a path inside the data directory, so that it stays inside. */
 export function pathBeside(directory: DataPath, given: string): GivenPath {
   const absolute = givenPath(given);
   const path = resolveLinks(resolve(absolute.path));
@@ -38,8 +39,9 @@ export function pathBeside(directory: DataPath, given: string): GivenPath {
 }
 
 /**
- * To Node, `link/../data` is beside the link, and to the operating system it is beside the link's target. Releases up to
- * 0.7 kept a plain store in the first place, and a shared store in the second.
+ * Resolves a path that may contain `link/..`. Node resolves that beside the link, and the operating system beside the
+ * link's target. Releases up to 0.7 kept a plain store at the former, and a shared store at the latter, so both are
+ * tried.
  */
 function findDirectory(name: string, base: string): string {
   const besideLink = resolveLinks(resolve(base, name));

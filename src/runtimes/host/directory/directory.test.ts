@@ -16,7 +16,7 @@ import { DirectoryHeldError } from './lock.ts';
 
 const IDENTITY = { node: 'a', cluster: 'test' };
 
-test('a directory is created, remembers whose it is, and can be opened again', async (t) => {
+test("a directory is created, records its owner's identity, and can be reopened", async (t) => {
   const path = join(temporaryDirectory(t), 'not', 'there', 'yet');
   for (let life = 0; life < 2; life += 1) {
     const directory = await DataDirectory.open(path, IDENTITY);
@@ -31,7 +31,7 @@ test('a directory is created, remembers whose it is, and can be opened again', a
   assert.deepEqual((await readdir(path)).sort(), ['identity.json', 'reserve']);
 });
 
-test('a directory of an earlier format is raised as it opens, unless it is refused', async (t) => {
+test('opening a directory upgrades its format, unless the open is refused', async (t) => {
   const path = temporaryDirectory(t);
   const file = join(path, 'identity.json');
   for (const format of [4, 6, 7, 8, 9, 10]) {
@@ -64,7 +64,7 @@ test('the directory of another node or cluster is refused, with both names', asy
   await (await DataDirectory.open(path, IDENTITY)).close();
 });
 
-test('once its cluster has an id, the directory is taken by that, whatever the cluster is called now', async (t) => {
+test('a directory is matched by cluster id once it has one, even if the cluster is renamed', async (t) => {
   const path = temporaryDirectory(t);
   const directory = await DataDirectory.open(path, IDENTITY);
   await directory.identify('1d');
@@ -83,7 +83,7 @@ test('the directory of an interrupted restore is refused, even before it has sto
   await assert.rejects(DataDirectory.open(path, IDENTITY), { message: /restore or copy .* did not finish/ });
 });
 
-test('an identity that can not be read is not guessed', async (t) => {
+test('an unreadable identity file is an error', async (t) => {
   const path = temporaryDirectory(t);
   for (const text of ['', '{"format":', '{"format":6,"node":"a","cluster":"test"}', 'null']) {
     await writeFile(join(path, 'identity.json'), text);
@@ -92,7 +92,7 @@ test('an identity that can not be read is not guessed', async (t) => {
   }
 });
 
-test('the data of another version are refused, and it is said how to carry them over', async (t) => {
+test('data of an unsupported version is refused, with migration instructions', async (t) => {
   const path = temporaryDirectory(t);
   const refused = async (identity: object): Promise<string> => {
     await writeFile(join(path, 'identity.json'), JSON.stringify(identity));
@@ -137,7 +137,7 @@ test('a second holder in the same process is refused', async (t) => {
   await (await DataDirectory.open(path, IDENTITY)).close();
 });
 
-test('the lock of a living process is respected, that of a dead one is not', async (t) => {
+test("a live process's lock is respected, and a dead process's lock is ignored", async (t) => {
   const path = temporaryDirectory(t);
   const holder = spawn(process.execPath, [TEST_HOST, 'hold', path, '--user', 'root:secret'], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -159,7 +159,7 @@ test('the lock of a living process is respected, that of a dead one is not', asy
   await directory.close();
 });
 
-test('a pid that another process has by now holds nothing', async (t) => {
+test('a lock is stale if its pid has been reused by another process', async (t) => {
   const path = temporaryDirectory(t);
   const earlier = `lock-${process.pid}-00000000.1-0a0a0a0a-0000-4000-8000-000000000000`;
   await writeFile(join(path, earlier), '');
@@ -168,7 +168,7 @@ test('a pid that another process has by now holds nothing', async (t) => {
   assert.deepEqual((await readdir(path)).sort(), ['identity.json', 'reserve']);
 });
 
-test('of many who start at once at most one holds the directory', async (t) => {
+test('at most one of many concurrent starts acquires the directory', async (t) => {
   const path = temporaryDirectory(t);
   let won = 0;
   for (let round = 0; round < 10; round += 1) {
@@ -217,7 +217,7 @@ test('peers.json is saved again after a save that had no free descriptor', async
   await peers.close();
 });
 
-test('the threads of a node that has lost its lock lose the directory when the next node starts', async (t) => {
+test('threads of a node that lost its lock can no longer write once the next node starts', async (t) => {
   const path = temporaryDirectory(t);
   const lock = await lockDirectory(dataPath(path), false);
   const dead = await DataDirectory.open(path, IDENTITY, lock.claim);

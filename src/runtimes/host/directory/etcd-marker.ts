@@ -1,7 +1,9 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** The file that `coterie etcd` puts into its data directory, where etcd has a directory of that name. */
+/**
+ * Name of the marker file that `coterie etcd` creates in its data directory. Real etcd has a directory of that name.
+ */
 export const ETCD_MARKER = 'member';
 
 /** Returns whether `coterie etcd` has run in a directory. */

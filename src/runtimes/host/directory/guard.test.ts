@@ -99,13 +99,13 @@ for (const [name, lose] of Object.entries(LOSSES)) {
   });
 
   if (name.includes('overwritten')) continue;
-  test(`the check of a start fails when the directory ${name}`, POSIX, async (t) => {
+  test(`the startup check fails when the directory ${name}`, POSIX, async (t) => {
     const { path, guard } = await starting(t);
     lose(path);
     assert.equal(guard.isOwn(), false);
   });
 
-  test(`with Deno's timestamps, the check of a start fails when the directory ${name}`, BIRTH_TIMES, async (t) => {
+  test(`with Deno's timestamps, the startup check fails when the directory ${name}`, BIRTH_TIMES, async (t) => {
     pretendTimesOfDeno(t);
     const { path, guard } = await starting(t);
     lose(path);
@@ -154,7 +154,7 @@ test('a check passes after a change of mode, and while identity.json is saved ag
   }
 });
 
-test('a deleted file is a loss, which another thread sees too', POSIX, async (t) => {
+test('a deleted file is detected as data loss, also by another thread', POSIX, async (t) => {
   const { path, guard } = await guarded(t);
   const segment = join(path, 'wal', 'segment');
   const descriptor = fs.openSync(segment, 'r');
@@ -175,14 +175,10 @@ test('where inode numbers are unstable, a check passes until the directory is re
   assert.equal(guard.isOwn(), false);
 });
 
-test(
-  'where inode numbers are unstable, the check of a start passes until the directory is replaced',
-  POSIX,
-  async (t) => {
-    const { path, guard } = await starting(t);
-    pretendUnstableInodes(t);
-    assert.equal(guard.isOwn(), true);
-    LOSSES['is replaced by a copy of itself'](path);
-    assert.equal(guard.isOwn(), false);
-  },
-);
+test('with unstable inode numbers, the startup check passes until the directory is replaced', POSIX, async (t) => {
+  const { path, guard } = await starting(t);
+  pretendUnstableInodes(t);
+  assert.equal(guard.isOwn(), true);
+  LOSSES['is replaced by a copy of itself'](path);
+  assert.equal(guard.isOwn(), false);
+});

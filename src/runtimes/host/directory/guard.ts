@@ -43,30 +43,32 @@ export class DirectoryLostError extends Error {
 const TIMES = ['ctimeNs', 'mtimeNs', 'birthtimeNs'] as const;
 type Times = Pick<BigIntStats, (typeof TIMES)[number]>;
 
-/** Identifies a file for any thread. The file no longer changes, and is held open, so no other gets its inode number. */
+/**
+ * A file's identity, usable in any thread. The file is immutable and held open, so its inode number cannot be reused.
+ */
 export interface HeldFile extends Pick<BigIntStats, 'dev' | 'ino'>, Times {
   readonly path: string;
 }
 
 /** A guard in a form that can be sent to another thread. */
 export interface SharedGuard {
-  /** Absolute, and without symbolic links. */
+  /** The directory's absolute path, without symbolic links. */
   readonly path: string;
-  /** The directory as its user gave it, for messages. */
+  /** The directory's path as the user wrote it, for messages. */
   readonly name: string;
   /** The claim file of the directory's lock, or null if it is not locked. */
   readonly claim: HeldFile | null;
-  /** The state, whether each folder is required, and the name of the incarnation. */
+  /** Shared memory that holds the guard's state, which folders are required, and the incarnation's name. */
   readonly memory: SharedArrayBuffer;
 }
 
 const [STATE, INCARNATION_BYTES, FIRST_FOLDER] = [0, 1, 2];
 const INCARNATION_AT = (FIRST_FOLDER + FOLDERS.length) * Int32Array.BYTES_PER_ELEMENT;
 const REQUIRED = 1;
-/** Begins each incarnation in identity.json, which lists the oldest first. */
+/** The first field of each incarnation in identity.json, which lists the oldest first. */
 const INCARNATION_NAME_FIELD = '"name"';
 const MEMORY_BYTES = 64;
-/** A guard has ended once its directory is lost or closed, and then fails every check. */
+/** States of a guard. `ENDED` means that the directory is lost or closed, and every check then fails. */
 const [STARTING, RUNNING, ENDED] = [0, 1, 2];
 
 export class DirectoryGuard {
@@ -76,7 +78,7 @@ export class DirectoryGuard {
   /** This thread's descriptors of the folders, by path. */
   readonly #held = new Map<string, number>();
   readonly #identityFile: string;
-  /** The times of identity.json when this thread last found the incarnation in it. */
+  /** Timestamps of identity.json when this thread last verified the incarnation in it. */
   #identityTimes: Times | null = null;
 
   static create(path: string, name: string = path, claim: HeldFile | null = null): DirectoryGuard {
@@ -91,7 +93,7 @@ export class DirectoryGuard {
   }
 
   /**
-   * Ends the start. The folder `wal` must exist, and identity.json must name the incarnation.
+   * Moves the guard from starting to running. The folder `wal` must exist, and identity.json must name the incarnation.
    * @throws DirectoryLostError
    */
   start(incarnation: string): void {
@@ -108,7 +110,8 @@ export class DirectoryGuard {
   }
 
   /**
-   * Opens the folders that the node's thread holds. That thread must check afterwards.
+   * Opens, in this thread, the folders that the node's thread holds open. The node's thread must call `check`
+   * afterwards.
    * @throws if a folder exists but cannot be opened, as when no descriptor is free
    */
   join(): void {
@@ -147,7 +150,8 @@ export class DirectoryGuard {
   }
 
   /**
-   * Also checks an open file, because writes to a deleted file succeed and are lost.
+   * Like `check`, and also checks that an open file is still at its path, because writes to a deleted file succeed and
+   * are lost.
    * @throws DirectoryLostError
    */
   checkFile(descriptor: number, path: string): void {
@@ -168,7 +172,8 @@ export class DirectoryGuard {
     if (claim === null) return true;
     try {
       const found = statSync(claim.path, { bigint: true });
-      return hasSameInode(found, claim) || hasSameTimes(found, claim); // as in `isOpenAt`
+      // Fall back to timestamps, because inode numbers may be unstable (see `isOpenAt`).
+      return hasSameInode(found, claim) || hasSameTimes(found, claim);
     } catch (error) {
       return !isGone(error);
     }
@@ -178,7 +183,8 @@ export class DirectoryGuard {
     return this.#folders.every((path, index) => {
       if (Atomics.load(this.#words, FIRST_FOLDER + index) !== REQUIRED) return true;
       const descriptor = this.#held.get(path);
-      // Until this thread has joined, it can only see that there is a folder.
+      // Until this thread has called `join`, it has no descriptor to compare, and can only check that the folder
+      // exists.
       return descriptor === undefined ? mayExist(path) : isOpenAt(descriptor, path);
     });
   }
@@ -200,13 +206,14 @@ export class DirectoryGuard {
   }
 }
 
-/** Returns false if the path leads to nothing, or to another file than the descriptor. */
+/** Returns false if the path no longer exists, or names a different file than the descriptor. */
 export function isOpenAt(descriptor: number, path: string): boolean {
   try {
     const held = fstatSync(descriptor, { bigint: true });
     const found = statSync(path, { bigint: true });
     if (hasSameInode(found, held)) return true;
-    // Inode numbers are unstable on some mounts, so compare the times. The file may be changing now.
+    // Inode numbers are unstable on some mounts, so compare timestamps. Stat twice, because the file may be changing
+    // right now.
     const heldLater = fstatSync(descriptor, { bigint: true });
     return heldLater.nlink > 0n && hasTimesBetween(found, held, heldLater);
   } catch (error) {

@@ -8,9 +8,8 @@ import type { DirectoryGuard } from './guard.ts';
 const FILE_BYTES = 128;
 
 /**
- * A few bytes of JSON in a data directory, which the node can do without. The file is overwritten in place and never
- * synced, so a write only reaches the page cache, and no crash empties the file. No method throws: the node's other
- * files report a failed disk.
+ * A small, optional JSON file in a data directory. It is overwritten in place and never synced, so a write only reaches
+ * the page cache, and no crash empties the file. No method throws, because the node's other files report a failed disk.
  */
 export class HintFile<T> {
   readonly #guard: DirectoryGuard;
@@ -39,7 +38,7 @@ export class HintFile<T> {
         closeSync(file);
       }
     } catch {
-      // The earlier value stays.
+      // Ignore a failed write: the file keeps its earlier value.
     }
   }
 }

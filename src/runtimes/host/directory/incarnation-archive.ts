@@ -17,7 +17,7 @@ export const INCARNATION_ARCHIVE_FILE = 'incarnations';
 const COUNT_BYTES = 6;
 const RECORD_BYTES = INCARNATION_NAME_BYTES + COUNT_BYTES;
 
-/** Durably stores the incarnation of a start, counted from 1. Repeating the call after a crash is harmless. */
+/** Durably stores the incarnation with this 1-based start number. Idempotent, so it can be repeated after a crash. */
 export async function archiveIncarnation(file: string, start: number, incarnation: Incarnation): Promise<void> {
   const record = Buffer.alloc(RECORD_BYTES);
   record.write(incarnation.name, 0, INCARNATION_NAME_BYTES, 'hex');

@@ -19,13 +19,13 @@ function lastSeenAt({ starts, incarnations }: IncarnationHistory, logged = 0): L
   return { starts, incarnation: incarnations.at(-1)?.name ?? '', walBatches: logged };
 }
 
-test('data continues from each of its earlier incarnations, however many restarts followed', () => {
+test('an incarnation history continues each of its earlier states, after any number of restarts', () => {
   const met = after(3);
   for (const starts of [0, 1, 63, 64, 65, 500])
     assert.ok(continuesFrom(after(starts, met), lastSeenAt(met)), `${starts}`);
 });
 
-test('data that were wiped or put back do not', () => {
+test('wiped or rolled-back data does not continue the incarnation that peers last saw', () => {
   const copy = after(3);
   const met = after(1, copy);
   for (const starts of [1, 2, 60]) {
@@ -34,7 +34,7 @@ test('data that were wiped or put back do not', () => {
   }
 });
 
-test('data that were put back from a copy of the same incarnation do not, however far they have come since', () => {
+test('data rolled back within one incarnation is detected, however far it has advanced since', () => {
   const incarnation = after(3);
   assert.ok(continuesFrom(incarnation, lastSeenAt(incarnation, 100)), 'the same incarnation');
   for (const logged of [100, 101])

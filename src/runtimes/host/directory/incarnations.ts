@@ -38,7 +38,7 @@ export interface Incarnation {
   readonly walBatches: number;
 }
 
-/** How far a peer had got when this node last heard from it: its incarnation, and the length of its write-ahead log. */
+/** A peer's state when this node last heard from it: its incarnation, and the length of its write-ahead log. */
 export interface LastSeen {
   readonly starts: number;
   readonly incarnation: string;
@@ -71,7 +71,10 @@ export function droppedStarts({ starts, incarnations }: IncarnationHistory): num
   return starts - incarnations.length;
 }
 
-/** Looks up a dropped incarnation by the number of its start, counted from 1. Returns null if it is not known. */
+/**
+ * Looks up an incarnation that was dropped from the history, by its 1-based start number. Returns null if it is
+ * unknown.
+ */
 export type IncarnationArchive = (start: number) => Incarnation | null;
 
 /**

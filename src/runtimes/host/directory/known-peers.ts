@@ -100,7 +100,7 @@ export class KnownPeers {
   }
 
   #onNotSaved(error: Error): void {
-    if (isError(error, 'directoryLost')) return; // the node reports that itself
+    if (isError(error, 'directoryLost')) return; // the node reports a lost directory itself
     if (isOutOfDescriptors(error) && !this.#isClosed) this.#saveSoon();
     this.#onFailed(error);
   }

@@ -53,8 +53,9 @@ export async function listenIn(directory: LockDirectory, name: string): Promise<
 }
 
 /**
- * Makes a server listen in the directory. Node deletes the socket's path when the server closes, wherever that path then
- * leads. On Linux it therefore leads through a descriptor of the directory, which can be closed first.
+ * Makes a server listen on a socket in the directory. On close, Node unlinks the socket's path, even if the directory
+ * has been replaced. So on Linux the path goes through a descriptor of the directory, which can be closed first to
+ * prevent that.
  */
 export async function listenOn(server: Server, directory: LockDirectory, name: string): Promise<StopListening> {
   const listen = async (path: string): Promise<void> => {
@@ -79,7 +80,10 @@ export async function listenOn(server: Server, directory: LockDirectory, name: s
   return () => void server.close();
 }
 
-/** @throws if there is no free file descriptor, which says nothing about the socket */
+/**
+ * Connects to a lock socket to find its state.
+ * @throws if there is no free file descriptor, which says nothing about the socket
+ */
 export async function probeSocket(directory: LockDirectory, name: string): Promise<SocketState> {
   return withAddress(directory, name, async (path): Promise<SocketState> => {
     const socket = connect({ path });

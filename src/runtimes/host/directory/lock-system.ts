@@ -101,7 +101,7 @@ export function isSocketBound(pid: number, name: string): boolean {
   return orUnknown(() => readFileSync(`/proc/${pid}/net/unix`, 'utf8')).includes(name);
 }
 
-/** A main thread that has ended is a zombie too, while the other threads still run. */
+/** Returns whether all threads of a process have exited. The state is also `Z` if only the main thread has exited. */
 function isZombie(pid: number): boolean {
   const { state, threads } = readProcStat(pid);
   return state === 'Z' && threads === 1;
@@ -131,7 +131,10 @@ function shortHash(text: string): string {
   return hash('sha256', text).slice(0, 12);
 }
 
-/** A shortage of descriptors is thrown, because it would make a live holder of the lock look dead. */
+/**
+ * Returns `UNKNOWN` if `read` fails. Running out of file descriptors is rethrown, because it would make a live lock
+ * holder look dead.
+ */
 function orUnknown(read: () => string): string {
   try {
     return read() || UNKNOWN;

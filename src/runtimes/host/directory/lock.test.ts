@@ -30,7 +30,9 @@ interface Holder {
   take(): Promise<string>;
   stop(): Promise<void>;
   kill(): Promise<void>;
-  /** Lets it run out of work without releasing the lock. Node then deletes the socket, and the claim stays. */
+  /**
+   * Lets the holder exit naturally without releasing the lock. Node then deletes the socket, but the lock file stays.
+   */
   end(): Promise<unknown>;
 }
 
@@ -68,7 +70,7 @@ test('a holder in another pid namespace excludes a process with the same pid', {
   await takeOver(second);
 });
 
-/** A holder's output may be closed a moment before its locks are. */
+/** Retries until `next` has the lock, because the old holder's output may close just before its locks are released. */
 async function takeOver(next: Holder): Promise<void> {
   let outcome = await next.take();
   while (/is in use/.test(outcome)) outcome = await next.take();
@@ -114,7 +116,7 @@ test('a directory opens after its holder in another pid namespace has ended, and
   await (await DirectoryLock.take(directory)).release();
 });
 
-test('a missing socket is no proof that a holder which has not opened its storage is dead', {
+test('a missing socket does not prove that a holder is dead if it has not opened its storage', {
   skip: NO_CONTAINERS,
 }, async (t) => {
   const directory = temporaryDirectory(t);
@@ -152,7 +154,7 @@ test('after a crash exactly one of many simultaneous starts wins, also under a l
   await assertFree(directory);
 });
 
-test('a stopped holder keeps the lock, however often it is probed, and a copy of its directory is free', async (t) => {
+test('a suspended holder keeps the lock despite repeated probes, and a copy of its directory is unlocked', async (t) => {
   const [directory, copy] = [temporaryDirectory(t), temporaryDirectory(t)];
   const holder = await start(t, directory);
   assert.equal(await holder.take(), 'held');
@@ -166,7 +168,7 @@ test('a stopped holder keeps the lock, however often it is probed, and a copy of
   await assert.rejects(DirectoryLock.take(directory), HELD);
 });
 
-test('lock files that a backup brings back hold nothing, although their process still runs', async (t) => {
+test('lock files restored from a backup do not lock, even if their process still runs', async (t) => {
   const [directory, backup] = [temporaryDirectory(t), temporaryDirectory(t)];
   const lock = await DirectoryLock.take(directory);
   execFileSync('cp', ['-a', `${directory}/.`, backup]);
@@ -214,7 +216,7 @@ function claimAt(here: Location, changes: Partial<Claim>): Claim {
   };
 }
 
-test('of many contenders that move in step after a crash, only one announces itself', async (t) => {
+test('of many lockstep contenders after a crash, only one opens a lock socket', async (t) => {
   const listen = t.mock.method(Server.prototype, 'listen');
   for (const name of ['short', 'long'.repeat(50)]) {
     const directory = join(temporaryDirectory(t), name);
@@ -229,7 +231,7 @@ test('of many contenders that move in step after a crash, only one announces its
   }
 });
 
-test('a contender yields to one that appears after its look, and stays away until that one has gone', async (t) => {
+test('a contender backs off from a rival that appears after its scan, until the rival is gone', async (t) => {
   const directory = temporaryDirectory(t);
   const rival = join(directory, claimName(claimAt(await locate(directory), { hasSocket: false })));
   const { listen } = Server.prototype;

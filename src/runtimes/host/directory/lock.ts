@@ -67,7 +67,7 @@ export const REUSE_REMEDY: string =
   'Use the store that is already open, or close it first. If a development server reloads your modules, keep the store ' +
   'across reloads: const store = await (globalThis.store ??= open(directory))';
 
-/** Ends the description in the claim of a holder that serves other processes (private-socket.ts). */
+/** Suffix of the description in the claim file of a holder that serves other processes (private-socket.ts). */
 const SHARED_SUFFIX = ', shared';
 const NO_DESCRIPTION = 'it is starting, or left no description';
 
@@ -119,7 +119,7 @@ interface Contender extends HolderDetails {
 }
 
 export class DirectoryLock {
-  /** Null if the lock has no socket. */
+  /** Closes the lock's socket. Null if the lock has no socket. */
   readonly #stopListening: StopListening | null;
   readonly #claimPath: string;
   readonly #socketPath: string;
@@ -134,6 +134,7 @@ export class DirectoryLock {
   }
 
   /**
+   * Acquires the directory lock.
    * @param isShared  tells other processes that the holder is about to serve them
    * @throws DirectoryHeldError
    */
@@ -159,8 +160,8 @@ export class DirectoryLock {
   }
 
   /**
-   * Announces this process, and returns the lock if no other process is alive. Otherwise it withdraws, and returns the
-   * other process, or null if its own files were deleted.
+   * Creates this process's socket and claim file, and returns the lock if no other contender is alive. Otherwise
+   * removes them, and returns the other contender, or null if someone had deleted this process's files.
    */
   static async #contend(
     directoryName: string,
@@ -213,7 +214,10 @@ export class DirectoryLock {
     }
   }
 
-  /** Deletes nothing in a copy of the directory that has taken its place, although the files there have the same names. */
+  /**
+   * Releases the lock. If a copy has replaced the directory, deletes nothing there, although its files have the same
+   * names.
+   */
   async release(): Promise<void> {
     if (this.#isReleased) return;
     this.#isReleased = true;
@@ -238,7 +242,10 @@ export async function findHolder(given: string | DataPath): Promise<DirectoryHel
   return new DirectoryHeldError(name, contender.pid, contender.description, contender);
 }
 
-/** Returns null only in a turn of the event loop in which it has listed no lock files but those of dead owners. */
+/**
+ * Finds a live holder or contender. Returns null only if a listing made in the current event-loop turn shows no lock
+ * files except those of dead owners.
+ */
 async function lookForContender(directory: LockDirectory, here: Location): Promise<Contender | null> {
   for (;;) {
     const names = lockFilesIn(directory);
@@ -290,10 +297,13 @@ async function inspect(
   return { contender, stale };
 }
 
-/** A closed storage shows that a claim's owner has ended only if that owner had got as far as opening the storage. */
+/**
+ * Infers the liveness of a claim's owner from LMDB's lock. A closed storage proves the owner dead only if the owner had
+ * opened it.
+ */
 function livenessByStorage(directory: string, claimFile: string): Liveness {
   const claim = statSync(claimFile, { throwIfNoEntry: false });
-  if (claim === undefined) return 'dead'; // its owner has just released it
+  if (claim === undefined) return 'dead'; // the owner has just released the lock
   if (!wasStorageOpenedSince(directory, claim.mtimeMs)) return 'unknown';
   return isStorageOpen(directory) ? 'alive' : 'dead';
 }

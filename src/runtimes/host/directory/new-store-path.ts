@@ -1,6 +1,6 @@
 /**
- * The rule for the path of a new store. A setting that was saved or passed on wrongly, as by a file with CRLF line ends or
- * by `docker --env-file`, would start an empty store beside the real one. An existing store opens at any path.
+ * Validates the path of a new store. A mangled setting, as from a file with CRLF line endings or from `docker
+ * --env-file`, would start an empty store beside the real one. An existing store opens at any path.
  */
 
 import { stat } from 'node:fs/promises';
@@ -9,12 +9,15 @@ import { type DataPath, dataPath } from './data-path.ts';
 import { DirectoryError } from './directory-error.ts';
 import { IDENTITY_FILE } from './guard.ts';
 
-/** A single letter is a Windows drive. One slash is enough, because `path.join` removes the second. */
+/**
+ * Matches a URL. A one-letter scheme is a Windows drive instead. One slash suffices, because `path.join` removes the
+ * second.
+ */
 const URL_SYNTAX = /^(?:[a-z][a-z0-9+.-]+:[/\\]|file:)|[a-z0-9]{2}:\/\//i;
-/** U+FFFD is what Node reads in place of bytes that are not UTF-8. */
+/** Characters that suggest a mangled setting. U+FFFD is what Node substitutes for bytes that are not UTF-8. */
 const STRAY_CHARACTER = /[\p{Cc}"'`‘’“”\ufeff\ufffd]|^\s|\s[/\\]*$/u;
 const UNEXPANDED_HOME = /^~(?:[/\\]|$)/;
-/** Entries that show a store: ours, or etcd's. */
+/** Paths whose presence shows that a directory holds a Coterie or etcd store. */
 const STORE_ENTRIES = [IDENTITY_FILE, 'member/snap'];
 
 /** @throws DirectoryError  if the directory holds no store, and none may be created there */
@@ -26,7 +29,8 @@ export async function checkNewStorePath(given: string | DataPath): Promise<void>
 /** Returns why no store may be created in this directory. Returns null if one may, or if the directory holds one. */
 async function newStoreProblem(directory: DataPath): Promise<string | null> {
   for (const entry of STORE_ENTRIES) if (await hasEntry(directory.path, entry)) return null;
-  // The working directory comes from no setting, and may well be in the home of someone named O'Brien.
+  // Exclude the working directory from the check. It does not come from a setting, and may contain a quote, as in
+  // /home/O'Brien.
   const { name, base } = directory;
   const given = base !== '' && name.startsWith(base + sep) ? name.slice(base.length + 1) : name;
   // A URL is not shown, because it may hold a password.
@@ -41,7 +45,7 @@ async function newStoreProblem(directory: DataPath): Promise<string | null> {
   return `cannot create a store at "${directory.path}", which the next "next build" deletes: give an absolute path outside the build folder`;
 }
 
-/** The build folder of Next.js can have another name, through `distDir`. */
+/** Returns whether a path is inside a Next.js build folder, which `distDir` may have renamed from `.next`. */
 async function isInNextBuild(path: string): Promise<boolean> {
   if (path === dirname(path)) return false;
   if (basename(path) === '.next' || (await hasEntry(path, 'required-server-files.json'))) return true;

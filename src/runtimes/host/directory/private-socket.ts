@@ -29,9 +29,9 @@ const NAME = /^(program|command)-(\d+)-[0-9a-f]{16}$/;
 export interface PrivateSocket {
   readonly folder: string;
   readonly name: string;
-  /** The listening process, in its own pid namespace. */
+  /** The listener's pid, in its own pid namespace. */
   readonly pid: number;
-  /** Whether that process is a command of the CLI, which will soon end. */
+  /** Whether the listener is a CLI command, which will soon exit. */
   readonly isCommand: boolean;
 }
 
@@ -86,8 +86,9 @@ async function preparePrivateFolder(directory: GivenPath, folder: string): Promi
   if (process.platform !== 'win32') {
     const found = await lstat(folder);
     const isOwn = found.uid === process.geteuid?.();
-    // If a new folder has another owner, the file system ignores owners, and `chown` would not help. The folder
-    // is not new at a later start, but that start has already been refused for the owner of the identity file.
+    // Advise on ownership only for an existing folder. If a newly created folder has another owner, the file system
+    // ignores owners, and `chown` would not help. A later start finds that folder existing, but is refused earlier,
+    // because of the identity file's owner.
     if (found.isDirectory() && !isOwn && !isNew) {
       const problem = `cannot share "${directory.name}", because its folder "${FOLDER}" belongs to uid ${found.uid}`;
       throw new DirectoryError('directoryUnusable', `${problem}. ${RUN_AS_OWNER}`);
@@ -100,7 +101,7 @@ async function preparePrivateFolder(directory: GivenPath, folder: string): Promi
 }
 
 /**
- * Returns the directory's socket, which a process that was killed may have left, or null if there is none. Synchronous,
+ * Returns the directory's socket, which may be a leftover of a killed process, or null if there is none. Synchronous,
  * so that a reconnect does not wait for the application's work in Node's thread pool.
  */
 export function findPrivateSocket(directory: string): PrivateSocket | null {
@@ -109,7 +110,7 @@ export function findPrivateSocket(directory: string): PrivateSocket | null {
     const [, kind, digits] = NAME.exec(name) ?? [];
     if (digits === undefined) continue;
     const pid = Number(digits);
-    // Any user can create a pipe under a name that has become free.
+    // Skip a dead owner's pipe name, because any user can create a pipe under a name that has become free.
     if (process.platform === 'win32' && processState(pid, UNKNOWN) === 'dead') continue;
     return { folder, name, pid, isCommand: kind === 'command' };
   }
@@ -120,11 +121,11 @@ function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {
-    return []; // the look at the lock that follows reports the cause
+    return []; // the lock check that follows reports the cause
   }
 }
 
-/** Returns a connection that does not keep the process alive, or null if nobody accepts one. */
+/** Connects to the socket without keeping the process alive. Returns null if the connection fails. */
 export function dialPrivateSocket(at: PrivateSocket): Promise<Socket | null> {
   return withSocketPath(at, async (path) => {
     const socket = connect({ path }).unref();

@@ -10,9 +10,12 @@ import { startThread, type Thread, type ThreadData, type ThreadOptions } from '.
 import { unfakedSleep } from '../time.ts';
 import { acceptConnection, type Connection, type SharedDisk } from './service.ts';
 
-/** The thread keeps no object for longer than one operation. */
+/** A small heap suffices, because the disk thread keeps no object for longer than one operation. */
 const THREAD_LIMITS = { maxYoungGenerationSizeMb: 1 };
-/** A start takes longer than the rest of `open()`, and tests and scripts open one store after another. */
+/**
+ * How long an unused disk thread stays alive. Starting it takes longer than the rest of `open()`, and tests and scripts
+ * open one store after another.
+ */
 const IDLE_MS_MAX = 1_000;
 
 export interface DiskConnection {
@@ -22,18 +25,23 @@ export interface DiskConnection {
   close(): void;
 }
 
-/** Whatever accepts connections for this thread. */
+/** Accepts this thread's disk connections: the disk thread, a port that leads to it, or this thread itself. */
 interface Acceptor {
   readonly accept: (connection: Connection) => void;
   readonly ended: Promise<Error>;
   readonly stop: () => void;
-  /** Number of connections that are open or were within `IDLE_MS_MAX`, and of starts that expect to connect. */
+  /**
+   * Reference count: connections that are open or were closed within `IDLE_MS_MAX`, plus starting nodes that will
+   * connect.
+   */
   users: number;
 }
 
 let current: Acceptor | null = null;
 
-/** Without a disk, the connection's port accepts further connections. */
+/**
+ * Opens a channel to the disk thread. If `disk` is null, the port is used to pass further connections to that thread.
+ */
 export function connectToDiskThread(disk: SharedDisk | null): DiskConnection {
   const acceptor = acquireAcceptor();
   const { port1: port, port2 } = new MessageChannel();
@@ -54,7 +62,7 @@ export async function withEarlyDiskThread<Result>(startNode: () => Promise<Resul
   try {
     acceptor = acquireAcceptor();
   } catch {
-    return await startNode(); // its connection tries again, and its error names the directory
+    return await startNode(); // the node retries when it connects, and that error names the directory
   }
   try {
     return await startNode();
@@ -117,14 +125,18 @@ function startAcceptor(): Acceptor {
     if (current === acceptor) current = null;
     thread?.port.close();
   };
-  // A node needs no other thread until it flushes a storage, so without one it writes its log itself.
+  // Without a disk thread, the node writes its log on its own thread. It needs no other thread until it flushes a
+  // storage.
   const accept = thread === null ? acceptConnection : (connection: Connection) => send(thread.port, connection);
   const acceptor: Acceptor = { accept, ended: thread?.ended ?? new Promise(() => {}), stop, users: 0 };
   void acceptor.ended.then(stop);
   return acceptor;
 }
 
-/** Returns null where Node starts no thread: in a bundle, without --allow-worker, or in a deleted working directory. */
+/**
+ * Starts the disk thread. Returns null where Node cannot start one: in a bundle, without --allow-worker, or in a
+ * deleted working directory.
+ */
 function startDiskThread(): Thread | null {
   if (isWorkingDirectoryDeleted()) return null;
   try {
@@ -137,7 +149,7 @@ function startDiskThread(): Thread | null {
 
 function isWorkingDirectoryDeleted(): boolean {
   try {
-    realpathSync.native(/* turbopackIgnore: true */ '.'); // `process.cwd()` may answer from its cache
+    realpathSync.native(/* `process.cwd()` may return a cached value */ '.'); // `process.cwd()` may answer from its cache
     return false;
   } catch (error) {
     return isMissing(error);

@@ -10,11 +10,16 @@ import { SharedWrite } from './shared-write.ts';
 export interface SharedDisk {
   readonly guard: SharedGuard;
   readonly write: SharedArrayBuffer;
-  /** If the disk belongs to a thread of `startNodeThread`: a word that is set to 1 once that thread has ended. */
+  /**
+   * A shared flag that is set to 1 once the node's thread has ended. Only for a disk in a thread of `startNodeThread`.
+   */
   readonly hasThreadEnded?: Int32Array;
 }
 
-/** Hands over the port of one disk or, without a disk, a port on which another thread sends these messages. */
+/**
+ * A message that passes a port to the disk thread: one disk's port or, if `disk` is null, a port on which another
+ * thread sends more `Connection`s.
+ */
 export interface Connection {
   readonly port: MessagePort;
   readonly disk: SharedDisk | null;
@@ -22,9 +27,12 @@ export interface Connection {
 
 export type OperationName = keyof DiskOperations;
 export type Operation<Name extends OperationName> = [Name, ...Parameters<DiskOperations[Name]>];
-/** Null stands for the write in shared memory. */
+/** An operation's name and arguments, or null for the write that is stored in shared memory. */
 export type DiskRequest = readonly [OperationName, ...unknown[]] | null;
-/** Null if the operation has no result. A failure is a plain object, because `postMessage` drops an error's fields. */
+/**
+ * An operation's reply, or null if it has no result. A failure is a plain object, because `postMessage` drops an
+ * error's fields.
+ */
 export type DiskReply = null | { readonly result: unknown } | { readonly failure: { readonly message: string } };
 
 export function acceptConnection({ port, disk }: Connection): void {
@@ -36,7 +44,8 @@ function serveDisk(port: MessagePort, { guard, write, hasThreadEnded }: SharedDi
   const operations = new DiskOperations(new DirectoryGuard(guard));
   const sharedWrite = new SharedWrite(write);
   const serve = (request: DiskRequest): void => {
-    // The directory's lock ends with the node's thread, so another node may have taken over while the request waited.
+    // Drop the request if the node's thread has ended. That released the directory's lock, so another node may own it
+    // by now.
     if (hasThreadEnded !== undefined && Atomics.load(hasThreadEnded, 0) === 1) return;
     port.postMessage(execute(operations, request ?? ['write', ...sharedWrite.load()]));
   };

@@ -21,7 +21,7 @@ export class SharedWrite {
     return bytes.length <= this.#content.length;
   }
 
-  /** The write that was stored before must be finished. */
+  /** Copies a write into shared memory. The previously stored write must have finished. */
   store(descriptor: number, bytes: Uint8Array, at: number): void {
     this.#header[DESCRIPTOR] = descriptor;
     this.#header[AT] = at;

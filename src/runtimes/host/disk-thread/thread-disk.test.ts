@@ -90,7 +90,7 @@ test('no operation touches a directory that has been replaced', { skip: skipWith
   assert.equal(readFileSync(name, 'utf8'), 'theirs');
 });
 
-test('a write to a file that was deleted by itself fails', { skip: skipWithoutPosix() }, async (t) => {
+test('a write fails if only its file was deleted, and not the directory', { skip: skipWithoutPosix() }, async (t) => {
   const { path, disk } = openDisk(t);
   const name = join(path, 'wal', 'segment');
   const file = await disk.create(name);
@@ -98,7 +98,9 @@ test('a write to a file that was deleted by itself fails', { skip: skipWithoutPo
   await assert.rejects(file.write(Buffer.from('lost'), 0), { code: 'directoryLost' });
 });
 
-test('a folder that is replaced before the disk thread holds it is a loss', { skip: skipWithoutPosix() }, async (t) => {
+test('a folder replaced before the disk thread opens it is reported as data loss', {
+  skip: skipWithoutPosix(),
+}, async (t) => {
   const { path, disk, guard } = openDisk(t);
   await disk.joinGuard();
   const storage = join(path, 'storage');
@@ -110,7 +112,7 @@ test('a folder that is replaced before the disk thread holds it is a loss', { sk
   await assert.rejects(disk.replace(join(path, 'small'), 'ours'), { code: 'directoryLost' });
 });
 
-test('a file that is replaced before both threads have opened it is a loss', {
+test('a file replaced before both threads have opened it is reported as data loss', {
   skip: skipWithoutPosix(),
 }, async (t) => {
   const { path, disk } = openDisk(t);

@@ -78,7 +78,7 @@ test('a large file is not read on the event loop', { skip: skipWithoutColdReads(
   assert.ok(total.bytes < 2 * LARGE_FILE_BYTES, `read ${total.bytes} bytes`);
 });
 
-test('the check is logged, corrects a key, and is not repeated after a clean close', async (t) => {
+test('the integrity check is logged, repairs a key, and is not repeated after a clean close', async (t) => {
   const { directory, file } = uncheckedCopy(t);
   replaceInFile(file, 'row-35', 'row-05');
   const logged = [];
@@ -101,7 +101,7 @@ test('the engine does not repeat the check that the thread has done', async (t) 
   assert.equal(readFileSync(file).includes('row-35'), false);
 });
 
-test('a small file is checked without a thread and without a word', async (t) => {
+test('a small file is checked without a thread or a log line', async (t) => {
   const directory = temporaryDirectory(t);
   await (await start(directory)).close();
   removeStamps(directory);
@@ -113,7 +113,9 @@ for (const [problem, cause, prepare] of [
   ['damage', DataFileFault, (file: string) => replaceInFile(file, 'row-35', 'aaa-00')],
   ['an error of the system', Error, null],
 ] as const) {
-  test(`${problem} is reported as by a check on the event loop`, { skip: skipWithoutPosix() }, async (t) => {
+  test(`the background check reports ${problem} like the check on the event loop`, {
+    skip: skipWithoutPosix(),
+  }, async (t) => {
     const { directory, file } = uncheckedCopy(t);
     prepare?.(file);
     const onLog = (_line, { event }) => {
@@ -135,14 +137,14 @@ for (const [problem, cause, prepare] of [
 }
 
 for (const ending of ['finishes', 'is aborted']) {
-  test(`until the thread of a check that ${ending} has ended, the directory is locked and LMDB is closed`, async (t) => {
+  test(`the directory stays locked and LMDB closed until the thread of a check that ${ending} has exited`, async (t) => {
     const { directory } = uncheckedCopy(t);
     const abort = new AbortController();
     const reason = new Error('no longer needed');
     const atExit = [];
     onCheckThread(t, (thread) => {
       if (ending === 'is aborted') thread.once('online', () => abort.abort(reason));
-      // A thread that is slow to end gives a start that does not wait for it the time to unlock.
+      // Delay the thread's exit, so that a start that fails to wait for the thread has time to unlock.
       const terminate = thread.terminate.bind(thread);
       thread.terminate = () => setTimeout(300).then(terminate);
       thread.prependListener('exit', () => atExit.push(stateOf(directory)));
@@ -167,7 +169,7 @@ test('a directory that is replaced before the thread runs is left alone', { skip
   assert.equal(readFileSync(file).includes('row-35'), false);
 });
 
-test('where no thread can start, the engine checks the file', { skip: skipWithoutPosix() }, async (t) => {
+test('the engine checks the file itself if no thread can start', { skip: skipWithoutPosix() }, async (t) => {
   const { directory, file } = uncheckedCopy(t);
   replaceInFile(file, 'row-35', 'row-05');
   const [working, deleted] = [process.cwd(), temporaryDirectory(t)];

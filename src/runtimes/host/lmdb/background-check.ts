@@ -17,18 +17,21 @@ import { dataFileOf } from './environment.ts';
 import { damagedFile, isCheckDue } from './integrity.ts';
 import { StorageOpenError } from './open-error.ts';
 
-/** The engine checks a file up to this size by itself. A slow cloud volume reads that much in about 130 ms. */
+/**
+ * Largest file that the engine checks synchronously, without a thread. A slow cloud volume reads this much in about 130
+ * ms.
+ */
 export const LARGE_FILE_BYTES: number = 16 * 2 ** 20;
 
 interface CheckOptions {
   readonly guard: DirectoryGuard;
-  /** Ends the check early. The next start repeats it. */
+  /** Aborts the check. The next start repeats it. */
   readonly signal: AbortSignal | undefined;
   readonly onLog: (line: string, fields: LogFields) => void;
 }
 
 /**
- * Returns whether it has checked the file in the storage directory. Otherwise the engine does any check that is due.
+ * Checks a large data file on a thread, and returns whether it did. If not, the engine runs any check that is due.
  * @throws StorageOpenError, or the reason of the signal
  */
 export async function checkLargeFile(directory: string, { guard, signal, onLog }: CheckOptions): Promise<boolean> {
@@ -62,8 +65,8 @@ function findLargeFileToCheck(directory: string): { readonly file: string; reado
 }
 
 /**
- * Resolves when the thread has ended, and never rejects. Node starts no thread without --allow-worker, in a deleted
- * working directory, or at a limit of the process.
+ * Runs the check's thread, and resolves when it has ended. Never rejects. Returns `notStarted` if Node cannot start a
+ * thread: without --allow-worker, in a deleted working directory, or at a process limit.
  */
 async function runThread(data: CheckData, signal: AbortSignal | undefined): Promise<'intact' | 'notStarted' | Error> {
   if (signal?.aborted) return 'notStarted';

@@ -43,12 +43,12 @@ async function countAccesses(t, prelude) {
   return accesses;
 }
 
-test('the dependency is the version of lmdb whose source was read', () => {
+test('the installed lmdb is the version whose internals the mutex workaround relies on', () => {
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   assert.equal(dependencies.lmdb, REVIEWED_LMDB_VERSION, 'read the new source, as binding-mutex.ts says');
 });
 
-test("in an application's worker thread, the memory of that version is accessed", { skip }, async (t) => {
+test("the workaround accesses the lmdb binding's memory in an application's worker thread", { skip }, async (t) => {
   assert.equal(await countAccesses(t, ''), 1);
 });
 

@@ -40,14 +40,15 @@ interface NativeAddon {
 }
 
 /**
- * Before you raise this, read the new source: `EnvWrap` and `TxnTracked` in src/lmdb-js.h, `beginTxn`, `commitTxn`,
- * `abortTxn` and `cleanupStrayTxns` in src/env.cpp, and where open.js assigns `path`.
+ * The lmdb-js version for which this workaround was reviewed. Before you raise it, read the new source: `EnvWrap` and
+ * `TxnTracked` in src/lmdb-js.h, `beginTxn`, `commitTxn`, `abortTxn` and `cleanupStrayTxns` in src/env.cpp, and where
+ * open.js assigns `path`.
  */
 export const REVIEWED_LMDB_VERSION = '3.5.12';
 
 const CAN_AVOID_MUTEX = process.platform === 'linux' && process.arch.includes('64');
 
-/** Whether each pointer is set in a new binding, from `env` to `jsThreadWrite`. The third one is `writeTxn`. */
+/** Which pointers of a new `EnvWrap` are non-null, from `env` to `jsThreadWrite`. The third one is `writeTxn`. */
 const NEW_POINTERS = [true, false, false, true, true, true];
 const POINTERS_OFFSET_BYTES = 80;
 const WRITE_TXN = 2;
@@ -59,7 +60,8 @@ export function avoidingBindingMutex<Root>(open: () => Root): Root {
   if (!IS_IN_APPLICATION_WORKER || !CAN_AVOID_MUTEX || forbidsExternalBuffers()) return open();
   const addon: NativeAddon = Reflect.get(loadLmdb(), 'nativeAddon');
   if (!isLmdbVersion(REVIEWED_LMDB_VERSION, addon)) return open();
-  // lmdb-js runs a first transaction before it returns the binding. But it assigns the binding's `path` before that.
+  // Hook the assignment of `path`, which precedes the first transaction that lmdb-js runs before it returns the
+  // binding.
   Object.defineProperty(addon.Env.prototype, 'path', {
     configurable: true,
     set(this: NativeEnvironment, path: string) {
@@ -75,8 +77,9 @@ export function avoidingBindingMutex<Root>(open: () => Root): Root {
 }
 
 /**
- * V8's sandbox, which Electron and NW.js enable, forbids buffers over outside memory. That cannot be tried out:
- * `createBufferForAddress` ignores the refusal and returns an uninitialized handle, which can crash the process.
+ * Returns whether V8's sandbox is on, as in Electron and NW.js, which forbids buffers over external memory. This cannot
+ * be probed: `createBufferForAddress` ignores the refusal and returns an uninitialized handle, which can crash the
+ * process.
  */
 function forbidsExternalBuffers(): boolean {
   const hasSandbox = Boolean(Reflect.get(process.config?.variables ?? {}, 'v8_enable_sandbox'));
@@ -88,7 +91,7 @@ function replaceBegin(binding: NativeEnvironment, addon: NativeAddon): void {
   const memory = addon.createBufferForAddress(binding.address + POINTERS_OFFSET_BYTES, bytes);
   if (!isUint8Array(memory)) return;
   const pointers = new BigUint64Array(memory.buffer);
-  // Another pattern means that the binding is not as described above. It is then left alone.
+  // If the pointers differ, the binding's memory layout is not the expected one, so leave it unpatched.
   if (!NEW_POINTERS.every((isSet, index) => isSet === (pointers[index] !== 0n))) return;
 
   const emptyRecord = BigInt(addon.getBufferAddress(EMPTY_RECORD));

@@ -1,7 +1,7 @@
 /**
- * Shows other processes that the check of a large file is making progress, so that those which wait for a shared
- * directory do not give up on its owner. The marker is an empty file in the storage directory, of which only the time
- * counts. So the marker of a check that was killed, is suspended or waits for a hung disk soon means nothing.
+ * A heartbeat file that shows that the integrity check of a large file is making progress, so that processes waiting
+ * for a shared directory do not time out. It is an empty file in the storage directory, and only its modification time
+ * matters. So the marker soon expires if the check was killed, is suspended or waits for a hung disk.
  */
 import { closeSync, openSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const MARKER = 'checking';
 export const MARKER_RENEWAL_MS = 1_000;
 const MARKER_TTL_MS = 10_000;
 
-/** Ignores a failure, because a full disk must not prevent a start. */
+/** Creates or touches the marker file. Failures are ignored, because a full disk must not prevent a start. */
 export function renewCheckMarker(storageDirectory: string): void {
   const path = join(storageDirectory, MARKER);
   const nowSeconds = realWallNow() / 1_000;
@@ -20,7 +20,7 @@ export function renewCheckMarker(storageDirectory: string): void {
     closeSync(openSync(path, 'a', 0o600));
     utimesSync(path, nowSeconds, nowSeconds);
   } catch {
-    // Those who wait then keep their usual timeout.
+    // Without the marker, waiting processes use their usual timeout.
   }
 }
 

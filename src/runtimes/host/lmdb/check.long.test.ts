@@ -49,7 +49,7 @@ async function isReported(directory: string, file: string, damaged: Buffer, what
   }
 }
 
-test('a page that is overwritten, misplaced or cut off is reported with the file and the remedy', async (t) => {
+test('an overwritten, misplaced or truncated page is reported with the file and the remedy', async (t) => {
   const { directory, file, whole, pageBytes } = await database(t);
   let reported = 0;
   for (let at = pageBytes; at < whole.length; at += pageBytes) {
@@ -79,7 +79,7 @@ test('a flipped bit in the header or the offsets of a page is reported or harmle
   assert.ok(reported > 20, `${reported} reported`);
 });
 
-test('a lock file that LMDB cannot open is an error, not the end of the process', async (t) => {
+test('a lock file that LMDB cannot open causes an error, not a crash', async (t) => {
   const { directory } = await database(t);
   await rm(join(directory, 'lock.mdb'));
   await mkdir(join(directory, 'lock.mdb'));
@@ -109,7 +109,7 @@ test('the trees are not checked after a clean close, also of a compacted file', 
   assert.equal(await areTreesChecked(t, directory), false);
 });
 
-test('the trees are checked if the last run did not close the file, or its stamp is unusable', async (t) => {
+test('the B-trees are checked after an unclean exit, or if the clean-close stamp is unusable', async (t) => {
   const { directory } = await database(t);
   const stamp = join(directory, 'clean-close');
   const engine = LmdbEngine.open(directory);

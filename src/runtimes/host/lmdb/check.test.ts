@@ -16,7 +16,7 @@ async function fileWithUnwrittenPages(t: TestContext): Promise<string> {
   root.transactionSync(() => {
     for (const key of [...kept, ...deleted]) rows.putSync(key, Buffer.alloc(100));
   });
-  // These leave free pages for the last commit's own use, which otherwise go to the end of the file.
+  // These writes leave free pages for the last commit to reuse. Otherwise it would append its pages to the file.
   for (const bytes of [20_000, 20_001]) root.transactionSync(() => rows.putSync(Buffer.from('0'), Buffer.alloc(bytes)));
   root.transactionSync(() => {
     for (const key of deleted.filter((_, index) => index % 10 === 0)) rows.removeSync(key);

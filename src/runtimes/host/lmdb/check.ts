@@ -31,14 +31,21 @@ const PAGE_SIZES: readonly number[] = [4096, 8192, 16_384, 32_768, 65_536];
 const PAGE_BYTES_MAX = 65_536;
 const MAP_BYTES_MAX = 2 ** 44;
 /**
- * A healthy file may be shorter than its meta page says. A transaction can allocate pages at the end of the file and free
- * them before it commits, and LMDB counts those pages but never writes them. Beyond this many, the free list must show it.
+ * Number of pages by which a file may be shorter than its meta page says, without further checks. A transaction can
+ * allocate pages at the end of the file and free them before it commits, and LMDB counts those pages but never writes
+ * them. If more are missing, they must all be in the free list.
  */
 const FEW_UNWRITTEN_PAGES = 64;
-/** Far more than a transaction changes. It bounds the memory that a damaged meta page makes the check take. */
+/**
+ * Maximum number of missing pages, far more than a transaction changes. It bounds the check's memory if the meta page
+ * is damaged.
+ */
 const UNWRITTEN_PAGES_MAX = 2 ** 24;
 
-/** MDB_PANIC and MDB_PAGE_FULL are not among these: they follow a failed write, and a bug (large-pages.ts). */
+/**
+ * LMDB errors that indicate corruption. MDB_PANIC follows a failed write, and MDB_PAGE_FULL an LMDB bug
+ * (large-pages.ts), so both are excluded.
+ */
 const DAMAGE_REPORT = /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID|CURSOR_FULL|PROBLEM|BAD_TXN)/;
 
 export const DAMAGE_REMEDY: string =
@@ -91,7 +98,10 @@ export function findDataFileFault(path: string, mode: CheckMode, onPage?: () => 
   }
 }
 
-/** Returns whether LMDB can open a file, as long as it reads no tree. The file may be in use, and is not changed. */
+/**
+ * Returns whether the file's meta pages are valid, so that LMDB can open it. Reads no tree, and is safe on a file in
+ * use.
+ */
 export function hasValidHeader(path: string): boolean {
   const file = openSync(path, 'r');
   try {

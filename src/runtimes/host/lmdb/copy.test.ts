@@ -18,7 +18,10 @@ import { readPageSize } from './large-pages.fixture.ts';
 import { checkTrees } from './tree-check.ts';
 
 const PAGE_SIZES = [4_096, 16_384, 65_536];
-/** Values within a leaf, in one overflow page, in several, and in more than the copy's buffer holds. */
+/**
+ * Maximum value sizes: values that fit in a leaf, one overflow page or several, and values larger than the copy's
+ * buffer.
+ */
 const VALUE_BYTES_MAX = [...Array(30).fill(40), ...Array(8).fill(600), 5_000, 5_000, 40_000];
 const HUGE_BYTES = 1_200_000;
 const STORAGES = ['one', 'other', '#1', '#2'];
@@ -86,7 +89,7 @@ async function copy(from: string, to: string): Promise<void> {
 
 for (let seed = 0; seed < seedCount(2, 60); seed += 1) {
   const pageSize = PAGE_SIZES[seed % PAGE_SIZES.length];
-  test(`a copy equals LMDB's own, and takes further writes: pages of ${pageSize} bytes, seed ${seed}`, async (t) => {
+  test(`a compacted copy equals LMDB's own, and accepts writes: pages of ${pageSize} bytes, seed ${seed}`, async (t) => {
     const parent = temporaryDirectory(t);
     const [original, ours, theirs] = ['original', 'ours', 'theirs'].map((name) => join(parent, name));
     const [random, model] = [new Random(seed), new Map()];

@@ -51,7 +51,8 @@ export async function copyEnvironment(
 }
 
 function copyFile(root: RootDatabase<Buffer, string>, from: string, to: string, beforeWrite: BeforeWrite): void {
-  // The engine's thread writes when it creates a database. A reader keeps LMDB from reusing pages meanwhile.
+  // Hold a read transaction, so that LMDB reuses no page during the copy. The engine's thread may write meanwhile, when
+  // it creates a database.
   root.resetReadTxn();
   const reader = root.useReadTransaction();
   try {
@@ -84,9 +85,9 @@ class PageCopy {
   readonly #copy: number;
   readonly #beforeWrite: BeforeWrite;
   readonly #snapshot: Snapshot;
-  /** The pages of the copy from `#firstBuffered` up to `#nextPage`. */
+  /** Write buffer for the copy's pages from `#firstBuffered` up to `#nextPage`. */
   readonly #buffer = Buffer.alloc(BUFFER_BYTES);
-  /** Buffers for single pages that are not in use, which saves an allocation for each page. */
+  /** Pool of unused single-page buffers, which saves an allocation per page. */
   readonly #sparePages: Buffer[] = [];
   #firstBuffered = META_PAGES;
   #nextPage = META_PAGES;
@@ -124,11 +125,12 @@ class PageCopy {
       if (height <= 1) this.#copyValue(page, node);
       else page.writeUIntLE(this.#copyPage(page.readUIntLE(node, 6), height - 1), node, 6);
     }
-    page.fill(0, lower, PAGE.headerBytes + page.readUInt16LE(PAGE.upperAt)); // may hold deleted rows
+    // Zero the page's free space, which may hold deleted rows.
+    page.fill(0, lower, PAGE.headerBytes + page.readUInt16LE(PAGE.upperAt));
     return this.#appendFirstPage(page);
   }
 
-  /** Copies what a row keeps outside of its leaf: a named database, or a large value. */
+  /** Copies the data that a row stores outside its leaf page: a named database, or a large value in overflow pages. */
   #copyValue(leaf: Buffer, node: number): void {
     const flags = leaf.readUInt16LE(node + NODE.flagsAt);
     const valueAt = keyEnd(leaf, node);
@@ -139,7 +141,7 @@ class PageCopy {
     const end = PAGE.headerBytes + leaf.readUInt32LE(node);
     const { pageBytes } = this.#snapshot;
     setWord(leaf, valueAt, this.#appendFirstPage(clearFrom(this.#readFirstPage(first), end)));
-    // The other pages of a value have no header.
+    // Copy the remaining overflow pages, which have no header.
     for (let copied = 1; copied < count;) {
       const space = this.#allocate(count - copied);
       clearFrom(this.#read(first + copied, space), end - copied * pageBytes);
@@ -161,7 +163,7 @@ class PageCopy {
     return number;
   }
 
-  /** Returns the place of the copy's next pages: at least one, and at most `count`. */
+  /** Allocates buffer space for the copy's next pages: at least one page, and at most `count`. */
   #allocate(count: number): Buffer {
     const { pageBytes, lastPage } = this.#snapshot;
     if (this.#nextPage > lastPage) throw new DataFileFault('the trees use some pages twice');

@@ -42,7 +42,7 @@ const PIN_POLL_MS = 5;
 /** Approximate number of flushes for which LMDB keeps replaced pages, for its readers and its older meta page. */
 const REUSE_DELAY_FLUSHES = 3;
 
-/** What an engine needs of the node that it belongs to. */
+/** The guard and callbacks that a node provides to its engine. */
 interface EngineOwner {
   readonly guard: DirectoryGuard;
   /** Whether `checkLargeFile` has checked the database file. Default: false. */
@@ -78,10 +78,13 @@ export class LmdbEngine implements StorageEngine {
   #lastShared: Promise<void> = Promise.resolve();
   #compaction: Promise<void> = Promise.resolve();
   #reclaims = 0;
-  /** Null if not measured since a database was opened, whose pages an earlier measurement took for free. */
+  /**
+   * Size of the file's free pages. Null if not measured since a database was opened, whose pages an earlier measurement
+   * counted as free.
+   */
   #reusableBytes: number | null = null;
   #unusableBytes = 0;
-  /** As of the last flush. It is not measured before a flush, for the reason given in `#write`. */
+  /** Size of the file after the last flush. It is not measured before a flush, for the reason given in `#write`. */
   #fileBytes: number;
   #isClosing = false;
 
@@ -97,7 +100,7 @@ export class LmdbEngine implements StorageEngine {
 
   /** Opens the engine of a running node. @internal */
   static openFor(directory: string, owner: EngineOwner): LmdbEngine {
-    loadLmdb(); // a failure to load the module says nothing about this directory
+    loadLmdb(); // load first, so that a failure to load lmdb is not blamed on this directory
     owner.guard.check();
     try {
       return new LmdbEngine(directory, owner);
@@ -137,7 +140,7 @@ export class LmdbEngine implements StorageEngine {
     return dataFileOf(this.#environment);
   }
 
-  /** As measured after the last flush, or else now. */
+  /** Size of the file's free pages, as measured after the last flush, or measured now if there is no such value. */
   get reusableBytes(): number {
     if (this.#isClosing) return this.#reusableBytes ?? 0;
     this.#reusableBytes ??= measureFreePages(this.#root, [...this.#databases.values()]).bytes;
@@ -204,7 +207,10 @@ export class LmdbEngine implements StorageEngine {
     return database;
   }
 
-  /** Must follow each write to the file, which may make it larger than the memory, or make LMDB map it again. */
+  /**
+   * Re-evaluates the readahead setting. Call it after each write, which may grow the file beyond the memory or make
+   * LMDB remap it.
+   */
   #renewReadahead(): void {
     this.#readahead.control(findOversizedMapping(this.file, fileBytesOf(this.#root)));
   }
@@ -239,8 +245,8 @@ export class LmdbEngine implements StorageEngine {
     try {
       await this.#writer.write(this.#environment, name, writes, () => ({
         oversized: this.#readahead.mapping,
-        // A snapshot may still read the free pages. They are not measured here, because a damaged file would fail that
-        // before the writer can report the damage.
+        // Report no reusable space while a snapshot may still read the free pages. Use the cached size, because
+        // measuring a damaged file would fail before the writer can report the damage.
         reusableBytes: this.#isPinned ? 0 : (this.#reusableBytes ?? 0),
       }));
     } catch (error) {
@@ -263,12 +269,18 @@ export class LmdbEngine implements StorageEngine {
     });
   }
 
-  /** A pinned snapshot reads from the current environment, which therefore cannot be replaced. */
+  /**
+   * Whether any storage has a pinned snapshot. A snapshot reads from the current environment, which then cannot be
+   * replaced.
+   */
   get #isPinned(): boolean {
     return [...this.#storages.values()].some(({ isPinned }) => isPinned);
   }
 
-  /** Flushes wait for this, so the copy stays equal to the original until one of the two is deleted. */
+  /**
+   * Replaces the environment with a compacted copy. Flushes wait meanwhile, so the copy stays equal to the original
+   * until one of them is deleted.
+   */
   async #compact(): Promise<void> {
     this.#integrity.requireTrust();
     const original = { environment: this.#environment, root: this.#root };
@@ -289,7 +301,10 @@ export class LmdbEngine implements StorageEngine {
     currentEnvironment(this.#directory); // deletes what an earlier compaction has failed to delete
   }
 
-  /** Starts using a copy that has just become the current environment. If it cannot be opened, takes that back. */
+  /**
+   * Switches to a copy that was just renamed to be the current environment. If the copy cannot be opened, undoes the
+   * rename.
+   */
   async #switchTo(copy: string, unfinished: string): Promise<void> {
     let openFailure: unknown = null;
     try {
@@ -307,7 +322,7 @@ export class LmdbEngine implements StorageEngine {
     if (openFailure !== null) throw openFailure;
   }
 
-  /** Moves all reads to another environment, or none if it throws. */
+  /** Moves all reads to another environment. If it throws, nothing has changed. */
   #readFrom(environment: string): void {
     const root = openAsReader(environment);
     try {
@@ -327,11 +342,14 @@ export class LmdbEngine implements StorageEngine {
   }
 }
 
-/** Takes a reader slot at once, which shows other processes that the storage is open. See users.ts. */
+/**
+ * Opens an environment and takes a reader slot at once, which shows other processes that the storage is open. See
+ * users.ts.
+ */
 function openAsReader(environment: string): RootDatabase<Buffer, string> {
   mkdirSync(environment, { recursive: true, mode: 0o700 });
   const root = runBeforeExit(() => openEnvironment(environment));
-  // LMDB creates files that everybody can read. `openNodeData` reports those that cannot be closed.
+  // LMDB creates world-readable files, so restrict them. `openNodeData` reports any that cannot be restricted.
   for (const path of [dataFileOf(environment), lockFileOf(environment)]) closeToOthers(path);
   root.useReadTransaction().done();
   return root;
@@ -347,9 +365,9 @@ function prefixOf(number: number): string {
   return prefix.toString('latin1');
 }
 
-/** Runs a write transaction, as opening an environment does. */
+/** Opens a storage's named database. Like opening an environment, this runs a write transaction. */
 function openDatabase(root: RootDatabase<Buffer, string>, storage: string): Database<Buffer, string> {
-  // lmdb's types allow `keyEncoder` for the root database only, which a variable gets around.
+  // lmdb's types allow `keyEncoder` only for the root database. Passing the options in a variable avoids that check.
   const options = { name: storageDatabaseName(storage), encoding: 'binary', keyEncoder: BYTE_STRINGS } as const;
   return runBeforeExit(() => root.openDB<Buffer, string>(options));
 }

@@ -8,7 +8,7 @@ import { requireDescriptors } from './shortage.ts';
 
 /** Maximum number of named databases. All storages of child processes share one. */
 const STORAGES_MAX = 64;
-/** Each pinned snapshot holds a read transaction. */
+/** Maximum number of concurrent read transactions. Each pinned snapshot holds one. */
 export const READERS_MAX = 8192;
 /** The page size of new files. LMDB's default is the system's, but it cannot always split larger pages: see large-pages.ts. */
 export const PAGE_BYTES = 4096;
@@ -38,7 +38,7 @@ export function openEnvironment(directory: string): RootDatabase<Buffer, string>
   }
 }
 
-/** lmdb-js gives the system's errors a number as their code. Replaces it with Node's name, such as ENOSPC. */
+/** Replaces the numeric code that lmdb-js gives a system error with Node's name for it, such as ENOSPC. */
 export function withNamedCode(error: unknown): unknown {
   const code = isError(error) && 'code' in error ? error.code : null;
   if (typeof code !== 'number' || code <= 0 || process.platform === 'win32') return error;

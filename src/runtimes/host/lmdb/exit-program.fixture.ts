@@ -10,7 +10,9 @@ import { open, type Store } from '../../../exports/coterie.ts';
 import { isAnyThreadInside, watchGates } from './exit.fixture.ts';
 
 const KEYS_AT_ONCE = 100;
-/** A thread that is seen inside a gate so often in a row has got past the steps before its transaction. */
+/**
+ * Number of consecutive polls that must find a thread inside its exit gate, to be sure that its transaction has begun.
+ */
 const SIGHTINGS = 3;
 
 const [settings = '', task] = process.argv.slice(2);

@@ -3,7 +3,10 @@ const INSIDE = 1;
 
 const gates: Int32Array[] = [];
 
-/** Finds the exit gates that this thread creates from now on, by their size. Returns a function that ends the search. */
+/**
+ * Captures the exit gates that this thread creates from now on, recognized by their buffer size. Returns a function
+ * that stops capturing.
+ */
 export function watchGates(): () => void {
   const original = SharedArrayBuffer;
   globalThis.SharedArrayBuffer = new Proxy(original, {

@@ -22,7 +22,7 @@ const USUAL = ['shared, exit', 'plain, worker is terminated'];
 const CASES = STORES.flatMap((store) => ENDINGS.map((ending) => [store, ending]));
 
 for (const [store, ending] of sample(CASES, (each) => USUAL.includes(each.join(', ')))) {
-  test(`a program ends during a flush, and keeps its writes: ${store}, ${ending}`, {
+  test(`a program that exits during a flush keeps its writes: ${store}, ${ending}`, {
     skip: ending.includes('worker') && process.platform !== 'linux',
   }, async (t) => {
     const [port] = await freePorts(1);
@@ -40,7 +40,7 @@ for (const [store, ending] of sample(CASES, (each) => USUAL.includes(each.join('
   });
 }
 
-test('an exit aborts the running transaction, which starts over if the process goes on', async (t) => {
+test('the exit hook aborts the running transaction, which is retried if the process continues', async (t) => {
   t.after(watchGates());
   const engine = LmdbEngine.open(temporaryDirectory(t));
   t.after(() => engine.close());
@@ -51,7 +51,7 @@ test('an exit aborts the running transaction, which starts over if the process g
     storage.unpin('flushed');
     return value?.[0];
   };
-  // An attempt misses if this thread does not run until the transaction has committed.
+  // Retry: the abort comes too late if this thread is not scheduled until the transaction has committed.
   for (let version = 0, isAborted = false; !isAborted; version += 1) {
     assert.ok(version < 20, 'every transaction has committed');
     for (let row = 0; row < 20_000; row += 1) storage.set(String(row), Uint8Array.of(version));
@@ -65,7 +65,7 @@ test('an exit aborts the running transaction, which starts over if the process g
   }
 });
 
-test("the binding's memory is left alone outside of the application's worker threads", async (t) => {
+test("the lmdb binding's memory is patched only in an application's worker threads", async (t) => {
   const access = t.mock.method(loadLmdb().nativeAddon, 'createBufferForAddress');
   const root = openEnvironment(temporaryDirectory(t));
   root.putSync('key', Buffer.alloc(1));

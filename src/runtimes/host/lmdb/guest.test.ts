@@ -1,5 +1,5 @@
 // Slow: the quick run omits this file.
-/** The engine in a process whose thread pool, descriptors and directories are somebody else's. */
+/** Tests the engine inside an application that controls the thread pool, the file descriptors and the directories. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -97,7 +97,7 @@ test('a thread that fails to start for lack of descriptors is started again', as
   assert.deepEqual(causes.map(isOutOfDescriptors), [true]);
 });
 
-test('a compacted copy that cannot be opened is given up, and later flushes are kept', async (t) => {
+test('a compacted copy that cannot be opened is abandoned, and later flushes are durable', async (t) => {
   const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
@@ -143,7 +143,7 @@ test('an engine whose directory was replaced touches nothing there, and closes',
   await successor.close();
 });
 
-test('the first flush touches nothing in a copy that has taken the place of the directory', async (t) => {
+test('the first flush does not write to a copy that has replaced the directory', async (t) => {
   const directory = join(temporaryDirectory(t), 'data');
   const engine = openGuarded(t, directory);
   engine.storage('kv').set('key', VALUE);
@@ -166,7 +166,7 @@ test('a flush fails if only the files of the storage were deleted', async (t) =>
   assert.deepEqual(readdirSync(directory).sort(), [IDENTITY_FILE, WAL_FOLDER]);
 });
 
-test('only damage is answered with the advice to restore', () => {
+test('only corruption errors advise a restore', () => {
   const messageFor = (cause: Error) => new StorageOpenError('storage', cause).message;
   for (const code of ['EACCES', 'EMFILE', 'ENOSPC', 'ENOMEM', 'EROFS', 'ERR_ACCESS_DENIED'])
     assert.doesNotMatch(messageFor(Object.assign(new Error(code), { code })), /restore|replace/);

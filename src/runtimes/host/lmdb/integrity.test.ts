@@ -44,7 +44,7 @@ function damage(file: string): void {
   writeFileSync(file, readFileSync(file, 'latin1').replaceAll('row-35', 'row-05'), { encoding: 'latin1', flag: 'r+' });
 }
 
-/** Only the check at a start repairs the damage, so this shows whether one has run. */
+/** Returns whether the startup check has run, since only that check repairs the damage. */
 const isRepaired = (file: string): boolean => readFileSync(file).includes('row-35');
 
 /** Damages the file as a failing disk does, which changes no timestamp. */
@@ -53,13 +53,15 @@ function damageSilently(directory: string, file: string, stamp: Stamp): void {
   assert.ok(writeStamp(directory, stamp, file));
 }
 
-/** A start writes no stamp if, and only if, it has skipped the check after an unclean exit. */
+/**
+ * Opens the engine, and reports whether it skipped the check after an unclean exit: exactly then it writes no stamp.
+ */
 function openAfterKill(directory: string): { engine: LmdbEngine; hasSkippedCheck: boolean } {
   const engine = LmdbEngine.open(directory);
   return { engine, hasSkippedCheck: stampsIn(directory).length === 0 };
 }
 
-test('the first start after a kill skips the check, and the second in a row does not, despite flushes', async (t) => {
+test('the first start after a kill skips the integrity check, but a second in a row runs it, despite flushes', async (t) => {
   const { directory, file } = await killedAfterFlush(t);
   damageSilently(directory, file, LAST_FLUSH);
   const first = LmdbEngine.open(directory);
@@ -71,7 +73,7 @@ test('the first start after a kill skips the check, and the second in a row does
   assert.equal(isRepaired(file), true);
 });
 
-test('a start that has skipped the check writes no stamp until it closes, not even for a compaction', async (t) => {
+test('a start that skipped the integrity check writes no stamp before a clean close, even after a compaction', async (t) => {
   const { directory } = await killedAfterFlush(t);
   const engine = LmdbEngine.open(directory);
   await flush(engine, 'later');
@@ -86,7 +88,7 @@ for (const [work, run] of Object.entries({
   'a flush': (engine) => flush(engine, 'later'),
   'a compaction': (engine) => engine.reclaim(),
 } satisfies Record<string, (engine: LmdbEngine) => Promise<unknown>>)) {
-  test(`of starts that do ${work} and are killed, each skips the check after a checked or a clean one`, async (t) => {
+  test(`repeatedly killed starts that do ${work} alternate between running and skipping the integrity check`, async (t) => {
     const { directory } = await killedAfterFlush(t);
     await LmdbEngine.open(directory).close();
     const skips = [];
@@ -115,7 +117,7 @@ for (const [when, stamp] of Object.entries({
   });
 }
 
-test('damage that a read or a compaction finds removes the stamp at once', async (t) => {
+test('damage found by a read or a compaction deletes the integrity stamp at once', async (t) => {
   const { directory, file } = await killedAfterFlush(t);
   await LmdbEngine.open(directory).close();
   for (const find of [
@@ -132,7 +134,7 @@ test('damage that a read or a compaction finds removes the stamp at once', async
   }
 });
 
-test('a file in which a compaction has found damage gets no further flush', async (t) => {
+test('flushes are refused after a compaction has found damage', async (t) => {
   const { directory, file } = await killedAfterFlush(t);
   const engine = LmdbEngine.open(directory);
   t.after(() => engine.close());

@@ -40,7 +40,7 @@ export class Integrity {
   readonly flushStamp: Stamp | null;
   readonly #directory: string;
   readonly #guard: DirectoryGuard;
-  /** The first reason for doubt in the file, or null. */
+  /** The first error that suggested that the file is damaged, or null. */
   #doubt: unknown = null;
 
   /**
@@ -57,7 +57,8 @@ export class Integrity {
     const fault = findDataFileFault(file, isChecked || isClosed || isAsFlushed ? 'header' : 'repair');
     if (fault !== null) throw damagedFile(file, fault);
     this.flushStamp = isAsFlushed && !isClosed ? null : lastFlush;
-    if (this.flushStamp !== null) writeStamp(directory, this.flushStamp, file); // unless there is no file yet
+    // Writes nothing if there is no database file yet.
+    if (this.flushStamp !== null) writeStamp(directory, this.flushStamp, file);
   }
 
   /** Refuses further writes, and makes the next start check the file before it opens it. */
@@ -66,12 +67,12 @@ export class Integrity {
     if (this.#guard.isOwn()) this.#removeFlushStamp();
   }
 
-  /** Throws the reason, if the file has given one for doubt. */
+  /** Throws if an earlier error has suggested that the file is damaged. */
   requireTrust(): void {
     if (this.#doubt !== null) throw this.#doubt;
   }
 
-  /** Leaves the stamp for the next start, after LMDB has closed `file`. */
+  /** Writes the clean-close stamp for the next start, after LMDB has closed `file`. */
   stampClosed(file: string): void {
     if (!this.#guard.isOwn()) return;
     if (this.#doubt !== null || writeStamp(this.#directory, CLEAN_CLOSE, file)) this.#removeFlushStamp();

@@ -10,7 +10,7 @@ export function* largeRows(): Generator<[key: string, value: Uint8Array]> {
   for (let bytes = 0; bytes <= LARGE_FILE_BYTES; bytes += VALUE_BYTES) yield [`large-${bytes}`, value];
 }
 
-/** Makes the next start check the file. */
+/** Deletes the integrity stamps, so that the next start checks the database file. */
 export function removeStamps(dataDirectory: string): void {
   for (const name of ['clean-close', 'last-flush']) rmSync(join(dataDirectory, 'storage', name), { force: true });
 }

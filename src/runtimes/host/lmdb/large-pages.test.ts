@@ -25,7 +25,7 @@ test('a new file has pages of 4 kB, also on a system with larger ones', async (t
 
 const between = (random: Random, min: number, max: number) => min + random.integer(Math.floor(max) - min + 1);
 
-/** Each returns the key length and the value length of a run of rows, which lies between runs of tiny rows. */
+/** Generators of the key and value lengths for a run of rows, which is placed between runs of tiny rows. */
 const SHAPES = {
   'values around a sixteenth of a page': (random, page) => [4, between(random, 150, page / 15)],
   'values of any size': (random, page) => [between(random, 4, 100), between(random, 0, page >> between(random, 0, 8))],
@@ -67,7 +67,7 @@ async function fuzz(directory: string, random: Random, drawShape: () => number[]
 
 for (const pageSize of sample([4_096, 8_192, 16_384, 32_768], (size) => size >= 16_384)) {
   for (const [name, shape] of Object.entries(SHAPES)) {
-    test(`an existing file with pages of ${pageSize} bytes takes ${name}`, async (t) => {
+    test(`an existing file with pages of ${pageSize} bytes stores ${name}`, async (t) => {
       const parent = temporaryDirectory(t);
       for (let seed = 1; seed <= SEEDS; seed += 1) {
         const path = join(parent, String(seed));

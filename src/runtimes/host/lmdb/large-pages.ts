@@ -20,8 +20,8 @@ export interface RowWriter {
 }
 
 /**
- * A smaller row always fits, with its header: a split moves at least 16 rows away, of at least 16 bytes each. Those 256
- * bytes are a sixteenth of 4 kB, which is why such pages are safe.
+ * Smallest row that can trigger the bug. A smaller row always fits with its header, because a split frees at least 16
+ * rows of at least 16 bytes. Those 256 bytes are a sixteenth of 4 kB, which is why 4 kB pages are safe.
  */
 const UNSAFE_BYTES_MIN = 200;
 
@@ -35,7 +35,8 @@ export function withSafeSplits(database: RowWriter, pageBytes: number): RowWrite
     doesExist: (key) => database.doesExist(key),
     removeSync: (key) => database.removeSync(key),
     putSync(key, value) {
-      // A large value goes to overflow pages, and then the row takes little more of its page than the key does.
+      // Check the key's size alone too: a large value goes to overflow pages, and the row then takes little more space
+      // in its page than the key.
       if (isUnsafe(key.length + value.length) || isUnsafe(key.length)) database.putSync(key, placeholder);
       database.putSync(key, value);
     },

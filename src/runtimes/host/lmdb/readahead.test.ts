@@ -79,7 +79,7 @@ describe('readahead', { skip }, () => {
       assert.equal(isReadaheadOff(engine), true);
     });
 
-  test('is off for gets in no order', async (t) => {
+  test('is off for gets in random order', async (t) => {
     const { storage } = await openCold(t, (storage) => fill(storage, ROWS, 3_000));
     const reads = await readsOf(() => indexes(300, 4_093).map((index) => storage.get(keyOf(index % ROWS))));
     assert.ok(reads.faults > 150 && reads.bytes < 300 * 16_000, JSON.stringify(reads));
@@ -94,10 +94,10 @@ describe('readahead', { skip }, () => {
     assert.ok(reads.bytes > 20e6 && reads.faults < 40 * 64, JSON.stringify(reads));
   });
 
-  test('is given up for ascending keys that lie far apart in the file', async (t) => {
+  test('is turned off again for ascending keys that lie far apart in the file', async (t) => {
     const { storage } = await openCold(t, (storage) => fill(storage, 4 * ROWS, 3_000));
     const reads = await readsOf(() => indexes(200, 200).map((index) => storage.get(keyOf(index))));
-    // A device that reads megabytes ahead finds many of these rows at once, and rightly goes on.
+    // On a device with megabytes of readahead, one read fetches many of these rows, so readahead correctly stays on.
     assert.ok(reads.bytes < 200 * 150_000 || reads.faults < 50, JSON.stringify(reads));
   });
 });

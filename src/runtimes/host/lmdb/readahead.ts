@@ -13,7 +13,7 @@ import { dataFileMappings, loadGlibc, MADV_NORMAL, MADV_RANDOM, type Mapping } f
 import { pageCacheBytesMax } from '../machine-memory.ts';
 import { realNow } from '../time.ts';
 
-/** We test koffi only on Node. */
+/** Readahead control needs Linux and koffi, which we test only on Node. */
 const IS_SUPPORTED = process.platform === 'linux' && !('bun' in process.versions || 'deno' in process.versions);
 const SETTLED = Promise.resolve();
 
@@ -24,18 +24,18 @@ export function findOversizedMapping(file: string, fileBytes: number): Mapping |
   try {
     path = realpathSync.native(file);
   } catch {
-    return null; // the directory's guard reports a file that is gone
+    return null; // a missing file is reported by the directory guard
   }
-  // LMDB keeps the mappings that the file has outgrown, and reads through the largest.
+  // Use the largest mapping: LMDB keeps the old ones after the file grows, but reads through the largest.
   const mappings = dataFileMappings().filter((mapping) => mapping.path === path);
   return mappings.sort((a, b) => Number(b.end - b.start - (a.end - a.start)))[0] ?? null;
 }
 
 /** One thread's switch for the readahead of a mapping. The setting itself is shared by all threads. */
 export class Readahead {
-  /** Null while readahead is left to the kernel. */
+  /** The mapping whose readahead is controlled, or null while readahead is left to the kernel. */
   mapping: Mapping | null = null;
-  /** Number of slices of synchronous work that have turned readahead on, and have ended. */
+  /** Number of finished slices of synchronous work that turned readahead on. */
   slice = 0;
   #isOn = false;
   #isEndScheduled = false;
@@ -44,7 +44,10 @@ export class Readahead {
     return this.#isOn;
   }
 
-  /** Turns readahead off in this mapping, or leaves it to the kernel again. A new mapping starts with it on. */
+  /**
+   * Turns readahead off in `mapping`, or restores the kernel's default if it is null. A new mapping starts with
+   * readahead on.
+   */
   control(mapping: Mapping | null): void {
     if (mapping === null) this.#advise(MADV_NORMAL);
     this.mapping = mapping;
@@ -65,17 +68,21 @@ export class Readahead {
     });
   }
 
-  /** Both kinds of advice are harmless, even if LMDB has unmapped the file meanwhile. */
+  /** Calls madvise on the mapping. Both advice values are harmless, even if LMDB has unmapped the file meanwhile. */
   #advise(advice: number): void {
     const { mapping } = this;
     if (mapping !== null) loadGlibc()?.madvise(mapping.start, mapping.end - mapping.start, advice);
   }
 }
 
-/** Reads are sequential from this score on. A key that keeps the direction adds 1, and a reversal subtracts 2. */
+/**
+ * Score at which reads count as sequential. A key in the same direction as the last adds 1, and a reversal subtracts 2.
+ */
 const SEQUENTIAL_SCORE = 8;
 const SCORE_MAX = 16;
-/** Without readahead, each page of a value is a wait. A value of this size counts as a sequential read by itself. */
+/**
+ * Value size at which a single read counts as sequential. Without readahead, each of its pages would wait for the disk.
+ */
 const LARGE_VALUE_BYTES = 128 * 1024;
 
 /** Turns readahead on for a series of reads whose keys keep one direction, or whose values are large. */
@@ -89,7 +96,10 @@ export class ReadPattern {
   #wasLarge = false;
   #slice = 0;
 
-  /** @param kind  lookups of different callers interleave, so they must show their direction again in each slice */
+  /**
+   * @param kind  `lookups` of different callers interleave, so they must re-establish a sequential pattern in each time
+   * slice
+   */
   constructor(readahead: Readahead, kind: 'lookups' | 'scans') {
     this.#readahead = readahead;
     this.#resumedScoreMax = kind === 'lookups' ? SEQUENTIAL_SCORE - 3 : SCORE_MAX;
@@ -119,25 +129,28 @@ export class ReadPattern {
   }
 }
 
-/** A shorter read has not gone to the disk, which saves asking the kernel. */
+/** A faster read is assumed to have hit the page cache, which saves querying the kernel's I/O counters. */
 const DISK_READ_MS_MIN = 0.05;
-/** Readahead is judged after this many reads from the disk. */
+/** Number of disk reads after which the benefit of readahead is evaluated. */
 const JUDGED_READS = 8;
-/** A cloud volume reads about this many times as much in sequence as at random. */
+/**
+ * Maximum bytes read from disk per byte used. On a cloud volume, sequential reads have about this many times the
+ * throughput of random reads.
+ */
 const DISK_BYTES_PER_BYTE_MAX = 16;
-/** What is read without readahead after it has failed. It doubles with each failure in a row. */
+/** Initial backoff: bytes to read without readahead after it proved wasteful. It doubles each consecutive time. */
 const BACKOFF_BYTES_MIN = 128 * 1024;
 const BACKOFF_BYTES_MAX = 4 * 2 ** 20;
 const BLOCK_BYTES = 512;
 
 /**
- * Finds out whether readahead reads mostly pages that nobody wants. LMDB reuses free pages, so rows that follow each
- * other may lie anywhere in the file.
+ * Detects that readahead mostly fetches unused pages. LMDB reuses free pages, so consecutive rows may lie anywhere in
+ * the file.
  */
 class WasteMeter {
   #backoffBytes = 0;
   #nextBackoffBytes = BACKOFF_BYTES_MIN;
-  /** When the running read began, or null if it has no readahead. */
+  /** Start time of the current read, or null if it runs without readahead. */
   #startMs: number | null = null;
   #processBytes = 0;
   #window = { reads: 0, diskBytes: 0, usedBytes: 0 };
@@ -146,7 +159,11 @@ class WasteMeter {
     return this.#backoffBytes > 0;
   }
 
-  /** @param isFirst  whether readahead was off, so that the process may have read for other reasons */
+  /**
+   * Starts measuring a read.
+   *
+   * @param isFirst  whether readahead was off before, so that the process's I/O counter may include unrelated reads
+   */
   beforeRead(isFirst: boolean): void {
     if (isFirst) this.#processBytes = processReadBytes();
     this.#startMs = realNow();

@@ -1,19 +1,27 @@
-/** Lets the storage wait for disk space and for file descriptors, which may both come back. */
+/**
+ * Retries storage operations while disk space or file descriptors are exhausted, since both shortages may be temporary.
+ */
 import { closeSync, openSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { DirectoryGuard } from '../directory/guard.ts';
 import { FULL_RETRY_MS, isFullDisk, isOutOfDescriptors } from '../disk.ts';
 
-/** Enough to start a thread, or to open an environment, while other threads take a few. */
+/** Number of free file descriptors needed to start a thread or open an environment, with a margin for other threads. */
 const SPARE_DESCRIPTORS = 8;
-/** Node names the shortage only in its message if it cannot start a thread, read a package.json or load an addon. */
+/**
+ * Matches file descriptor exhaustion in an error message. Node gives no code for it when it fails to start a thread,
+ * read a package.json or load an addon.
+ */
 const SHORTAGE_REPORT = /E[MN]FILE|too many open files|file table overflow/i;
-/** A thread that lacks descriptors while it starts may also report something else, such as a missing module. */
+/**
+ * Attempts to start a thread. Running out of descriptors during the start may surface as another error, such as a
+ * missing module.
+ */
 const THREAD_ATTEMPTS_MAX = 3;
 
 /**
- * Throws EMFILE or ENFILE unless several descriptors are free. It goes before steps that do not fail cleanly without
+ * Throws EMFILE or ENFILE unless several descriptors are free. Call it before steps that do not fail cleanly without
  * them: lmdb-js may crash if it can open only some of its files.
  */
 export function requireDescriptors(directory: string, count: number = SPARE_DESCRIPTORS): void {
@@ -72,7 +80,7 @@ export class ShortageRetries {
     }
   }
 
-  /** Makes the next attempt of all work its last, and ends the pauses. */
+  /** Stops retrying: interrupts the backoff sleeps, and makes each operation's next attempt its last. */
   stop(): void {
     this.#stop.abort();
   }

@@ -7,7 +7,7 @@ import { temporaryDirectory } from '../../../../test/support/temporary-directory
 import { pretendTimesOfDeno } from '../file-status.fixture.ts';
 import { CLEAN_CLOSE, consumeStamp, writeStamp } from './stamp.ts';
 
-test("with Deno's timestamps, a stamp counts only if it was written in a later tick than the file", (t) => {
+test("with Deno's timestamps, an integrity stamp is valid only if written in a later clock tick than the file", (t) => {
   pretendTimesOfDeno(t);
   const directory = temporaryDirectory(t);
   const file = join(directory, 'data.mdb');

@@ -31,7 +31,10 @@ export interface Stamp {
 
 export const CLEAN_CLOSE: Stamp = { name: 'clean-close', suffix: '' };
 
-/** A power failure can damage the file and keep its timestamps, so this stamp holds only in the boot that wrote it. */
+/**
+ * Returns the last-flush stamp. It is valid only within one boot, because a power failure can damage the file without
+ * changing its timestamps.
+ */
 export function lastFlushStamp(boot: string): Stamp {
   return { name: 'last-flush', suffix: `boot ${boot}\n` };
 }
@@ -43,13 +46,16 @@ export function lastFlushStamp(boot: string): Stamp {
 const WRITE_ATTEMPTS_MAX = 20;
 const WRITE_RETRY_MS = 1;
 
-/** Stamps the database file as it is now, and returns whether it could. Blocks until the next tick if the file is new. */
+/**
+ * Writes a stamp for the database file's current state, and returns whether that succeeded. Blocks until the next clock
+ * tick if the file was just modified.
+ */
 export function writeStamp(directory: string, { name, suffix }: Stamp, dataFile: string): boolean {
   let stamp: number | null = null;
   try {
     const data = statSync(dataFile, { bigint: true });
     const text = fingerprint(data) + suffix;
-    // Overwritten in place, because ext4 writes a file to the disk at once after it was emptied.
+    // Overwrite in place, because ext4 immediately flushes a file that was truncated and rewritten.
     stamp = openSync(join(directory, name), constants.O_WRONLY | constants.O_CREAT, 0o600);
     for (let attempt = 0; attempt < WRITE_ATTEMPTS_MAX; attempt += 1) {
       ftruncateSync(stamp, writeSync(stamp, text, 0));
@@ -70,7 +76,7 @@ export function consumeStamp(directory: string, stamp: Stamp, dataFile: string):
   return removeStamp(directory, stamp) && isValid;
 }
 
-/** Returns whether it has removed the stamp. */
+/** Deletes a stamp, and returns whether that succeeded. */
 export function removeStamp(directory: string, { name }: Stamp): boolean {
   try {
     unlinkSync(join(directory, name));

@@ -47,7 +47,7 @@ const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const content = (storage: LmdbStorage): [string, number[]][] =>
   [...storage.entries('', MAX_KEY)].map(([key, value]) => [key, [...value]]);
 
-test('thousands of numbered storages keep apart, also when pinned, erased and copied', async (t) => {
+test('thousands of numbered storages stay isolated, also when pinned, erased and copied', async (t) => {
   const directory = temporaryDirectory(t);
   const first = LmdbEngine.open(directory);
   const names = Array.from({ length: 2_000 }, (_, index) => `#${index + 1}`);
@@ -71,7 +71,7 @@ test('thousands of numbered storages keep apart, also when pinned, erased and co
   await second.close();
 });
 
-test('a value outlasts later reads, and keeps little other memory alive', async (t) => {
+test('a returned value stays valid after later reads, and retains little extra memory', async (t) => {
   const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   const lengths = [0, 1, 2_048, 2_049, 100_000, 2 ** 24 + 1, 300];
@@ -84,7 +84,7 @@ test('a value outlasts later reads, and keeps little other memory alive', async 
   for (const { buffer, length } of read) assert.ok(buffer.byteLength <= Math.max(length, 8 * 1024));
 });
 
-test('rows that grow before others fill their pages', async (t) => {
+test('ascending inserts in the middle of the key space fill their pages densely', async (t) => {
   const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
@@ -102,7 +102,7 @@ test('rows that grow before others fill their pages', async (t) => {
   if (process.arch === 'x64') assert.ok(size < 170 * growing.length, `a row takes ${size / growing.length} bytes`);
 });
 
-test('what was flushed outlives the engine, what was not is lost', async (t) => {
+test('flushed writes survive a reopen, and unflushed writes are lost', async (t) => {
   const directory = temporaryDirectory(t);
   const first = LmdbEngine.open(directory);
   const storage = first.storage('kv');
@@ -135,7 +135,7 @@ test('reads see a flush in progress, and then its result in LMDB', async (t) => 
   for (let round = 0; round < 50; round += 1) {
     storage.set('k', bytes(round));
     storage.set(`k${round}`, bytes(round));
-    storage.get('k'); // so that the read transaction of this turn is an old one
+    storage.get('k'); // opens this event-loop turn's read transaction before the flush
     const flushed = storage.flush();
     assert.deepEqual(storage.get('k'), bytes(round));
     await flushed;
@@ -160,7 +160,7 @@ test('ranges are in byte order, from the lowest byte to the highest', async (t) 
   await engine.close();
 });
 
-test('a pinned state stays as it was', async (t) => {
+test('a pinned snapshot is unaffected by later writes', async (t) => {
   const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   storage.set('a', bytes(1));
@@ -177,7 +177,7 @@ test('a pinned state stays as it was', async (t) => {
   await engine.close();
 });
 
-test('a file that LMDB would stumble over is refused', async (t) => {
+test('a file that would crash LMDB is refused', async (t) => {
   const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   for (let index = 0; index < 1000; index += 1) engine.storage('kv').set(`${index}`, new Uint8Array(1000));
@@ -214,7 +214,7 @@ test('a file that LMDB would stumble over is refused', async (t) => {
   await again.close();
 });
 
-test('bounds may be longer than keys', async (t) => {
+test('range bounds may exceed the maximum key length', async (t) => {
   const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   const longest = 'k'.repeat(STORAGE_KEY_BYTES_MAX);
@@ -235,7 +235,7 @@ test('bounds may be longer than keys', async (t) => {
   await engine.close();
 });
 
-test('the map grows under readers and pins while it is written', async (t) => {
+test('the memory map grows during writes while readers and snapshots are open', async (t) => {
   const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   const value = new Uint8Array(4000).fill(7);
@@ -254,7 +254,7 @@ test('the map grows under readers and pins while it is written', async (t) => {
   await engine.close();
 });
 
-test('a value that changed on the disk is named, and never returned', async (t) => {
+test('a value corrupted on disk is reported with its key, and never returned', async (t) => {
   const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   engine.storage('kv').set('good', Buffer.from('a value as it was'));
@@ -271,7 +271,7 @@ test('a value that changed on the disk is named, and never returned', async (t) 
   assert.throws(() => storage.get('rotten'), { code: 'damagedRow', message: /row "rotten"/ });
 });
 
-test('a damaged key never hides its row, and is repaired by a write or, if out of order, by a restart', async (t) => {
+test('a corrupted key never hides its row, and is repaired by a write, or by a restart if out of order', async (t) => {
   const directory = temporaryDirectory(t);
   const file = join(directory, 'data.mdb');
   let engine = LmdbEngine.open(directory);
@@ -303,7 +303,7 @@ test('a damaged key never hides its row, and is repaired by a write or, if out o
   }
 });
 
-test('a file that was cut short is an error, not the end of the process', async (t) => {
+test('a truncated file causes an error, not a crash', async (t) => {
   const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   engine.storage('kv').set('key', Buffer.alloc(10_000, 1));
@@ -313,7 +313,7 @@ test('a file that was cut short is an error, not the end of the process', async 
   assert.throws(() => LmdbEngine.open(directory).storage('kv').get('key'), /is damaged.*the file is truncated/);
 });
 
-test('the file shrinks when most of it is free, while others read, and what was written is there after a crash', async (t) => {
+test('a mostly free file is compacted during reads, and its data survives a crash', async (t) => {
   const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
@@ -347,7 +347,7 @@ test('the file shrinks when most of it is free, while others read, and what was 
   }
 });
 
-test('who asks gets back what is free, however little, and flushes that come meanwhile are kept', async (t) => {
+test('reclaim() frees even a little space, and concurrent flushes are preserved', async (t) => {
   const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
@@ -369,7 +369,7 @@ test('who asks gets back what is free, however little, and flushes that come mea
   await again.close();
 });
 
-test('a state that is pinned as soon as the compacted copy has its name stays readable', async (t) => {
+test('a snapshot pinned right after the compacted copy is renamed stays readable', async (t) => {
   const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
@@ -395,7 +395,7 @@ test('a compaction keeps the rows of all storages, whatever their size, and also
     new Uint8Array(index === 300 ? 2_500_000 : (sizes[index % sizes.length] ?? 0)).map((_, at) => (at + index) % 251),
   ]);
   let engine = LmdbEngine.open(directory);
-  await engine.reclaim(); // of a file without any tree
+  await engine.reclaim(); // compacts a file that has no tree yet
   engine.storage('empty');
   for (const name of names) {
     for (const [key, value] of rows) engine.storage(name).set(key, value);

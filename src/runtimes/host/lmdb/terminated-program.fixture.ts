@@ -12,7 +12,8 @@ function waitForTermination(step: string): void {
 
 function writeUntilTerminated(): void {
   let step = 'open';
-  // lmdb-js emits this event as soon as a transaction has begun, also before it has returned the environment.
+  // lmdb-js emits `begin-transaction` as soon as a transaction has begun, even while it is still opening the
+  // environment.
   const { emit } = EventEmitter.prototype;
   EventEmitter.prototype.emit = function (this: EventEmitter, event: string, ...values: unknown[]): boolean {
     if (event === 'begin-transaction' && step === moment) waitForTermination(step);

@@ -47,6 +47,7 @@ interface Visit {
 }
 
 /**
+ * Checks all B-trees of the file.
  * @param onPage  called before each page is read. It may throw to end the check
  * @throws DataFileFault
  */
@@ -173,7 +174,10 @@ class TreeCheck {
     return previous === null || high === null || high.compare(keyOf(page, previous)) > 0;
   }
 
-  /** Corrects one byte of a key, if its row then passes its checksum and the leaf is in order. Returns whether it has. */
+  /**
+   * Repairs one byte of a key, if its row then passes its checksum and the leaf is in order. Returns whether it
+   * repaired a key.
+   */
   #correctKey(visit: Visit, nodes: readonly number[]): boolean {
     for (const node of nodes) {
       const key = keyOf(this.#page, node);
@@ -300,7 +304,10 @@ function inlineValueBytes(page: Buffer, node: number): number {
   return isOverflow ? OVERFLOW_REFERENCE.bytes : page.readUInt32LE(node);
 }
 
-/** Runs for every row. Most keys are so short that a loop is faster than `Buffer.compare`. */
+/**
+ * Compares two keys of a page. It runs for every row, and most keys are so short that a loop is faster than
+ * `Buffer.compare`.
+ */
 function isKeyBelow(page: Buffer, one: number, other: number): boolean {
   const oneBytes = keyEnd(page, one) - one;
   const otherBytes = keyEnd(page, other) - other;

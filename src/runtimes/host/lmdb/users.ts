@@ -33,7 +33,8 @@ export function isStorageOpen(dataDirectory: string): boolean {
     const { atimeMs, mtimeMs } = statSync(lockFileOf(path));
     if (readerSlotsOf(path) > 0) return true;
     try {
-      utimesSync(lockFileOf(path), atimeMs / 1000, mtimeMs / 1000); // `wasStorageOpenedSince` must not count this check
+      // Restore the timestamps, so that `wasStorageOpenedSince` does not count this probe.
+      utimesSync(lockFileOf(path), atimeMs / 1000, mtimeMs / 1000);
     } catch {
       // Only the file's owner may set its times.
     }
@@ -60,7 +61,10 @@ export function wasStorageOpenedSince(dataDirectory: string, timeMs: number): bo
   );
 }
 
-/** Leaves out what LMDB cannot open safely. Nobody uses such an environment, and opening the storage reports it. */
+/**
+ * Lists the environments that LMDB can open safely. The others cannot be in use, and opening the storage reports their
+ * damage.
+ */
 function environmentsOf(dataDirectory: string): string[] {
   return allEnvironments(join(dataDirectory, STORAGE)).filter((path) => {
     try {

@@ -29,14 +29,17 @@ export interface CopyRequest {
   readonly bytes: number;
 }
 
-/** Each request gets one reply, in order. */
+/** A request to the writer thread. Each gets one reply, in order. */
 export type WriterRequest =
   | CommitRequest
   | CopyRequest
-  /** Syncs the storage directory after a rename, which has made or left this environment the current one. */
+  /**
+   * Syncs the storage directory after a compaction's rename, or its rollback. `environment` is the current one
+   * afterwards.
+   */
   | { readonly type: 'confirm'; readonly environment: string }
   | { readonly type: 'remove'; readonly environment: string }
-  /** Shows that the thread has started. */
+  /** Checks that the thread has started. */
   | { readonly type: 'ping' };
 
 export type WriterInput =

@@ -63,7 +63,7 @@ const readahead = new Readahead();
 const removals = new ReadPattern(readahead, 'scans');
 let lastRequest: Promise<void> = Promise.resolve();
 
-loadLmdb(); // a thread cannot load it again after a failure, so that failure must end the thread
+loadLmdb(); // a failed load cannot be retried in the same thread, so let the failure end the thread
 guard.join();
 
 port.on('message', (input: WriterInput) => {
@@ -92,7 +92,8 @@ async function handle(request: WriterRequest): Promise<void> {
         try {
           commitIfRoom(environment, request);
         } finally {
-          stamp(request.environment); // an aborted transaction may have written to free pages
+          // Stamp even after a failure, because an aborted transaction may have written to free pages.
+          stamp(request.environment);
         }
       });
     case 'copy':
@@ -119,13 +120,17 @@ async function closeAndExit(): Promise<void> {
   process.exit(); // ends this thread only
 }
 
-/** Checks the guard even if the environment is open, because another store may have been copied over its files. */
+/**
+ * Returns the open environment at a path. Checks the guard even if it is already open, because another store may have
+ * been copied over its files.
+ */
 function environmentAt(path: string): OpenEnvironment {
   guard.check();
-  statSync(dataFileOf(path)); // a flush into a deleted file would be lost, and the log cut all the same
+  statSync(dataFileOf(path)); // throw if the file was deleted: the flush would be lost, and the log truncated anyway
   let environment = environments.get(path);
   if (environment === undefined) {
-    statSync(lockFileOf(path)); // if it was deleted, LMDB would create another, which the engine's readers do not use
+    // Throw if the lock file was deleted: LMDB would create a new one, which the engine's readers do not use.
+    statSync(lockFileOf(path));
     environment = { root: openEnvironment(path), databases: new Map() };
     environments.set(path, environment);
   }
@@ -142,7 +147,10 @@ function slicesOf(storage: string): Uint8Array[] {
   return slices;
 }
 
-/** Checks the free space first, because a commit that runs out of it takes the space that the write-ahead log needs. */
+/**
+ * Commits if there is enough free space. A commit that ran out of space would consume the space that the write-ahead
+ * log needs.
+ */
 function commitIfRoom(environment: OpenEnvironment, { storage, reusableBytes }: CommitRequest): void {
   const neededBytes = slicesOf(storage).reduce(
     (sum, { length }) => sum + FLUSH_SPACE_PER_BYTE * length,
@@ -160,7 +168,10 @@ function commitIfRoom(environment: OpenEnvironment, { storage, reusableBytes }: 
   throw noSpaceError(`the disk of "${directory}" is full: a flush needs ${neededBytes} bytes of free space`);
 }
 
-/** Checks the free space throughout the copy, because other programs, or other members' copies, may take it meanwhile. */
+/**
+ * Writes a compacted copy, rechecking the free space throughout, because other programs or other members' copies may
+ * consume it.
+ */
 function copyIfRoom({ environment, into, bytes }: CopyRequest): Promise<void> {
   const { root } = runBeforeExit(() => environmentAt(environment));
   const keptBytes = bytesKeptBesideCopy(spaceOf(statfsSync(directory)));
@@ -207,7 +218,7 @@ function commit({ root, databases }: OpenEnvironment, storage: string): void {
         else remove(rows, key);
       }
     }
-    readahead.set(false); // the sync may take long
+    readahead.set(false); // turn readahead off before the sync, which may take long
   });
   // Free the buffers now. This thread rarely collects garbage, and would retain the memory of several flushes.
   for (const { buffer } of slicesOf(storage)) if (buffer instanceof ArrayBuffer) buffer.transfer(0);
@@ -219,7 +230,9 @@ function put(rows: RowWriter, key: Uint8Array, value: Uint8Array): void {
   rows.putSync(key, value);
 }
 
-/** LMDB reads the first page of a value that it removes, so a long run of removals needs readahead. */
+/**
+ * Deletes a row. LMDB reads the first page of each value that it deletes, so a long run of deletions uses readahead.
+ */
 function remove(rows: RowWriter, key: Uint8Array): void {
   if (readahead.mapping === null) return void rows.removeSync(key);
   removals.beforeRead(Buffer.from(key).toString('latin1'));

@@ -11,11 +11,11 @@ import type { CommitRequest, WriterData, WriterInput, WriterOutput, WriterReques
 import { packWrites, type Write } from './writes.ts';
 
 /**
- * Time for which a flush packs writes in one turn of the event loop. A turn can bring megabytes of new writes, so a flush
- * that packed one buffer per turn would fall behind.
+ * Time budget for packing a flush's writes in one event-loop turn. A turn can add megabytes of new writes, so packing
+ * only one buffer per turn would fall behind.
  */
 const TURN_MS = 2;
-/** The thread's objects live only while it writes one slice, so a larger young generation would only hold garbage. */
+/** A small young generation suffices, because the thread's objects live only while it writes one chunk. */
 const THREAD_LIMITS = { maxYoungGenerationSizeMb: 6 };
 
 export interface WriterOptions {
@@ -33,7 +33,7 @@ export interface WriterOptions {
  */
 export class LmdbWriter {
   readonly #options: WriterOptions;
-  /** Null until the first request, and again after a failure to start the thread. */
+  /** The writer thread's connection. Null until the first request, and again after a failure to start the thread. */
   #connection: Promise<WriterConnection> | null = null;
 
   constructor(options: WriterOptions) {
@@ -64,7 +64,7 @@ export class LmdbWriter {
 
   /**
    * Writes a compacted copy of about `bytes`, or rejects with ENOSPC if that does not fit beside the disk's reserve. It
-   * does not wait out a shortage, because flushes that could go on would wait too.
+   * does not wait for free space, because that would block flushes that could proceed.
    */
   copy(environment: string, into: string, bytes: number): Promise<void> {
     return this.#request({ type: 'copy', environment, into, bytes });
@@ -99,7 +99,8 @@ export class LmdbWriter {
     this.#connection ??= withDescriptorsForThread(directory, async () => {
       const connection = new WriterConnection({ directory, guard: guard.shared, stamp });
       await connection.request({ type: 'ping' });
-      guard.isOwn(); // if the thread has joined the guard in another directory, all its requests now fail
+      // If the thread opened a replacement directory, this marks the guard as lost, so all its requests fail.
+      guard.isOwn();
       return connection;
     }).catch((error) => {
       this.#connection = null;
@@ -125,7 +126,7 @@ class WriterConnection {
     void this.#thread.ended.then((cause) => this.#onEnded(cause));
   }
 
-  /** Rejects if the thread has ended. */
+  /** Sends a request and waits for its reply. Rejects if the thread has ended. */
   async request(request: WriterRequest): Promise<WriterOutput> {
     if (this.#failure !== null) throw this.#failure;
     const reply = Promise.withResolvers<WriterOutput>();

@@ -61,7 +61,10 @@ export function unpackWrites(slice: Uint8Array): ChecksummedWrite[] {
   return writes;
 }
 
-/** Returns whether `value` is what a damaged row held: it has either the row's checksum or the row's other bytes. */
+/**
+ * Returns whether `value` is the original content of a corrupted row: it matches either the row's checksum or the row's
+ * stored value.
+ */
 export function isOriginalValue(key: string, sealed: Buffer, value: Uint8Array): boolean {
   if (sealed.length !== value.length + CHECKSUM_BYTES) return false;
   const resealed = Buffer.concat([value, sealed.subarray(value.length)]);
@@ -110,7 +113,7 @@ export function copyVerifiedValue(key: string, sealed: Buffer, copies: Slab): Ui
 }
 
 function hasChecksum(key: string, value: Uint8Array, sealed: Buffer): boolean {
-  // zlib ignores the initial CRC if the bytes have no address, as those of an empty buffer.
+  // Special-case an empty value: zlib ignores the initial CRC if the buffer's data pointer is null.
   const checksum = value.length === 0 ? keyChecksum(key) : crc32(value, keyChecksum(key));
   return checksum === sealed.readUInt32LE(value.length);
 }

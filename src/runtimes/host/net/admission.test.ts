@@ -12,7 +12,7 @@ function dial(admission: Admission, from: string): Socket {
   return socket;
 }
 
-test('a connection too many is closed and counted, until another has gone', async () => {
+test('a connection over the limit is closed and counted, until another one closes', async () => {
   const admission = new Admission(1);
   const first = dial(admission, 'a');
   assert(dial(admission, 'a').destroyed);
@@ -22,7 +22,7 @@ test('a connection too many is closed and counted, until another has gone', asyn
   assert(dial(admission, 'a').destroyed);
 });
 
-test('a machine that takes all connections shuts nobody else out', () => {
+test('one host that fills the connection limit does not lock out other hosts', () => {
   const admission = new Admission(3);
   const sockets = ['a', 'a', 'a', 'b', 'a'].map((from) => dial(admission, from));
   assert.deepEqual(

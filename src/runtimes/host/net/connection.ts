@@ -58,7 +58,7 @@ export interface ConnectionOptions {
   readonly frameBytesMax: number;
   readonly onReady: (connection: Connection, peer: NodeId) => void;
   readonly onPayload: (peer: NodeId, payload: Buffer) => void;
-  /** Called when a part of a frame has arrived, and the rest is still under way. */
+  /** Called when part of a frame has arrived, and the rest is still in flight. */
   readonly onPartialFrame?: (peer: NodeId) => void;
   /** Called when the dialed peer belongs to another cluster. */
   readonly onForeign: (peer: NodeId, names: ClusterNames) => void;
@@ -84,9 +84,9 @@ const SILENCE_MS_MAX = 10_000;
 const PING_AFTER_MS = 2_000;
 /** Frames of at least this size are written without copying, and have lower priority than smaller frames. */
 const LARGE_BYTES_MIN = 65_536;
-/** Buffers of up to this average size are copied into one, which costs less than handing each to the socket. */
+/** Buffers of up to this average size are concatenated, which costs less than writing each to the socket. */
 const JOINED_PART_BYTES_MAX = 2_048;
-/** After this many frames, the next chunk waits for the next turn of the event loop. Node would read up to 2 MiB at once. */
+/** Maximum frames handled per event-loop turn before reading pauses. Node would otherwise read up to 2 MiB at once. */
 const FRAMES_PER_TURN = 2_048;
 /**
  * The first four bytes of HTTP/2 (RFC 9113, 3.4), HTTP/1 and the native protocol. Read as a frame length, each exceeds
@@ -97,7 +97,7 @@ const NOT_A_MEMBER_CERTIFICATE =
   "its certificate is not a member certificate for the host in that member's peer address";
 const PING = sealFrame([frameOf(new Uint8Array(0))]);
 
-/** This node has closed a connection, because nothing arrived on it. */
+/** This node has closed a connection because nothing arrived on it within the timeout. */
 export class SilenceError extends Error {
   constructor() {
     super(`timed out: nothing received for ${SILENCE_MS_MAX} ms`);
@@ -117,7 +117,7 @@ export class Connection {
   readonly #options: ConnectionOptions;
   readonly #reader = new FrameReader();
   #peer: NodeId | null = null;
-  /** The peer's handshake, until a frame has confirmed it and its incarnation is recorded. */
+  /** The peer's handshake, kept until the peer's first frame confirms it and its incarnation is recorded. */
   #unconfirmed: Hello | null = null;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;

@@ -12,7 +12,8 @@ export const HOST_CHARACTERS_MAX = 253;
 
 /** Formats an endpoint as `127.0.0.1:80`, `db.example:80` or `[::1]:80`. */
 export function formatEndpoint({ host, port }: Endpoint): string {
-  // `isIPv6` compiles a large regular expression on first use, which takes milliseconds.
+  // Test for a colon first, because `isIPv6` compiles a large regular expression on first use, which takes
+  // milliseconds.
   return host.includes(':') && isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
 }
 

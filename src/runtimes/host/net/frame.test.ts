@@ -5,7 +5,7 @@ import { CorruptFrameError, FRAME_HEAD_BYTES, FrameReader, frameOf } from './fra
 const PAYLOADS = ['', 'a', 'bc', 'x'.repeat(1000), '', 'end'];
 const STREAM = Buffer.concat(PAYLOADS.map((payload) => frameOf(Buffer.from(payload))));
 
-test('frames come out however the stream is cut', () => {
+test('frames are decoded wherever the stream is split', () => {
   for (const pieceBytes of [1, 2, 3, 7, 8, 9, 100, 1011, STREAM.length]) {
     const reader = new FrameReader();
     const payloads: string[] = [];
@@ -17,7 +17,7 @@ test('frames come out however the stream is cut', () => {
   }
 });
 
-test('no flip of a bit gives a wrong payload', () => {
+test('no bit flip yields a wrong payload', () => {
   for (let bit = 0; bit < STREAM.length * 8; bit += 1) {
     const damaged = Buffer.from(STREAM);
     damaged[bit >> 3] = (damaged[bit >> 3] ?? 0) ^ (1 << (bit & 7));

@@ -16,7 +16,8 @@ export function lookUp(name: string): Promise<LookupAddress[]> {
 }
 
 function startLookup(name: string): Promise<LookupAddress[]> {
-  // ADDRCONFIG ignores the loopback interface, so it would hide 127.0.0.1 on a network with only IPv6, and ::1 without it.
+  // Omit ADDRCONFIG for localhost. It ignores the loopback interface, so it would hide 127.0.0.1 on an IPv6-only
+  // network, and ::1 on an IPv4-only one.
   const hints = process.platform === 'win32' || name === 'localhost' ? 0 : dns.ADDRCONFIG;
   return new Promise((resolve, reject) => {
     // Applications replace `dns.lookup`, and a replacement may ignore `all`.

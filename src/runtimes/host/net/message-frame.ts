@@ -21,7 +21,9 @@ const HEAD_BYTES = 8; // the lengths of `to` and `from` (1 byte each), and `walB
 let lastTo = '';
 let lastFrom = '';
 
-/** Node names are implied by the connection and not encoded, so one frame can be sent to several peers. */
+/**
+ * Encodes a message. Node names are implied by the connection and omitted, so one frame can be sent to several peers.
+ */
 export function encodeMessageFrame({ to, from, message, walBatches }: AddressedMessage): Frame {
   const toBytes = Buffer.byteLength(to);
   const fromBytes = Buffer.byteLength(from);
@@ -48,7 +50,10 @@ export function decodeMessageFrame(payload: Buffer): AddressedMessage {
   return { to: lastTo, from: lastFrom, message, walBatches: payload.readUIntLE(2, 6) };
 }
 
-/** Consecutive messages mostly have the same names, and comparing a name is cheaper than creating it. */
+/**
+ * Decodes a process name, reusing `previous` if it is equal. Consecutive messages mostly have the same names, and
+ * comparing is cheaper than allocating.
+ */
 function readName(payload: Buffer, start: number, end: number, previous: string): string {
   let isSame = previous.length === end - start;
   for (let at = start; isSame && at < end; at += 1) {

@@ -59,7 +59,11 @@ function connected(t: TestContext, node = 'a') {
     log: (_line, fields) => seen.events.push(fields?.event),
   });
   link.endpoints = [1, 2].map((port) => ({ host: 'b', port }));
-  /** @param poll  runs where the event loop would read from sockets */
+  /**
+   * Advances virtual time.
+   *
+   * @param poll  called where the event loop would read from sockets
+   */
   const pass = (ms: number, poll = () => {}): void => {
     for (let step = 0; step < ms; step += 50) {
       nowMs += 50;
@@ -105,21 +109,21 @@ test('an idle connection, with a ping every three seconds, sets no timer', (t) =
   timers.mock.restore();
 });
 
-test('a pause of this process is not taken for silence', (t) => {
+test('a pause of the local process is not mistaken for a silent peer', (t) => {
   const { old, dials, pass, pause } = connected(t);
   pause(5_450);
   pass(2_000, () => old.receive());
   assert.equal(dials.length, 0);
 });
 
-test('a second dial goes on when the old connection speaks again, because the peer may have accepted it', (t) => {
+test('a redial continues when the old connection revives, because the peer may have accepted it', (t) => {
   const { old, dials, pass } = connected(t);
   pass(4_000);
   pass(2_000, () => old.receive());
   assert.equal(dials[0].isClosed, false);
 });
 
-test('the close of the old connection is no disconnection if the second dial succeeds', (t) => {
+test('closing the old connection reports no disconnect if the redial succeeds', (t) => {
   const { old, dials, seen, pass } = connected(t);
   pass(4_000);
   old.close(new Error('read ECONNRESET'));
@@ -136,7 +140,7 @@ const CRASHES: Record<string, (state: ReturnType<typeof connected>) => void> = {
 };
 
 for (const [what, happen] of Object.entries(CRASHES)) {
-  test(`the close of the old connection is reported once if ${what}`, (t) => {
+  test(`the close of the old connection during a redial is reported once if ${what}`, (t) => {
     const state = connected(t);
     state.pass(4_000);
     state.old.close();
@@ -155,7 +159,7 @@ test('a restart of the peer is reported, although its old connection has never c
   assert.deepEqual([old.isClosed, seen.disconnections], [true, 1]);
 });
 
-test('a peer that moves after a failed second dial is dialed at its new address', (t) => {
+test('a peer that moves after a failed redial is dialed at its new address', (t) => {
   const { link, dials, seen, pass } = connected(t);
   pass(4_000);
   dials[0].close();
@@ -163,7 +167,7 @@ test('a peer that moves after a failed second dial is dialed at its new address'
   assert.deepEqual(seen.ports, [1, 3]);
 });
 
-test('a failed second dial keeps the old connection, and is repeated at the next address', (t) => {
+test('a failed redial keeps the old connection, and is retried at the next address', (t) => {
   const { link, old, dials, seen, pass } = connected(t);
   pass(4_000);
   dials[0].close(new Error('connect ECONNREFUSED'));
@@ -176,14 +180,14 @@ test('a failed second dial keeps the old connection, and is repeated at the next
   assert.equal(seen.disconnections, 1);
 });
 
-test('a second dial that is silent too delays neither the disconnection nor the next dial', (t) => {
+test('an unanswered redial delays neither the disconnect nor the next dial', (t) => {
   const { dials, seen, pass } = connected(t);
   pass(10_600);
   assert.deepEqual([seen.disconnections, dials.map(({ isClosed }) => isClosed)], [1, [true, false]]);
 });
 
-test('when second dials cross, both sides keep that of the node that sorts first', async (t) => {
-  await t.test('which goes on dialing', (t) => {
+test('when both sides redial at once, the dial of the node with the lower name wins', async (t) => {
+  await t.test('the node with the lower name continues its dial', (t) => {
     const { link, dials, seen, pass } = connected(t, 'a');
     pass(5_000);
     new FakeConnection(link).ready().close();
@@ -191,7 +195,7 @@ test('when second dials cross, both sides keep that of the node that sorts first
     dials[0].ready();
     assert.equal(seen.disconnections, 0);
   });
-  await t.test('and refuses the other dial if that arrives late, but not a restarted peer or a later dial', (t) => {
+  await t.test("the lower node refuses the peer's late dial, but accepts a restarted peer or a later dial", (t) => {
     const { link, dials, pass } = connected(t, 'a');
     assert.equal(link.isAbandonedDial('first'), false);
     pass(5_000);
@@ -200,7 +204,7 @@ test('when second dials cross, both sides keep that of the node that sorts first
     pass(4_000, () => dials[0].receive());
     assert.equal(link.isAbandonedDial('first'), false);
   });
-  await t.test('while the other gives up its dial', (t) => {
+  await t.test('the node with the higher name abandons its dial', (t) => {
     const { link, dials, seen, pass } = connected(t, 'c');
     pass(5_000);
     new FakeConnection(link).ready();
@@ -208,7 +212,7 @@ test('when second dials cross, both sides keep that of the node that sorts first
   });
 });
 
-test('a link that is closed during a second dial closes both connections, and dials no more', (t) => {
+test('a link closed during a redial closes both connections, and stops dialing', (t) => {
   const { link, old, dials, seen, pass } = connected(t);
   pass(4_000);
   link.close();
@@ -216,7 +220,7 @@ test('a link that is closed during a second dial closes both connections, and di
   assert.deepEqual([old.isClosed, dials.map(({ isClosed }) => isClosed), seen.disconnections], [true, [true], 0]);
 });
 
-test('after refusing an outdated peer, a node leaves it the time to dial, and then tries again', (t) => {
+test('after refusing an outdated peer, a node waits for that peer to dial before retrying', (t) => {
   const { old, dials, pass } = connected(t);
   old.close();
   pass(100);

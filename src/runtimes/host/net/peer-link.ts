@@ -36,18 +36,26 @@ const RETRY_MS_MAX = 2_000;
  */
 const REVERSE_DIAL_AFTER_MS = 3_000;
 /**
- * Only the node that dials is told why it is refused. So after refusing an outdated peer, this node pauses long enough
- * for that peer's reverse dial, which every release has. An upgraded peer does not wait for the pause to end either.
+ * Retry delay after refusing an outdated peer. Only the dialing node is told why it is refused, so this node pauses
+ * long enough for that peer to dial it, which every release does. An upgraded peer also dials without waiting for the
+ * pause.
  */
 const OUTDATED_RETRY_MS = 2 * REVERSE_DIAL_AFTER_MS;
 /**
- * Above the three seconds that may pass between the pings of an idle connection. And low enough for a lease of ten
- * seconds, which may have only 6.4 s left, to outlast the silence and the election after it.
+ * Silence after which a replacement connection is dialed. It exceeds the three seconds that may pass between pings on
+ * an idle connection. It is low enough for a ten-second lease, which may have only 6.4 s left, to survive the silence
+ * and the following election.
  */
 const SECOND_DIAL_AFTER_MS = 4_000;
-/** The node that sorts last waits this much longer, so that it dials only if the other has not noticed the silence. */
+/**
+ * Extra delay before the node whose name sorts last redials, so that it does so only if the peer has not noticed the
+ * silence.
+ */
 const REVERSE_SECOND_DIAL_DELAY_MS = 500;
-/** A peer replies to a second dial before it closes the old connection, so the reply cannot be far behind that close. */
+/**
+ * How long to wait for the reply to a redial after the old connection has closed. The peer replies before it closes, so
+ * the reply cannot be far behind.
+ */
 const REPLY_AFTER_CLOSE_MS_MAX = 2_000;
 
 /** Bytes sent to and received from one peer, and the number of messages to it that were dropped. */
@@ -57,7 +65,7 @@ export type Traffic = Record<'sentBytes' | 'receivedBytes' | 'dropped', number>;
 export interface LinkTransport {
   readonly node: NodeId;
   isClosed(): boolean;
-  /** Starts a connection, of which the link later gets `onReady` or `onClosed`. */
+  /** Starts a connection. The link later gets `onReady` or `onClosed` for it. */
   dial(peer: NodeId, endpoint: Endpoint): Connection;
   /** Called when the connection has ended, and no other to the same incarnation has replaced it. */
   onDisconnected(peer: NodeId): void;
@@ -79,9 +87,12 @@ export class PeerLink {
   readonly #transport: LinkTransport;
   readonly #dialsFirst: boolean;
   #dialling: Connection | null = null;
-  /** Whether `#dialling` is a second dial. If `connection` is then null, its close has not been reported yet. */
+  /**
+   * Whether `#dialling` is a redial that replaces a silent connection. If `connection` is then null, its close has not
+   * been reported yet.
+   */
   #isReplacing = false;
-  /** When a second dial of this node last became the connection. A `performance.now()` reading. */
+  /** When this node's redial last replaced the connection. A `performance.now()` reading. */
   #replacedAtMs: number = Number.NEGATIVE_INFINITY;
   /** Number of consecutive failed dials. It selects the next endpoint, and the backoff. */
   #failures = 0;
@@ -106,11 +117,15 @@ export class PeerLink {
     const isMoved = counted(endpoints) !== counted(this.endpoints);
     this.endpoints = endpoints;
     if (!isMoved) return;
-    if (this.connection !== null) this.#failures = 0; // failed second dials must not skip the new address
+    // Reset the count, so that earlier failed redials do not make the link skip the new address.
+    if (this.connection !== null) this.#failures = 0;
     if (this.#dialsFirst) this.dial();
   }
 
-  /** Resolves to whether the peer accepts this node. It is false after a failure at all addresses, or `endContact`. */
+  /**
+   * Dials the peer, and resolves to whether it accepts this node. False after a failure at all addresses, or after
+   * `endContact`.
+   */
   async contact(): Promise<boolean> {
     if (this.connection !== null || this.endpoints.length === 0) return this.connection !== null;
     const answer = Promise.withResolvers<boolean>();
@@ -135,8 +150,8 @@ export class PeerLink {
   }
 
   /**
-   * Whether an incoming connection is a second dial that the peer gave up when it accepted that of this node. The peer
-   * would start another only after a new silence.
+   * Returns whether an incoming connection is a redial that the peer abandoned when it accepted this node's redial. The
+   * peer would start another only after a new period of silence.
    */
   isAbandonedDial(incarnation: string): boolean {
     const isJustReplaced = this.connection !== null && performance.now() - this.#replacedAtMs < SECOND_DIAL_AFTER_MS;
@@ -160,7 +175,7 @@ export class PeerLink {
     this.#transport.log(`connected to node "${this.node}"`, { level: 'info', event: 'peerConnected', peer: this.node });
   }
 
-  /** Ignores a connection that is not this link's, or no longer. */
+  /** Handles the close of a connection or dial. Ignores one that does not belong to this link, or no longer does. */
   onClosed(connection: Connection, reason: Error | null): void {
     if (connection === this.connection) this.#onConnectionClosed(reason);
     else if (connection === this.#dialling) this.#onDialFailed(reason);
@@ -197,7 +212,7 @@ export class PeerLink {
     return this.#transport.dial(this.node, endpoint);
   }
 
-  /** Abandons the earlier dial, unless it has become the connection. */
+  /** Replaces the pending dial, and closes the previous one unless it has become the connection. */
   #setDialling(dialling: Connection | null): void {
     const before = this.#dialling;
     this.#dialling = dialling;
@@ -210,7 +225,10 @@ export class PeerLink {
     this.#nextDial = setTimeout(dial, delayMs);
   }
 
-  /** Sets a timer only if the second dial is due before the next check, so a healthy link causes no wake-up. */
+  /**
+   * Schedules a redial for a silent connection. Sets a timer only if it is due before the next check, so a healthy link
+   * causes no wake-up.
+   */
   #watchSilence(connection: Connection): void {
     const { lastReceivedMs } = connection;
     const silenceMsMax = SECOND_DIAL_AFTER_MS + (this.#dialsFirst ? 0 : REVERSE_SECOND_DIAL_DELAY_MS);
@@ -223,7 +241,7 @@ export class PeerLink {
       const isUnchanged = this.connection === connection && this.#dialling === null;
       if (isUnchanged && connection.lastReceivedMs === lastReceivedMs) this.#dialSecond(silenceMsMax);
     };
-    // After a pause of this process, timers fire before the data that has arrived meanwhile is read.
+    // Defer the dial: after a pause of this process, timers fire before the data that arrived meanwhile is read.
     this.#scheduleDial(Math.max(0, leftMs), () => defer(dialIfStillSilent));
   }
 
@@ -244,7 +262,8 @@ export class PeerLink {
     this.#lostAtMs = performance.now();
     if (this.#isReplacing) {
       if (!(reason instanceof SilenceError)) return;
-      // The second dial has been silent too. The network may have lost it, so a new one is faster than its timeout.
+      // The redial has had no reply either. The network may have lost it, so dial again instead of waiting for its
+      // timeout.
       this.#setDialling(null);
     }
     this.#transport.onDisconnected(this.node);

@@ -23,7 +23,7 @@ test('the previous release and later ones are admitted', () => {
   for (const release of [undefined, '0.10.3', '0.12.0', '1.0.0']) assert.equal(decide({ release }).type, 'accept');
 });
 
-test('an earlier release is refused without a verdict, so it tries again', () => {
+test('a peer with too old a release gets a non-final refusal, so that it retries', () => {
   for (const [fields, release] of [
     [{ release: undefined, format: undefined }, '0.6 or earlier'],
     [{ release: undefined, format: 10 }, '0.6 or earlier'],
@@ -45,7 +45,7 @@ test("a supported release is refused if it cannot read the cluster's format", ()
   assert.equal(decide({ format: 12 }, { format: 12 }).type, 'accept');
 });
 
-test('an old node still learns that it was removed, and a probe that its name is taken', () => {
+test('an outdated node is still told that it was removed, and a probe that its name is taken', () => {
   const unnamed = { release: undefined, format: undefined };
   assert.equal(decide(unnamed, { isRemoved: true }).verdict, 'removed');
   assert(decide({ ...unnamed, from: 'a' }).reason.startsWith(SAME_NAME));

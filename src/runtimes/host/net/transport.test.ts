@@ -16,7 +16,7 @@ const LOCAL: Endpoint = { host: '127.0.0.1', port: 0 };
 
 type Note = { readonly type: 'note'; readonly number: number; readonly bytes?: Uint8Array };
 
-test('messages arrive in order, with their names, over the connection that the smaller name dialled', async (t) => {
+test('messages arrive in order, with their addresses, over the connection that the lower-named node dialed', async (t) => {
   const { a, b } = await pair(t);
   a.send('b', 'first', { number: 1, bytes: Uint8Array.of(1, 2, 3) });
   a.send('b', 'second', { number: 2 });
@@ -48,7 +48,7 @@ test('small messages arrive in order, and wait for one large message at most', a
   assert.deepEqual(received[numbers.indexOf(5)]?.message.bytes, new Uint8Array(5_000_000).fill(5));
 });
 
-test('a stall of this process does not use up the time that a contacted peer has to answer', async (t) => {
+test("a local stall does not use up the timeout for a peer's handshake reply", async (t) => {
   const b = node(t, 'b');
   const a = node(t, 'a', { peers: new Map([['b', await b.transport.listen(LOCAL)]]) });
   const accepting = a.transport.contactPeers(300);
@@ -56,7 +56,7 @@ test('a stall of this process does not use up the time that a contacted peer has
   assert.deepEqual(await accepting, new Set(['b']));
 });
 
-test('a message that may wait leaves before the next, or by itself', async (t) => {
+test('a deferrable message is sent ahead of the next message, or alone if none follows', async (t) => {
   const b = node(t, 'b');
   const peers = new Map([['b', await b.transport.listen(LOCAL)]]);
   const a = node(t, 'a', { peers, mayWait: (_, message) => (message as Note).number !== 2 });
@@ -92,7 +92,7 @@ test('without a connection messages are dropped and counted', async (t) => {
   assert.equal(a.transport.metrics.droppedUnconnected, 1);
 });
 
-test('a greeting that comes a byte at a time has no longer than any other', (t) => {
+test('a handshake that arrives one byte at a time still times out', (t) => {
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
   const socket = new Socket();
@@ -159,7 +159,7 @@ test('another cluster, another node and another protocol are refused, and both s
   assert.equal(foreign.transport.metrics.connections + mistaken.transport.metrics.connections, 0);
 });
 
-test('nodes that know the id of their cluster go by it; who does not know it yet, by what the cluster was called', async (t) => {
+test('peers match by cluster id, or by cluster name if they do not know the id yet', async (t) => {
   const b = node(t, 'b', { cluster: 'old name', clusterId: '1d' });
   const peers = new Map([['b', await b.transport.listen(LOCAL)]]);
   const renamed = node(t, 'a', { cluster: 'new name', clusterId: '1d', peers });
@@ -174,7 +174,7 @@ test('nodes that know the id of their cluster go by it; who does not know it yet
   );
 });
 
-test('bytes that are no frames end the connection and are counted', async (t) => {
+test('malformed frames close the connection and are counted', async (t) => {
   const b = node(t, 'b');
   const socket = connect(await b.transport.listen(LOCAL));
   socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
@@ -252,7 +252,7 @@ interface Received {
   readonly message: Note;
 }
 
-/** Keeps what its transport received and said. */
+/** A test node that records its transport's received messages and log lines. */
 class Station {
   readonly transport: Transport;
   readonly lines: string[] = [];

@@ -68,7 +68,7 @@ export class UdpLink {
   send(to: string, datagram: Uint8Array): void {
     if (this.#isClosed) return;
     const endpoint = this.#parse(to);
-    // No callback is passed, because it would account for a fifth of the cost.
+    // Pass no callback, because it would account for a fifth of the cost of a send.
     if (endpoint !== null) this.#socket.send(datagram, endpoint.port, endpoint.host);
   }
 

@@ -1,7 +1,10 @@
 import type { Writable } from 'node:stream';
 import { unpooled } from '../../../kernel/data/unpooled.ts';
 
-/** Writes consecutive parts at once. Behind a backlog they may wait for long, so they leave their pool buffers. */
+/**
+ * Writes several buffers in one socket write. If the socket has a backlog, small buffers are copied, so that they do
+ * not pin a pooled buffer while they wait.
+ */
 export function writeParts(socket: Writable, parts: readonly Uint8Array[]): void {
   const hasBacklog = socket.writableLength > 0;
   if (parts.length > 1) socket.cork();
@@ -9,5 +12,8 @@ export function writeParts(socket: Writable, parts: readonly Uint8Array[]): void
   if (parts.length > 1) socket.uncork();
 }
 
-/** A full HTTP/2 frame. Such parts are mostly consecutive pieces of one large message, which copying would double. */
+/**
+ * Buffers of this size (a full HTTP/2 frame) or more are not copied. They are mostly pieces of one large message, whose
+ * memory a copy would double.
+ */
 const COPIED_BYTES_MAX = 16 * 1024;

@@ -26,11 +26,14 @@ class Account {
   }
 }
 
-/** Adds to accounts, of which all but the one used last are in the storage, and has another process check each sum. */
+/**
+ * Adds to account balances, and has another process check each sum. Only the last-used account is in memory, and the
+ * rest are in storage.
+ */
 class Bank extends Process<Add | Sum | Flushed, 'save', number, string> {
   private readonly account: Account;
   private name = 'nobody';
-  /** Somebody outside looks on. */
+  /** Test hook, called on each addition. */
   private readonly onAdd: () => void;
 
   constructor(storage: Storage, onAdd: () => void) {
@@ -105,7 +108,7 @@ function outputsIn(steps: readonly TraceStep[]): unknown[] {
   return effects.flatMap((effect) => (effect.type === 'output' ? [effect.output] : []));
 }
 
-/** Has a bank add until it has put out so much. */
+/** Runs a bank process until it has produced `count` outputs. */
 async function run(directory: string, bytesMax: number, count: number): Promise<string[]> {
   const outputs: string[] = [];
   const { promise, resolve } = Promise.withResolvers<void>();
@@ -131,7 +134,7 @@ test('a recording replays every step of two incarnations, on a storage that was 
   await before.close();
   const outputs = [...(await run(directory, 1 << 20, 300)), ...(await run(directory, 1 << 20, 300))];
   const steps = await stepsIn(join(directory, 'recording'));
-  // Outputs wait for the disk, and those that still waited when a life ended were never put out.
+  // Outputs wait for the disk, so those still waiting when an incarnation ended were never emitted.
   const repeated = outputsIn(steps);
   assert.ok(repeated.length >= outputs.length);
   assert.deepEqual(repeated.slice(0, 300), outputs.slice(0, 300));
@@ -161,7 +164,7 @@ test('a recording replays spawned and retired processes, over two incarnations',
   assert.ok(outputsIn(steps).filter((output) => String(output).startsWith('a/branch flushed')).length >= 6);
 });
 
-test('a recording stays within its bound, and a trace can be cut out of what is left', async (t) => {
+test('a recording stays within its size limit, and the retained part yields a trace', async (t) => {
   const directory = temporaryDirectory(t);
   const bytesMax = 32_768;
   await run(directory, bytesMax, 1_000);

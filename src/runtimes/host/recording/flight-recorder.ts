@@ -130,7 +130,8 @@ export class FlightRecorder {
     this.#isRotationRequested = false;
     this.#isRecording = this.#tryWrite(() => this.#ring.begin(head));
     if (!this.#isRecording) return;
-    // A file should hold as many bytes of steps as of snapshot, but must end well before it reaches the limit.
+    // Choose the rotation size so that a file holds at least as many bytes of steps as of snapshot, but ends well
+    // before the size limit.
     const { bytesMax, directory } = this.#options;
     const { bytes } = this.#ring;
     this.#rotateAtBytes = Math.max(bytesMax / FILES, Math.min(2 * bytes, (bytes + bytesMax) / 2));
@@ -278,7 +279,7 @@ export class FlightRecorder {
       try {
         this.#ring.begin({ ...this.#head(boot, false), paused: reason });
       } catch {
-        // The pause stays unmarked. A reader infers it from the file that ends it.
+        // Ignore a failure to write the pause marker: a reader infers the pause from the next file.
       }
       this.#onLog(
         `the recording in "${this.#options.directory}" is paused until a new file can start, because ${why}`,

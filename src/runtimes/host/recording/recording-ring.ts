@@ -64,7 +64,7 @@ const EXTENSION = '.recording';
 const NUMBER_DIGITS = 8;
 const BUFFER_BYTES = 65_536;
 const LENGTH_BYTES = 4;
-/** Space that is kept free for the file that marks a pause, which must not displace the steps before the pause. */
+/** Space reserved for the file that marks a pause, so that writing it does not evict the steps before the pause. */
 const PAUSE_BYTES = 512;
 
 /**
@@ -166,7 +166,7 @@ export class RecordingRing {
     if (isEmpty) this.#remove(this.#files.pop() as RingFile);
   }
 
-  /** Deletes all files. None may be open. */
+  /** Deletes all files of the recording. No file may be open. */
   clear(): void {
     for (let oldest = this.#files[0]; oldest !== undefined; oldest = this.#files[0]) {
       this.#remove(oldest);
@@ -217,7 +217,7 @@ export interface RecordingGap {
   readonly at: number;
   /** Time at which the recording resumed, or null if it did not resume while the node ran. */
   readonly resumedAt: number | null;
-  /** `damaged`: a file is missing, truncated or corrupt. */
+  /** Why steps are missing. `damaged` means that a file is missing, truncated or corrupt. */
   readonly reason: PauseReason | 'damaged';
 }
 
@@ -232,7 +232,7 @@ export async function* readRecording(
   onBoot?: (head: RecordingHead) => void,
 ): AsyncIterable<RecordedStep | NodeStep | RecordingGap> {
   let before: RecordingHead | null = null;
-  /** Number of the file that follows the last one that was read to its end. */
+  /** Expected number of the next file: one above the last file that was read completely. */
   let nextNumber: number | null = null;
   let lastAt = 0;
   for (const path of recordingFiles(directory)) {
@@ -264,18 +264,21 @@ export async function* readRecording(
   if (before?.paused !== undefined) yield { type: 'gap', at: lastAt, resumedAt: null, reason: before.paused };
 }
 
-/** Files from before 0.4.0 do not tell a pause from a restart, and both are taken for a restart. */
+/**
+ * Returns whether two files come from the same run of the node. Files from before 0.4.0 have no run id, so a pause
+ * looks like a restart.
+ */
 function isSameRun(before: RecordingHead, after: RecordingHead): boolean {
   return after.continues || (after.run !== undefined && after.run === before.run);
 }
 
-/** Yields what happened between two files, if the second does not continue the first. */
+/** Yields the crash or gap between two files, if the second does not continue the first. */
 function* interruption(before: RecordingHead, after: RecordingHead, at: number): Iterable<NodeStep | RecordingGap> {
   if (!isSameRun(before, after)) {
     if (before.paused !== undefined) yield { type: 'gap', at, resumedAt: null, reason: before.paused };
     yield { type: 'crash', at, node: before.node };
   } else if (after.paused === undefined) {
-    // A pause leaves no file if nothing could be written.
+    // A pause has no marker file if the disk accepted no writes.
     const reason = before.paused ?? (after.continues ? 'damaged' : 'writeFailed');
     yield { type: 'gap', at, resumedAt: after.boot.at, reason };
   }

@@ -27,7 +27,7 @@ test('an executable and a missing program are left to Node', (t) => {
     assert.deepEqual(invocationOf([file, 'a b']), { file, words: ['a b'], isBatchFile: false });
 });
 
-test('a batch file in the working directory does not stand in for a tool', (t) => {
+test('a batch file in the working directory is not run in place of a tool on PATH', (t) => {
   pretendWindows(t, { PATH: '' });
   assert.equal(invocationOf(['mvn'], tools).isBatchFile, false);
 });

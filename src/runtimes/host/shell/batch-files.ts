@@ -3,9 +3,12 @@ import { existsSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { doubleQuoted } from './words.ts';
 
-/** In the order in which cmd.exe tries them by default. */
+/** Executable extensions, in the order in which cmd.exe tries them by default. */
 const EXTENSIONS = ['.com', '.exe', '.bat', '.cmd'];
-/** cmd.exe has no escape for `%` inside quotes. This adds an empty substring of `%cd%`, so no variable's name follows. */
+/**
+ * A literal `%` for cmd.exe, which has no escape for it inside quotes. An empty substring of `%cd%` follows it, so it
+ * cannot start a variable.
+ */
 const LITERAL_PERCENT = '%%cd:~,%';
 const BATCH_FILE = /\.(?:bat|cmd)$/i;
 
@@ -43,7 +46,10 @@ export function fileNamesOf(program: string): string[] {
   return process.platform !== 'win32' || hasExtension ? [program] : EXTENSIONS.map((extension) => program + extension);
 }
 
-/** A bare name is not looked up in `cwd`, where a student's submission could have its own `mvn.cmd`. */
+/**
+ * Finds a program on Windows. A bare name is not looked up in `cwd`, where a student's submission could have its own
+ * `mvn.cmd`.
+ */
 function findProgram(program: string, cwd: string): string | undefined {
   const directories = (process.env['PATH'] ?? '').replaceAll('"', '').split(delimiter);
   const isPath = /[\\/]/.test(program);
@@ -52,7 +58,8 @@ function findProgram(program: string, cwd: string): string | undefined {
     : directories.filter((directory) => directory !== '').map((directory) => join(resolve(directory), program));
   const found = paths.flatMap(fileNamesOf).find((path) => existsSync(path));
   if (found !== undefined || !BATCH_FILE.test(program)) return found;
-  // Node reports any other missing program, but for this name it would throw only "spawn EINVAL".
+  // Report a missing batch file here. Node reports other missing programs clearly, but would throw only "spawn EINVAL"
+  // for this one.
   const problem = isPath ? 'does not exist' : `is not on the PATH: write ./${program} for a file in this directory`;
   throw new RangeError(`the batch file "${program}" ${problem}`);
 }

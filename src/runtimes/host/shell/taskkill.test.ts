@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { taskkill } from './taskkill.ts';
 
-test('a child ends, also on a system without a working taskkill', async (t) => {
+test('a child process is terminated even without a working taskkill', async (t) => {
   const child = spawn(process.execPath, ['-e', 'setTimeout(() => {}, 60_000)']);
   t.after(() => child.kill());
   taskkill(child);

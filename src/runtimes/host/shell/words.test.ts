@@ -20,7 +20,7 @@ it('a shell reads a quoted word back as it was', { skip: skipWithoutPosix() }, (
   assert.equal(shellWord('./a/b-c.d'), './a/b-c.d');
 });
 
-it('a word with control characters is quoted without them', { skip: skipWithoutPosix() }, () => {
+it('quoting escapes control characters, so that none is printed', { skip: skipWithoutPosix() }, () => {
   const words = ['a\nb', "-\x1b[2J%s'\\n!", '\u009b1\u202e😀$HOME`true`"'];
   assert.deepEqual(readBack('sh', words), words);
   assert.deepEqual(readBack('bash', [...words, "it's\n"]), [...words, "it's\n"]);
@@ -47,7 +47,7 @@ it('Git Bash gets the quotes of a POSIX shell', (t) => {
   assert.equal(shellWord('C:\\a'), "'C:\\a'");
 });
 
-it('a command within a sentence has the same words in a shell', { skip: skipWithoutPosix() }, () => {
+it('a command quoted inside a sentence parses to the same words in a shell', { skip: skipWithoutPosix() }, () => {
   const words = ['my dir', '', '$a ', ' b', "it's", "' c '", 'a"b', '`d`', 'e\\', 'f!', 'g\th', '*', 'i j'];
   const line = quotedCommand(shellLine(['printf', '%s|', ...words])).slice(1, -1);
   assert.equal(execFileSync('sh', ['-c', line], { encoding: 'utf8' }), `${words.join('|')}|`);

@@ -42,8 +42,9 @@ export function doubleQuoted(word: string): string {
 }
 
 /**
- * The shell may be PowerShell or cmd.exe, so this uses double quotes, which both know. Where the two differ, it
- * follows PowerShell. That shell would also split a bare `a,b` or `-a.b`, and drop `--`, on the way through npm's shims.
+ * Quotes a word for PowerShell or cmd.exe, with double quotes, which both accept. Where the two differ, it follows
+ * PowerShell. A bare `a,b`, `-a.b` or `--` is quoted too, because PowerShell would split or drop it on the way through
+ * npm's shims.
  *
  * A word with `$`, a backtick, a curly quote, a control character or `%NAME%` is therefore right only in PowerShell.
  * There, a backslash before a quote or at the end of a word arrives doubled.

@@ -49,7 +49,11 @@ export const USAGE = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5
 
 const LABELS = { ca: 'CERTIFICATE', cert: 'CERTIFICATE', key: 'PRIVATE KEY', crl: 'X509 CRL' } as const;
 
-/** @param base  the directory at which relative paths start */
+/**
+ * Reads the certificate and private key. Returns null if neither is set.
+ *
+ * @param base  the directory against which relative paths are resolved
+ */
 export function readIdentity(options: TlsOptions, base: string = workingDirectory()): Identity | null {
   const [cert, key] = [readBlocks(options, 'cert', base).join('\n'), readBlocks(options, 'key', base).join('\n')];
   if (cert === '' && key === '') return null;
@@ -58,7 +62,11 @@ export function readIdentity(options: TlsOptions, base: string = workingDirector
   return { cert, key };
 }
 
-/** @param base  the directory at which relative paths start */
+/**
+ * Reads the authorities and revocation lists. Returns null if `ca` is not set.
+ *
+ * @param base  the directory against which relative paths are resolved
+ */
 export function readTrust(options: TlsOptions, base: string): Trust | null {
   const [ca, crl] = [readBlocks(options, 'ca', base), readBlocks(options, 'crl', base)];
   if (ca.length === 0 && crl.length > 0)
@@ -143,7 +151,7 @@ export function parsing<T>(options: TlsOptions, which: keyof TlsOptions, parse: 
   try {
     return parse();
   } catch (error) {
-    // The error of the file system would quote the value.
+    // Do not pass on the file system's error, which would quote the value, and so reveal the key.
     if (isEncodedKey(options[which])) {
       const remedy = 'if it is in base64 or another encoding, decode it to PEM first';
       throw unusable(options, which, `is neither PEM nor the path of a readable file: ${remedy}`);
@@ -160,7 +168,7 @@ function allows({ keyUsage }: X509Certificate, usage: string): boolean {
 const PEM_BYTES_MAX = 64 * 2 ** 20;
 const READ_BYTES = 64 * 2 ** 10;
 
-/** Reads in chunks, since a pipe or a device has no size to check first. */
+/** Reads a PEM file in chunks up to the size limit, because a pipe or a device has no size to check first. */
 function readPemFile(path: string): Buffer {
   const descriptor = openSync(path, 'r');
   try {

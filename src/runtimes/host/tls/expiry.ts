@@ -3,7 +3,7 @@ import type { Identity, Trust } from './certificates.ts';
 import type { TlsPolicy } from './policy.ts';
 import { findListExpiryMs } from './revocation.ts';
 
-/** Times in milliseconds since the Unix epoch, or null if there is no such certificate. */
+/** Expiry times in milliseconds since the Unix epoch. Each is null if there is no such certificate. */
 export interface Expiry {
   readonly certificateMs: number | null;
   readonly authorityMs: number | null;
@@ -14,8 +14,8 @@ export interface Expiry {
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /**
- * Returns when the certificate expires, and when the first of the authorities above it does. Unrelated authorities in a
- * bundle count only if none has issued the certificate: the one that lasts longest then stands for the bundle.
+ * Returns when the certificate expires, and when the first authority in its chain does. If no authority in the bundle
+ * has issued the certificate, the one that expires last represents the bundle.
  */
 export function findExpiry(identity: Identity | null, trust: Trust | null, policy: TlsPolicy): Expiry {
   const parse = (block: string): X509Certificate => new X509Certificate(block);

@@ -6,9 +6,9 @@ export type TlsVersion = 'TLSv1.2' | 'TLSv1.3';
 
 /** How TLS connections are restricted, and how certificates are verified. An empty list allows anything. */
 export interface TlsPolicy {
-  /** Default: TLS 1.2. */
+  /** Oldest allowed TLS version. Default: TLS 1.2. */
   readonly minVersion?: TlsVersion | undefined;
-  /** Default: the newest version. */
+  /** Newest allowed TLS version. Default: the newest supported. */
   readonly maxVersion?: TlsVersion | undefined;
   /** OpenSSL's names of the cipher suites for TLS 1.2. Those of TLS 1.3 are not configurable. */
   readonly cipherSuites?: readonly string[];

@@ -47,7 +47,8 @@ export class RevocationChecker {
    */
   check([leaf, ...sent]: readonly X509Certificate[]): RevocationFailure | null {
     if (leaf === undefined) return 'INCOMPLETE_CHAIN';
-    // OpenSSL skips an expired certificate of an authority, and may have used a revoked renewal with the same key.
+    // Ignore expired intermediates. OpenSSL skips them too, and may have used a revoked renewal with the same key
+    // instead.
     const intermediates = sent.filter((certificate) => certificate.ca && isValidAt(certificate, Date.now()));
     const unused = new Set([...this.#authorities, ...intermediates]);
     for (let certificate = leaf; ;) {
@@ -66,7 +67,10 @@ export class RevocationChecker {
     }
   }
 
-  /** Returns whether the certificates of the authorities above `leaf` pass without being seen. */
+  /**
+   * Returns whether no revocation list can revoke an authority above `leaf`, so that their certificates need not be
+   * available.
+   */
   #cannotRevokeAbove(leaf: X509Certificate): boolean {
     const { issuer } = identify(leaf);
     return (

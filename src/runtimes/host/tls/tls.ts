@@ -127,7 +127,11 @@ export class TlsAcceptor {
     this.#onAccepted(socket);
   }
 
-  /** @param why  null if the caller simply disconnected, as a port probe does. That is not logged or counted */
+  /**
+   * Closes a connection whose handshake failed, and logs and counts the refusal.
+   *
+   * @param why  null if the caller simply disconnected, as a port probe does. That is not logged or counted
+   */
   #refuse(socket: TLSSocket, why: string | null): void {
     socket.destroy();
     if (why === null) return;

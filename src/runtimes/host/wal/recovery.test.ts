@@ -6,7 +6,10 @@ import { Wal } from './wal.ts';
 
 const PATIENCE_TURNS = 100_000;
 
-/** `files` is what the system shows, `medium` what a power failure leaves: a write that failed may be in the first only. */
+/**
+ * A disk with a page cache. `files` is the cache, and `medium` is what survives a power failure. A failed write may
+ * reach only the cache.
+ */
 class CachedDisk extends MemoryDisk {
   isFailing = false;
   readonly #medium = new Map<string, Buffer>();
@@ -87,8 +90,8 @@ async function until(condition: () => boolean): Promise<void> {
   }
 }
 
-// The replica answers a repeated accept for a vote that recovery showed it, without writing anything.
-test('what recovery has shown to a process outlives a power failure', async () => {
+// This matters because a replica acknowledges a repeated accept for a recovered vote without writing it again.
+test('records that recovery has delivered to a process survive a later power failure', async () => {
   const disk = new CachedDisk();
   const first = await open(disk);
   await first.append('vote 1');
@@ -100,11 +103,11 @@ test('what recovery has shown to a process outlives a power failure', async () =
   assert.deepEqual((await open(disk)).seen, ['vote 1', 'vote 2']);
 });
 
-test('a lost write over a mark, with a later batch behind it, is damage and not the end of the log', async () => {
+test('a lost write over an end mark, followed by a later batch, is corruption and not a torn tail', async () => {
   const disk = new MemoryDisk();
   const first = await open(disk);
   await first.append('vote 1');
-  await first.close(); // which leaves a mark, as a log does that is idle for a while
+  await first.close(); // closing writes an end mark, as an idle log does
   const [path] = [...disk.files.keys()];
   assert.ok(path !== undefined);
   const contents = (): Buffer => Buffer.from(disk.files.get(path) ?? Buffer.alloc(0));

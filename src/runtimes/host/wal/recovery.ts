@@ -112,10 +112,10 @@ export async function recover(
     recovery.add(path, number, bytes);
   }
   const recovered = recovery.finish();
-  // Segments have megabytes, and are mostly empty or superseded. Left to the garbage collector, those of many starts
-  // would pile up, and the allocator would keep their memory.
+  // Free the segment buffers now. They are megabytes each and mostly unused. Left to the garbage collector, they would
+  // pile up over many starts, and the allocator would keep their memory.
   for (const { records } of recovered.live.values()) moveToOwnBuffer(records);
-  if (disk.read === localDisk.read) contents.forEach(free); // another disk may still use what it has returned
+  if (disk.read === localDisk.read) contents.forEach(free); // another `Disk` may still use the buffers that it returned
   return { ...recovered, segments };
 }
 
@@ -130,7 +130,7 @@ function moveToOwnBuffer(records: Uint8Array[]): void {
   }
 }
 
-/** Frees the memory of `bytes` now, unless they are a part of a pool. */
+/** Frees a buffer's memory now, unless it is a slice of a pooled buffer. */
 function free({ buffer, length }: Buffer): void {
   if (isArrayBuffer(buffer) && buffer.byteLength === length) buffer.transfer(0);
 }

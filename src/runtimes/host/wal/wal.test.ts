@@ -11,7 +11,7 @@ import { Wal } from './wal.ts';
 const OWNER = 'cluster/node';
 const SEGMENT_BYTES = SEGMENT_HEADER_BYTES + 1024;
 
-test('records come back by process and in order', async () => {
+test("recovery returns each process's records in order", async () => {
   const disk = new MemoryDisk();
   const { log, wal } = await open(disk);
   log.append('a', 'one');
@@ -73,7 +73,7 @@ test('a log continues over many segments and many restarts', async () => {
   assert.deepEqual((await open(disk)).records, { a: expected });
 });
 
-test('a process whose records were replaced by none keeps no segment, and its name goes', async () => {
+test('a process with an empty checkpoint retains no segment, and disappears from the log', async () => {
   const disk = new MemoryDisk();
   const { log, wal } = await open(disk);
   for (const name of ['gone', 'again']) {
@@ -90,7 +90,7 @@ test('a process whose records were replaced by none keeps no segment, and its na
   assert.deepEqual((await open(disk)).records, { again: ['new'], busy: ['y'.repeat(200)] });
 });
 
-test('large records are written once, without zeros ahead of them', async () => {
+test('large records are written once, without zero-filling first', async () => {
   const disk = new MemoryDisk();
   const { log } = await open(disk, { segmentBytes: 16 << 20 });
   let written = 0;
@@ -122,7 +122,7 @@ test('a checkpoint replaces the records of its process, however long, and frees 
   assert.deepEqual((await open(disk)).records, { quiet: ['a promise'], busy: [long, 'end', 'after'] });
 });
 
-test('files of superseded segments are used again, and nothing of their old content is ever read', async () => {
+test('superseded segment files are recycled, and their old content is never read', async () => {
   const disk = new MemoryDisk();
   let { log, wal } = await open(disk);
   for (let round = 0; round < 200; round += 1) {
@@ -139,7 +139,7 @@ test('files of superseded segments are used again, and nothing of their old cont
   ({ log, wal } = await open(disk));
 });
 
-test('a segment that can not be removed leaves no gap', async () => {
+test('a failure to delete a segment leaves no gap in the log', async () => {
   const disk = new MemoryDisk();
   const { log } = await open(disk);
   const rename = disk.rename.bind(disk);
@@ -218,7 +218,7 @@ test('without a free descriptor for the next segment, the log waits, and loses n
   assert.deepEqual((await open(disk)).records, { a: expected });
 });
 
-test('a moment without descriptors, at any step of creating or deleting segments, leaves no file behind', async (t) => {
+test('running out of file descriptors while creating or deleting segments leaves no stray file', async (t) => {
   for (const [method, skipped] of ['create', 'open', 'syncDirectory'].flatMap((name) =>
     [0, 1, 2, 3].map((n) => [name, n]),
   )) {
@@ -281,7 +281,7 @@ test('a torn tail is discarded, wherever it is torn, and the log continues from 
   }
 });
 
-test('damage to the last record is refused from the moment of its acknowledgement, also under load', async () => {
+test('corruption of the last record is detected as soon as it is acknowledged, also under load', async () => {
   const disk = new MemoryDisk();
   const { log, wal } = await open(disk);
   for (let count = 1; count <= 100; count += 1) {
@@ -295,7 +295,7 @@ test('damage to the last record is refused from the moment of its acknowledgemen
   await wal.close();
 });
 
-test('a whole last batch without its mark is no reason to warn, even in a file that was used before', async () => {
+test('a complete last batch without its end mark causes no warning, even in a recycled file', async () => {
   const disk = new MemoryDisk();
   const { log, wal } = await open(disk);
   for (const bytes of disk.files.values()) bytes.fill(0xaa, SEGMENT_HEADER_BYTES);
@@ -334,7 +334,7 @@ test('a missing segment is noticed, unless it is an empty one', async () => {
   assert.ok(noticed >= disk.files.size - 1 && noticed >= 2, `${noticed} of ${disk.files.size} noticed`);
 });
 
-test('damage is reported with its place and with what to do', async () => {
+test('corruption is reported with its location and the remedy', async () => {
   const { disk } = await smallLog('closed');
   const path = [...disk.files.keys()][0] ?? assert.fail();
   const bytes = disk.files.get(path) ?? assert.fail();
@@ -377,14 +377,15 @@ async function smallLog(
   }
   await log.durable();
   if (ending === 'closed') await wal.close();
-  else await turn(); // what follows an acknowledgement at once
+  else await turn(); // lets the work that directly follows an acknowledgement run
   return { disk: new MemoryDisk(disk.files), expected };
 }
 
 function* eachFlip(disk: MemoryDisk): Generator<{ damaged: MemoryDisk; where: string }> {
   for (const [path, bytes] of disk.files) {
     for (let at = 0; at < bytes.length; at += 1) {
-      if (bytes.subarray(Math.max(0, at - 40), at + 40).every((byte) => byte === 0)) continue; // more of the same
+      // Skip the interior of zero runs, where every offset behaves alike.
+      if (bytes.subarray(Math.max(0, at - 40), at + 40).every((byte) => byte === 0)) continue;
       const damaged = new MemoryDisk(disk.files);
       const target = damaged.files.get(path) ?? assert.fail();
       target[at] = (target[at] ?? 0) ^ (1 << (at % 8));

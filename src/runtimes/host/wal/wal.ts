@@ -63,7 +63,10 @@ export interface WalOptions {
   readonly onWritten?: (ms: number) => void;
   /** Called when a write took longer than `SLOW_MS`. */
   readonly onSlow?: (ms: number) => void;
-  /** Returns for how much of the last `ms` page faults have blocked the event loop. That time is not the write's. */
+  /**
+   * Returns how many of the last `ms` milliseconds the event loop was blocked by page faults. That time is not counted
+   * as slow writing.
+   */
   readonly faultingMsWithin?: (ms: number) => number;
   /** Called if recovery discarded an unreadable batch at the end of the log. */
   readonly onTailDiscarded?: (tail: UnreadableTail) => void;
@@ -219,7 +222,9 @@ export class Wal {
     return this.#pushCheckpoint(process, records);
   }
 
-  /** Declares all existing files as old, also the next segment, which may be a recycled file. @internal */
+  /**
+   * Marks all existing segment files for erasure, including the next segment, which may be a recycled file. @internal
+   */
   beginErasure(): void {
     this.#firstNewFile = this.#segment.header.number + 2;
     for (const path of this.#recyclable.splice(0))
@@ -227,9 +232,10 @@ export class Wal {
   }
 
   /**
-   * Returns whether the log is written to a new file. If not, makes a later batch move to the next segment, once that is
-   * allocated, so that no write waits for it. The caller must append a record before it calls again.
-   * @throws WalWriteError if the segment cannot be created. The log goes on @internal
+   * Returns whether the current segment is in a file created after `beginErasure`. If not, makes a later batch rotate
+   * to the next segment once that is allocated, so that no write waits for it. The caller must append a record before
+   * it calls again.
+   * @throws WalWriteError if the segment cannot be created. The log stays usable @internal
    */
   async leaveOldFiles(): Promise<boolean> {
     if (this.#segment.header.number >= this.#firstNewFile) return true;
@@ -243,7 +249,10 @@ export class Wal {
     return false;
   }
 
-  /** Deletes the old files. Returns false if a process has live records in one, and must write a checkpoint. @internal */
+  /**
+   * Deletes the files marked by `beginErasure`. Returns false if one still has a process's live records, so that
+   * process must write a checkpoint. @internal
+   */
   async removeOldFiles(): Promise<boolean> {
     await this.#removing;
     if (this.#firstSegment < this.#firstNewFile) return false;
@@ -266,7 +275,7 @@ export class Wal {
     await this.#segment.file.close();
     const next = await this.#next?.catch(() => null);
     await next?.file.close();
-    // The next start deletes a file that is left.
+    // Failures are ignored, because the next start deletes leftover files.
     for (const path of this.#recyclable) await this.#disk.remove(path).catch(() => undefined);
   }
 
