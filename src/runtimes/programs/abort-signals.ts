@@ -1,6 +1,6 @@
 /**
- * Node keeps a signal from `AbortSignal.any` for as long as it has a listener. A program that ends during a wait never
- * removes its listener, which would keep all of the run's memory.
+ * Releases the signals from `AbortSignal.any` after a run. Node retains such a signal as long as it has a listener, and
+ * a program that ends during a wait never removes its listener, which would leak all of the run's memory.
  */
 import { getEventListeners } from 'node:events';
 import type { EventLoop } from './event-loop.ts';
@@ -18,7 +18,10 @@ export function replaceAbortSignals(replacements: Replacements): void {
   });
 }
 
-/** Call it when the run is over. Before that, the test may listen to a signal of a function that has crashed. */
+/**
+ * Removes the listeners from a run's signals. Call it only after the run, because until then the test may listen to a
+ * crashed function's signal.
+ */
 export function releaseAbortSignals(loop: EventLoop): void {
   for (const signal of (signalsByRun.get(loop) ?? []).flatMap((reference) => reference.deref() ?? [])) {
     for (const listener of getEventListeners(signal, 'abort'))

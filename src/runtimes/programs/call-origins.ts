@@ -16,7 +16,7 @@ const COTERIE_DIRECTORY = join(dirname(fileURLToPath(import.meta.url)), '..', '.
 export interface Origin {
   readonly captured: Error;
   readonly parent: Origin | undefined;
-  /** The result of `sitesOfOrigin`, once it is known. */
+  /** Cached result of `sitesOfOrigin`. */
   sites?: readonly string[];
 }
 
@@ -43,8 +43,8 @@ export class CallOrigins implements Disposable {
 }
 
 /**
- * Returns the frames of the program at its nearest call into Node, Coterie or a package, the innermost first, such as
- * `/app/main.js:3:7`. Returns none if no such call has led to the origin.
+ * Returns the program's stack frames at its nearest call into Node, Coterie or a package, innermost first, such as
+ * `/app/main.js:3:7`. Returns an empty list if no such call led to the origin.
  */
 export function sitesOfOrigin(origin: Origin): readonly string[] {
   const visited: Origin[] = [];
@@ -57,7 +57,10 @@ export function sitesOfOrigin(origin: Origin): readonly string[] {
   return sites ?? [];
 }
 
-/** Returns undefined unless the program is making a call. An `await` may be far from the call whose result it gets. */
+/**
+ * Returns the program's frames in a stack, or undefined if it is only awaiting. An `await` may be far from the call
+ * whose result it gets.
+ */
 function sitesOfCall(captured: Error): string[] | undefined {
   const frames = fileFramesOf(captured).filter(({ site }) => isInProgram(site));
   return frames[0]?.isAwaiting === false ? frames.map(({ site }) => site) : undefined;

@@ -1,9 +1,9 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { Program } from './program.ts';
 
-/** A chain of this many steps takes no virtual time. */
+/** Number of chained callbacks that take no virtual time. */
 const FREE_STEPS = 10_000;
-/** Number of steps that a longer chain takes in each further millisecond. */
+/** Number of chained callbacks per virtual millisecond, once a chain exceeds `FREE_STEPS`. */
 const STEPS_PER_MS = 20;
 
 /**
@@ -15,7 +15,7 @@ export class ChainStep {
   readonly #position: number;
   #isCancelled = false;
 
-  /** Create it when the program starts the operation. */
+  /** Create the step when the program starts the operation, so that it continues the current chain. */
   constructor(program: Program) {
     this.#program = program;
     this.#position = program.loop.chainLength + 1;

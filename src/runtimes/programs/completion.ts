@@ -3,11 +3,11 @@ import { ChainStep } from './chain-step.ts';
 import type { Program } from './program.ts';
 
 /**
- * Calls back with the result of real work that a program has just started. Its real duration has no effect: it takes
- * the virtual time that the seed gives it. Work that takes none completes in the order of its start, when the event loop
- * has nothing else to do.
+ * Calls back with the result of real work that a program has just started. The work's virtual duration comes from the
+ * seed, and its real duration has no effect. Work with zero virtual duration completes in start order, when the event
+ * loop is idle.
  * @param work  must not reject
- * @param costOf  returns the size of the work, as a multiple of a small piece
+ * @param costOf  returns the size of the work, as a multiple of a small operation
  */
 export function complete<T>(
   program: Program,

@@ -15,11 +15,11 @@ const realSetImmediate = setImmediate;
  */
 export class EventLoop implements Disposable {
   readonly realIo: RealIoDetector = new RealIoDetector();
-  /** The first thing that a program did which cannot be simulated. Its stack shows where. */
+  /** Error for the first operation of a program that cannot be simulated. Its stack shows where. */
   failure: Error | null = null;
-  /** What to do about the things that programs have asked for in vain. A failure's report shows it. */
+  /** Advice about operations that programs attempted without success. It is shown in a failure's report. */
   readonly advice: Set<string> = new Set();
-  /** The host names that programs have looked up in vain. */
+  /** Host names that programs failed to resolve. */
   readonly unknownHosts: Set<string> = new Set();
   /** Whether native code queues immediates of its own, as that of HTTP/2 does. No hook reports those. */
   hasNativeImmediates = false;
@@ -30,9 +30,9 @@ export class EventLoop implements Disposable {
   #run: { readonly context: AsyncResource; readonly reject: (error: unknown) => void } | null = null;
   /** Turns that wait for a call of `run`. */
   readonly #heldTurns: (() => void)[] = [];
-  /** See `whenIdle`. */
+  /** Tasks queued by `whenIdle`. */
   readonly #idleTasks: (() => Promise<void> | void)[] = [];
-  /** Whether an immediate is queued behind the next check for idleness. */
+  /** Whether an immediate is queued after the next idleness check, so the loop is not idle yet. */
   #isBusy = false;
 
   /** @param wake  called when a turn is queued, which must run before virtual time advances */

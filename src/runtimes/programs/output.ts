@@ -1,4 +1,4 @@
-/** Keeps what a program writes to `console`, `process.stdout` and `process.stderr`. */
+/** Captures what a program writes to `console`, `process.stdout` and `process.stderr`. */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { outsidePrograms, type Program, perProgram } from './program.ts';
@@ -6,7 +6,7 @@ import type { Replacements } from './replacements.ts';
 
 export type StreamName = 'stdout' | 'stderr';
 
-/** Returns the standard output and error of a program. Like pipes, they are no terminal. */
+/** Returns a program's standard output and error. Like pipes, they are not TTYs. */
 export const streamsOf: (program: Program) => Readonly<Record<StreamName, Writable>> = perProgram((program) => ({
   stdout: Object.assign(createStream(program, 'stdout'), { fd: 1 }),
   stderr: Object.assign(createStream(program, 'stderr'), { fd: 2 }),
@@ -24,7 +24,7 @@ function createStream(program: Program, name: StreamName): Writable {
 
 const consoleOf = perProgram((program): object => {
   const own = new Console({ ...streamsOf(program), colorMode: false, ignoreErrors: false });
-  // Node's own timing functions read the real clock.
+  // Reimplement `console.time`, because Node's version reads the real clock.
   const startsMs = new Map<string, number>();
   const timeLog = (label = 'default', ...data: unknown[]): void => {
     const startMs = startsMs.get(label);

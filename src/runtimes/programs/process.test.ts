@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../exports/testing.ts';
 
-test('an exit drops the ticks of a program after a test runner has put back the real nextTick', async () => {
+test("an exit drops a program's nextTick callbacks, even after a test runner restores the real nextTick", async () => {
   const before = Object.getOwnPropertyDescriptor(process, 'nextTick');
   const running = simulate({ seed: 1, members: 0, faults: [] }, async ({ run }) => {
     let hasTicked = false;

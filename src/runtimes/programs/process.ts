@@ -22,9 +22,12 @@ const UNSETTLED_AWAIT_EXIT = 13;
 /** Signals that do not end a Node process, even if it has no listener for them. */
 const IGNORED_SIGNALS: readonly unknown[] = ['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIGUSR1', 'SIGWINCH'];
 const ERROR_EVENTS: readonly unknown[] = ['uncaughtException', 'unhandledRejection'];
-/** Node's own listeners for these events print, or watch real signals, which they must do outside any program. */
+/** Events whose built-in listeners print or watch real signals, and so must run outside any program. */
 const NODE_EVENTS: readonly unknown[] = ['warning', 'newListener', 'removeListener'];
-/** Warnings that a process emits only once. In a program's output they would make its first run differ from the others. */
+/**
+ * Warning types that a process emits only once. They are kept out of a program's output, or its first run would differ
+ * from later ones.
+ */
 const ONCE_PER_PROCESS: readonly unknown[] = ['DeprecationWarning', 'ExperimentalWarning'];
 
 /** Returns the object that the program knows as `process`. */
@@ -54,7 +57,7 @@ const ownProcess = perProgram((program): NodeJS.Process => {
   return created;
 });
 
-/** Like `process.env`, the result converts what is assigned to a string. */
+/** Creates a program's `process.env`, which converts assigned values to strings as Node's does. */
 function createEnvironment(variables: ProgramFile['env']): NodeJS.ProcessEnv {
   return new Proxy({ ...variables }, { set: (target, name, value) => Reflect.set(target, name, String(value)) });
 }
@@ -81,13 +84,16 @@ function eventsOf(program: Program): EventEmitter {
   return program.file === null ? addedListeners(program) : ownProcess(program);
 }
 
-/** Returns whether a listener has received the error: one of the program's, or else one of its parent's. */
+/** Emits an error event on the program, or else on its parent. Returns whether a listener received it. */
 function emitError(program: Program, event: string, ...args: unknown[]): boolean {
   const { parent } = program;
   return eventsOf(program).emit(event, ...args) || (parent !== undefined && eventsOf(parent).emit(event, ...args));
 }
 
-/** Gives an error that nothing caught to the program's listeners. Without one, or if one throws, the program ends. */
+/**
+ * Passes an uncaught error to the program's listeners. If there is no listener, or a listener throws, the program
+ * exits.
+ */
 export function handleUncaught(program: Program, error: unknown, origin = 'uncaughtException'): void {
   try {
     eventsOf(program).emit('uncaughtExceptionMonitor', error, origin);
@@ -110,7 +116,7 @@ function exit(program: Program, code: number, error?: unknown): void {
   program.exit(code, error);
 }
 
-/** Ends a program from a file that has nothing left to wait for, unless a `beforeExit` listener starts more work. */
+/** Exits a file-based program whose event loop is empty, unless a `beforeExit` listener starts more work. */
 export function exitIfDone(program: Program, isEvaluated: () => boolean): void {
   const own = ownProcess(program);
   program.enqueue(() => {
@@ -128,7 +134,7 @@ export function sendSignal(program: Program, signal: NodeJS.Signals): void {
   const events = eventsOf(program);
   if (signal === 'SIGKILL' || (events.listenerCount(signal) === 0 && !IGNORED_SIGNALS.includes(signal)))
     return program.enqueue(() => program.exit(SIGNAL_EXIT_BASE + number));
-  // The machine's timer makes the listeners wait for the end of a pause.
+  // Use a machine timer, so that a paused machine delivers the signal only when it resumes.
   program.enqueueAfter(0, () => events.emit(signal, signal, number));
 }
 
@@ -150,7 +156,7 @@ export function replaceProcess(replacements: Replacements): void {
     for (const [name, value] of Object.entries(parseEnv(readFileSync(path as string, 'utf8')))) env[name] ??= value;
     return undefined;
   });
-  // A program that starts from a file creates no files, so its mask has no effect.
+  // Do not set the umask for a file-based program: it creates no files, so its mask has no effect.
   replacements.method(realProcess, 'umask', ({ program, real }) => (program.file === null ? real() : real([])));
   const capture = 'setUncaughtExceptionCaptureCallback';
   replacements.method(realProcess, capture, ({ program, real }) =>
@@ -159,7 +165,7 @@ export function replaceProcess(replacements: Replacements): void {
   replaceExits(replacements);
   replaceErrorEvents(replacements);
   const realNextTick = realProcess.nextTick;
-  // An error that reaches Node from these queues would postpone the callbacks behind it.
+  // Catch errors in these callbacks, because an error that reached Node would postpone the callbacks queued after it.
   for (const [owner, name] of [
     [realProcess, 'nextTick'],
     [globalThis, 'queueMicrotask'],
@@ -195,7 +201,8 @@ export function continueUnwinding(program: Program): void {
 function replaceExits(replacements: Replacements): void {
   const exitNow = (program: Program, code: number): never => {
     exit(program, code);
-    // A function cannot be stopped, only unwound. Whatever catches this error belongs to an ended program.
+    // A running function cannot be stopped, only unwound by an exception. Any code that catches it belongs to an ended
+    // program.
     const error = new Error(`"${program.host.name}" has exited with code ${code}`);
     unwindings.set(program, error);
     throw error;
@@ -218,7 +225,10 @@ function replaceExits(replacements: Replacements): void {
   });
 }
 
-/** Node reports uncaught errors through `process.emit`, in the context of the code that caused them. */
+/**
+ * Routes uncaught errors to their program. Node reports them through `process.emit`, in the async context of the code
+ * that caused them.
+ */
 function replaceErrorEvents(replacements: Replacements): void {
   replacements.method(realProcess, 'emit', ({ program, args: [event, error, detail], real }) => {
     switch (event) {
@@ -237,7 +247,8 @@ function replaceErrorEvents(replacements: Replacements): void {
         return NODE_EVENTS.includes(event) ? outsidePrograms(real) : real();
     }
   });
-  // `once` and `prependOnceListener` call these. A listener on the test's `process` must not outlive its program.
+  // `once` and `prependOnceListener` also go through these methods. A listener on the test's `process` must not outlive
+  // its program.
   for (const name of ['on', 'addListener', 'prependListener'] as const) {
     replacements.method(realProcess, name, ({ program, self, args, real }) => {
       const [event, listener] = args as [string, () => void];

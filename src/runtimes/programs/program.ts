@@ -26,7 +26,7 @@ export interface ProgramHost {
   setTimer(delayMs: number, callback: () => void): () => void;
 }
 
-/** What a program that starts from a file is given. */
+/** The entry file, arguments and environment of a program that starts from a file. */
 export interface ProgramFile {
   /** Absolute path of the entry file. */
   readonly path: string;
@@ -38,23 +38,26 @@ export interface ProgramFile {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** The faults that a program meets in its own calls. */
+/** Random delays and failures that are injected into a program's calls. */
 export interface CallFaults {
-  /** Draws the duration of a small piece of work on the thread pool. */
+  /** Returns a random duration for a small operation on the thread pool. */
   workMs(): number;
-  /** Draws whether a name lookup fails temporarily. */
+  /** Decides at random whether a DNS lookup fails temporarily. */
   failsLookup(): boolean;
 }
 
 export interface ProgramOptions {
   readonly faults: CallFaults;
-  /** The machines that further host names stand for. */
+  /** Maps additional host names to machine names. */
   readonly aliases: Readonly<Record<string, string>>;
   readonly host: ProgramHost;
   readonly loop: EventLoop;
   readonly random: Random;
   readonly pid: number;
-  /** Null for a program that starts from a function, and so shares modules and `process` with the test. */
+  /**
+   * The entry file and its arguments. Null for a program that starts from a function, and so shares modules and
+   * `process` with the test.
+   */
   readonly file: ProgramFile | null;
   /** The test's own program, if this one shares its `process` and so its listeners for uncaught errors. */
   readonly parent?: Program | undefined;
@@ -106,7 +109,7 @@ export class Program {
   readonly timeOriginMs: number;
   /** False once the program has exited, its machine has crashed or the run is over. Its code must then have no effect. */
   isAlive = true;
-  /** Number of pieces of thread-pool work whose virtual time has not yet passed. */
+  /** Number of thread-pool operations whose virtual duration has not yet passed. */
   pendingWorkCount = 0;
   readonly #options: ProgramOptions;
   readonly #endListeners = new Set<() => void>();
@@ -151,8 +154,8 @@ export class Program {
   }
 
   /**
-   * Calls back in a turn of the event loop of its own, at the current virtual time, after the turns queued earlier.
-   * Bind the callback with `AsyncResource.bind` if the program's own `AsyncLocalStorage` must reach it.
+   * Runs the callback in its own event-loop turn, at the current virtual time, after the turns queued earlier. Bind the
+   * callback with `AsyncResource.bind` if the program's own `AsyncLocalStorage` must reach it.
    */
   enqueue(callback: () => void): void {
     this.loop.enqueue(() => this.call(callback));

@@ -32,12 +32,12 @@ describe('randomness in a simulated program', () => {
     for (const [index, value] of first.entries()) assert.notDeepEqual(other[index], value);
   });
 
-  it('is the same when Node first loads one of its own libraries', async () => {
+  it('is unaffected by Node lazily loading a built-in module', async () => {
     const afterGlob = async (): Promise<unknown[]> => [globSync('no-such-{file,folder}'), Math.random()];
     assert.deepEqual(await simulated(afterGlob), await simulated(afterGlob));
   });
 
-  it('reaches into a vm context, as time does', async () => {
+  it('is also simulated inside a vm context, as is time', async () => {
     const context = createContext();
     const read = (): string => runInContext('[Math.random(), Date.now(), +new Date()].join()', context);
     const first = await simulated(async () => read());
@@ -59,7 +59,7 @@ describe('randomness in a simulated program', () => {
     });
   });
 
-  it('measures the same idle machine in every run', async () => {
+  it('memory, CPU and load statistics are identical in every run', async () => {
     const measure = async (): Promise<unknown[]> => [
       ...[process.memoryUsage(), process.memoryUsage.rss(), process.cpuUsage(), os.freemem(), os.loadavg(), os.cpus()],
       ...[performance.eventLoopUtilization(), monitorEventLoopDelay().mean, getHeapSpaceStatistics()],

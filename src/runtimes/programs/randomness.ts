@@ -19,7 +19,8 @@ import { replaceResourceUsage } from './resource-usage.ts';
 
 const { randomBytes, randomFillSync, randomInt } = crypto;
 
-// Node's glob library draws random numbers as it loads. In a program, that would shift the values of only the first run.
+// Load Node's glob library now, because it consumes random numbers as it loads. Inside a program, that would change the
+// values of only the first run.
 withoutWarnings(() => matchesGlob('a', '*'));
 
 export function replaceMathRandom(replacements: Replacements, math: Math): void {

@@ -11,7 +11,7 @@ export interface ReplacedCall<This> {
   real(args?: readonly unknown[]): unknown;
 }
 
-/** What `new` does in a program. `real` calls the real constructor. */
+/** Replacement for a constructor inside a program. `real` calls the real constructor. */
 export type Construction = (program: Program, real: () => object) => object;
 
 /** Changes to Node's globals and modules that only programs notice, and that can all be undone. */

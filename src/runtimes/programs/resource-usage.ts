@@ -1,4 +1,7 @@
-/** Shows every program the same idle machine. Real measurements would steer load shedding and appear in logs. */
+/**
+ * Reports constant resource usage, as of an idle machine, to every program. Real measurements would affect load
+ * shedding and logs nondeterministically.
+ */
 import os from 'node:os';
 import perfHooks, { performance } from 'node:perf_hooks';
 import v8 from 'node:v8';
@@ -48,7 +51,10 @@ export function replaceResourceUsage(replacements: Replacements): void {
   );
 }
 
-/** Returns a histogram that always holds one punctual sample. Load shedders take an empty one for a blocked loop. */
+/**
+ * Returns an event-loop delay histogram that always holds one on-time sample. Load shedders treat an empty histogram as
+ * a blocked loop.
+ */
 function punctualHistogram(resolutionMs: number): object {
   const histogram = perfHooks.createHistogram();
   const clear = histogram.reset.bind(histogram);

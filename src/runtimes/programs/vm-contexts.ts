@@ -25,7 +25,10 @@ export function replaceInContexts(replacements: Replacements): void {
   });
 }
 
-/** Distinguishes a context's own object from one that the program has given to it. */
+/**
+ * Returns whether a value was created in another realm, which distinguishes a context's own objects from those that the
+ * program passed in.
+ */
 function isOfOtherRealm(value: unknown): boolean {
   return Object(value) === value && !(value instanceof Object);
 }

@@ -1,6 +1,7 @@
 /**
- * `BroadcastChannel` within one program. A real channel would connect all machines, because they share a process. So a
- * program gets a real channel that is already closed, and the methods here act in its place.
+ * Simulates `BroadcastChannel` within one program. A real channel would connect all simulated machines, because they
+ * share a process. So a program gets a real channel that is already closed, and these replacement methods deliver its
+ * messages.
  */
 import { AsyncResource } from 'node:async_hooks';
 import { BroadcastChannel } from 'node:worker_threads';
@@ -16,7 +17,11 @@ interface OpenChannel {
 
 const openChannels = perProgram(() => new Map<BroadcastChannel, OpenChannel>());
 
-/** @param construct  calls the real constructor */
+/**
+ * Creates a simulated channel for a program.
+ *
+ * @param construct  calls the real constructor
+ */
 export function openBroadcastChannel(program: Program, construct: () => object): BroadcastChannel {
   const channel = outsidePrograms(construct) as BroadcastChannel;
   outsidePrograms(() => BroadcastChannel.prototype.close.call(channel));

@@ -15,7 +15,7 @@ const { O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_APPEND } = fs.constants;
 const WRITING_FLAGS = O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_APPEND;
 const INPUT_DEVICE = /^\/dev\/(?:u?random|stdin|tty|fd\/0)$/;
 
-/** Functions that always change the file system. Each is public, native or both. */
+/** Functions that always change the file system. Each name exists in node:fs, in its native binding, or in both. */
 const CHANGES = [
   ...['chmod', 'chown', 'fchmod', 'fchown', 'futimes', 'lchmod', 'lchown', 'lutimes', 'utimes'],
   ...['copyFile', 'cp', 'ftruncate', 'link', 'rename', 'symlink', 'truncate'],
@@ -25,7 +25,8 @@ const CHANGES = [
 type Call = ReplacedCall<object>;
 
 export function replaceFileWrites(replacements: Replacements): void {
-  // The public functions give the best name and line. The native ones catch whatever has bypassed them.
+  // Intercept the public functions for the best name and line in errors, and the native ones to catch calls that bypass
+  // them.
   const forms = (name: string): [owner: object, key: string, label: string][] => [
     [fs, name, `fs.${name}`],
     [fs, `${name}Sync`, `fs.${name}Sync`],
@@ -67,7 +68,7 @@ function write({ program, real }: Call, label: string): unknown {
   return refuseOrWarn(program, label, WRITE_ADVICE, real, isTest(program));
 }
 
-/** Finishes a `writeFile` to the null device. Its native call may not show the path. */
+/** Completes a `writeFile` to the null device without writing, because its native call may not reveal the path. */
 function discard({ program, args }: Call, label: string): unknown {
   const callback = args.at(-1);
   if (typeof callback === 'function') return complete(program, null, () => callback(null));

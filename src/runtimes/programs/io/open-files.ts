@@ -13,7 +13,10 @@ const openFilesOf = perProgram((program) => {
   return files;
 });
 
-/** A program that starts from a function shares its modules, and so the files that they have opened, with the test. */
+/**
+ * Tracks the files that a file-based program opens, to close them when it ends. A program started from a function is
+ * exempt, because it shares its modules and their open files with the test.
+ */
 export function closeFilesAtEnd(replacements: Replacements): void {
   replacements.method(fs.promises, 'open', ({ program, real }) => {
     const opening = real() as Promise<fs.promises.FileHandle>;
@@ -51,7 +54,7 @@ function track(program: Program, fd: number): void {
     try {
       fs.closeSync(fd);
     } catch {
-      // The program has closed it in a way that is not tracked.
+      // The program has already closed the file in an untracked way.
     }
   });
 }

@@ -3,8 +3,8 @@ import { outsidePrograms, type Program } from '../program.ts';
 import { doReally, isInRealCall } from './real-io.ts';
 
 /**
- * Handles a call that depends on the real world. A program that starts from a file is refused. One that starts from a
- * function gets a warning, and the call happens; the run fails only if it calls back.
+ * Handles a call that depends on the real world. In a program started from a file, the call is refused. In a program
+ * started from a function, it executes with a warning, and the run fails only if it calls back.
  * @param advice  what to do instead
  * @param isQuiet  whether to omit the warning
  */

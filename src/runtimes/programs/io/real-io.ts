@@ -3,7 +3,10 @@ import { captureStack, describeCallSite, errorAt } from '../call-site.ts';
 import { isHarmless, isThreadPoolWork } from '../node-internals/resource-types.ts';
 import { currentProgram } from '../program.ts';
 
-/** Creates the error that reports an operation. Formatting a stack is slow, and most are never reported. */
+/**
+ * Lazily creates the error that reports an operation, because formatting a stack is slow and most operations are never
+ * reported.
+ */
 type Report = () => Error;
 
 const realCall = new AsyncLocalStorage<Report | undefined>();
@@ -23,7 +26,7 @@ export function isInRealCall(): boolean {
  */
 export class RealIoDetector implements Disposable {
   readonly #scope = new AsyncLocalStorage<RealIoDetector>();
-  /** By the async id of the resource. */
+  /** Reports for the real I/O that programs have started, by the resource's async id. */
   readonly #started = new Map<number, Report>();
   readonly #hook = createHook({
     trackPromises: false,

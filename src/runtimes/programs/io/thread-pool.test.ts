@@ -44,7 +44,7 @@ async function runAll(): Promise<{ results: unknown[]; order: string[]; elapsedM
 }
 
 describe('the thread pool in a simulated program', () => {
-  it('gives the results of Node, in no time and in a repeatable order', async () => {
+  it('returns the same results as Node, in zero virtual time and a deterministic order', async () => {
     const [first, second] = await Promise.all([simulated(runAll), simulated(runAll)]);
     assert.deepEqual(first.results, (await runAll()).results);
     assert.equal(first.elapsedMs, 0);

@@ -39,7 +39,7 @@ const REFUSED: Record<string, string> = {
 };
 
 describe('calls that depend on the real world', () => {
-  it('fail a program from a file by name and line, before any effect, even if it catches the error', async () => {
+  it("fail a file-based program with the call's name and line, before any effect, even if it catches the error", async () => {
     for (const [name, code] of Object.entries(REFUSED)) {
       const path = entry(`try { ${code} } catch {}`);
       const expected = `${name} cannot be simulated, and "web" called it at ${path}:2:`;
@@ -64,7 +64,7 @@ describe('calls that depend on the real world', () => {
     }
   });
 
-  it('really happen on a machine that starts from a function, with one warning for each line', async (t) => {
+  it('execute for real on a machine started from a function, with one warning per call site', async (t) => {
     const warn = t.mock.method(process, 'emitWarning', () => {});
     const path = join(directory, 'log');
     await simulated(async ({ run }) => {
@@ -81,7 +81,7 @@ describe('calls that depend on the real world', () => {
     assert.deepEqual(warnings, ['fs.appendFileSync', 'child_process.execFileSync']);
   });
 
-  it('fail a function that waits for them', async () => {
+  it('fail a function-based program that waits for their result', async () => {
     let writing: Promise<void> | undefined;
     const running = simulated(() => {
       writing = fs.promises.writeFile(join(directory, 'late'), 'a');

@@ -115,10 +115,10 @@ function stripTypes(source: string, path: string): string {
     const message = `Stripping types is currently unsupported for files under node_modules, for "${path}"`;
     throw codedError('ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING', message);
   }
-  // Node calls this function experimental, but strips the types of the files that it loads without a warning.
+  // Suppress the experimental warning, since Node itself strips types from the files that it loads without one.
   return withoutWarnings(() => {
     const stripped = Module.stripTypeScriptTypes(source, { sourceUrl: pathToFileURL(path).href });
-    // Only syntax errors need the URL. With this comment, V8 would ignore `lineOffset`.
+    // Remove the sourceURL comment, which would make V8 ignore `lineOffset`. Only syntax errors need the URL.
     return stripped.replace(/\n{0,2}\/\/# sourceURL=.*$/, '');
   });
 }

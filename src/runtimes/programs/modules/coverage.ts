@@ -1,7 +1,8 @@
 /**
- * Keeps code coverage true. V8 counts by offsets in the rewritten code, which tools would apply to the original file.
- * So that code gets a URL that they skip, with `FILE:` in capitals. At the process's exit, its entries in the files of
- * `NODE_V8_COVERAGE` get the real URL and offsets. Vitest asks V8 directly, and so does not count programs.
+ * Keeps code coverage accurate. V8 reports offsets in the rewritten code, which tools would apply to the original file.
+ * So the rewritten code gets a URL that tools skip, with `FILE:` in capitals. At exit, its entries in the
+ * `NODE_V8_COVERAGE` files are corrected to the real URL and offsets. Vitest queries V8 directly, and so does not count
+ * simulated programs.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
@@ -46,7 +47,8 @@ function correctScript(script: ScriptCoverage): void {
     range.startOffset = originalOffset(range.startOffset);
     range.endOffset = originalOffset(range.endOffset);
   }
-  // The header's getters have become empty. Of the wrappers around the whole file, only the innermost is its code.
+  // Drop the generated functions: the header's getters, which now have length 0, and all wrappers around the whole file
+  // but the innermost.
   const lengths = script.functions.map(({ ranges: [range] }) => (range ? range.endOffset - range.startOffset : 0));
   const innermost = lengths.lastIndexOf(originalOffset(Number.POSITIVE_INFINITY));
   script.functions = script.functions.filter((_, index) => index >= innermost && lengths[index] !== 0);

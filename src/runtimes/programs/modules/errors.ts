@@ -8,10 +8,12 @@ export function hasCode(error: unknown, code: string): error is Error {
 }
 
 const COMPILE = 'compile or bundle the program first, for example with tsc or esbuild, and start the output';
-/** Node puts the place of a parse error before its stack, and `compileModule` makes it the only frame. */
+/**
+ * Matches the location of a parse error. Node puts it before the stack, and `compileModule` makes it the only frame.
+ */
 const PLACE_OF_PARSE_ERROR = /^.+:\d+(?=\n)|(?<=^.*\n {4}at ).+:\d+:\d+$/;
 
-/** Says what to do about an error with which a program has failed to load, if a build step usually prevents it. */
+/** Returns advice for a program's load error that a build step usually prevents, or else null. */
 export function loadAdvice(error: unknown): string | null {
   if (hasCode(error, 'ERR_MODULE_NOT_FOUND') || hasCode(error, 'MODULE_NOT_FOUND')) {
     return `imports resolve as in Node, without the path aliases of tsconfig.json: install the package, use "imports" in package.json, or ${COMPILE}`;

@@ -9,7 +9,7 @@ import type { ModuleRecord } from './record.ts';
 
 interface Evaluation {
   readonly record: ModuleRecord;
-  /** Whether the search has yet to leave the module's cycle. */
+  /** Whether the module is on Tarjan's stack, because its cycle is not finished yet. */
   isOnStack: boolean;
   /** Lowest depth-first index that the module reaches on the stack. */
   ancestorIndex: number;
@@ -67,7 +67,8 @@ export class Evaluator {
 
     for (const dependency of record.dependencies) {
       const visited = this.#visit(dependency, stack);
-      // A module on the stack of an outer search, which has reached this one through `require`, is in no cycle here.
+      // Only this search's stack counts. A module on the stack of an outer search, which got here through `require`,
+      // forms no cycle here.
       if (visited.isOnStack && stack.includes(visited)) {
         evaluation.ancestorIndex = Math.min(evaluation.ancestorIndex, visited.ancestorIndex);
       }

@@ -7,12 +7,15 @@ import { outsidePrograms } from '../program.ts';
 import { type Compiled, compileFile } from './compile.ts';
 import { resolveImport } from './resolve.ts';
 
-/** By importer and specifier. Resolving costs more than running a compiled module, so all simulations share these. */
+/**
+ * Cache of resolved modules, by importer and specifier. All simulations share it, because resolving costs more than
+ * running a compiled module.
+ */
 const resolutions = new Map<string, Map<string, string>>();
 
 export class ModuleFiles {
   readonly #compiled = new Map<string, Compiled>();
-  /** The resolved paths and URLs that still exist. */
+  /** Resolved paths and URLs that this simulation has confirmed to exist. */
   readonly #found = new Set<string>();
 
   compile(path: string): Compiled {
@@ -34,7 +37,7 @@ export class ModuleFiles {
   }
 
   resolveImport(specifier: string, parentUrl: string): string {
-    // A query is often unique, to bypass the cache of modules.
+    // Do not cache a URL with a query, which is often unique in order to bypass the module cache.
     if (specifier.includes('?') || parentUrl.includes('?')) return resolveImport(specifier, parentUrl);
     return this.#resolve(specifier, parentUrl, () => resolveImport(specifier, parentUrl));
   }

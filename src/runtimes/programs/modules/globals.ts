@@ -9,9 +9,9 @@ import { currentProgram, outsidePrograms, type Program } from '../program.ts';
 
 type Key = string | symbol;
 
-/** A property of a shared object that an accessor has replaced. */
+/** A property of a shared object that was replaced by an accessor, which returns a different value for each program. */
 interface Diversion {
-  /** The property as all other code sees it. Undefined if it does not exist. */
+  /** The original property, which code outside those programs sees. Undefined if it does not exist. */
   original: PropertyDescriptor | undefined;
   readonly views: Map<Program | undefined, object>;
 }
@@ -24,7 +24,7 @@ function sharedProperty(shared: object, key: Key): PropertyDescriptor | undefine
   return diversion === undefined ? Reflect.getOwnPropertyDescriptor(shared, key) : diversion.original;
 }
 
-/** Whether a property is one of the accessors that answer by program. */
+/** Returns whether a property is one of the accessors that return a different value for each program. */
 export function isDiversion(property: PropertyDescriptor): boolean {
   return property.get !== undefined && divertingGetters.has(property.get);
 }
@@ -38,7 +38,7 @@ function sharedValue(shared: object, key: Key, receiver: unknown = shared): unkn
 }
 
 function divert(shared: object, key: Key): Diversion {
-  // Some of Node's properties are lazy, and redefine themselves when they are first read.
+  // Read the property first, because some of Node's properties are lazy, and redefine themselves on first access.
   outsidePrograms(() => Reflect.get(shared, key));
   const diversion: Diversion = { original: Reflect.getOwnPropertyDescriptor(shared, key), views: new Map() };
   function get(this: unknown): unknown {
@@ -48,7 +48,8 @@ function divert(shared: object, key: Key): Diversion {
   function set(this: object, value: unknown): void {
     const program = currentProgram();
     if (this !== shared && shared !== globalThis)
-      Reflect.defineProperty(this, key, dataProperty(value)); // inherited
+      // The receiver only inherits the accessor, so give it an own property.
+      Reflect.defineProperty(this, key, dataProperty(value));
     else if (program?.file) Reflect.set(viewOf(program, shared), key, value);
     else if (diversion.original?.set) diversion.original.set.call(shared, value);
     else diversion.original = { ...dataProperty(value), enumerable: diversion.original?.enumerable ?? true };
@@ -63,7 +64,7 @@ function divert(shared: object, key: Key): Diversion {
   return diversion;
 }
 
-/** Makes the shared object answer with the program's own property until the program ends. */
+/** Makes the shared object return the program's own value for a property, until the program ends. */
 function expose(shared: object, key: Key, program: Program, view: object): void {
   const property = sharedProperty(shared, key);
   const isReachable = property === undefined ? typeof key === 'string' || shared !== globalThis : property.configurable;
@@ -101,7 +102,7 @@ function createView(program: Program, shared: object): object {
   const describe = (own: object, key: Key): PropertyDescriptor | undefined => {
     if (Object.hasOwn(own, key) || deleted.has(key)) return Reflect.getOwnPropertyDescriptor(own, key);
     const property = sharedProperty(shared, key);
-    // A proxy may call a property non-configurable only if its target has it.
+    // A proxy may report a property as non-configurable only if its target has that property.
     return property && { ...property, configurable: true };
   };
   const view: object = new Proxy(Object.create(Object.getPrototypeOf(shared)), {
@@ -112,13 +113,15 @@ function createView(program: Program, shared: object): object {
     get(own, key, receiver) {
       if (Object.hasOwn(own, key) || deleted.has(key)) return Reflect.get(own, key, receiver);
       const value = sharedValue(shared, key);
-      // The package reflect-metadata keeps all metadata in a property of `Reflect` that cannot be deleted.
+      // Give each program its own view of `Reflect`, because the package reflect-metadata keeps all metadata in an
+      // undeletable property of it.
       return value === shared || value === Reflect ? viewOf(program, value as object) : value;
     },
     set(own, key, value, receiver) {
       const property = describe(own, key);
       if (receiver !== view || Object.hasOwn(own, key)) return Reflect.set(own, key, value, receiver);
-      // A module's setter, such as that of `http.globalAgent`, changes state that no property holds.
+      // Call a module's own setter, such as that of `http.globalAgent`, because it changes internal state that no
+      // property holds.
       if (property?.set !== undefined && shared !== globalThis) return Reflect.set(shared, key, value);
       if (property !== undefined && !property.writable && property.set === undefined) return false;
       return Reflect.defineProperty(view, key, { ...dataProperty(value), enumerable: property?.enumerable ?? true });

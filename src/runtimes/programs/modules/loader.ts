@@ -38,7 +38,7 @@ export async function loadEntry(program: Program, { path, cwd, env, preload }: P
   }
 }
 
-/** Leads `process.getBuiltinModule` to the program's registry, as `require` and `import` are. */
+/** Routes `process.getBuiltinModule` through the program's module registry, like `require` and `import`. */
 export function replaceModules(replacements: Replacements): void {
   restoreSettingsLater(replacements);
   replacements.method(process, 'getBuiltinModule', ({ program, args: [id], real }) => {

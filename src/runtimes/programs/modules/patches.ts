@@ -27,13 +27,16 @@ const WATCHED: readonly object[] = [
   ...CLASSES.flatMap((each) => [each, each.prototype]),
 ];
 
-/** Comparing all properties costs more than most callbacks do, so only this many of a program's first ones are watched. */
+/**
+ * Number of a program's first callbacks that are checked for monkey patches. Comparing all properties costs more than
+ * most callbacks do.
+ */
 const WATCHED_CALLBACKS = 12;
 
 type Properties = Map<string | symbol, PropertyDescriptor | undefined>;
 
 const stateOf = perProgram(() => ({
-  /** The watched objects, with their properties when the program first got them. */
+  /** The watched objects, each with its properties at the time when the program first accessed it. */
   objects: snapshot(WATCHED),
   modules: new Set<object>(),
   callbackCount: 0,
@@ -41,7 +44,10 @@ const stateOf = perProgram(() => ({
 /** The program whose changes are being watched, and the properties from before it ran. */
 let watch: { readonly program: Program; readonly before: Map<object, Properties> } | null = null;
 
-/** Reading a global that is not enumerable may load one of Node's modules. */
+/**
+ * Returns an object's property descriptors. Non-enumerable globals are skipped, because reading one may load a Node
+ * module.
+ */
 function propertiesOf(shared: object): Properties {
   const properties: Properties = new Map();
   for (const key of shared === globalThis ? Object.keys(shared) : Reflect.ownKeys(shared))
@@ -53,7 +59,10 @@ function snapshot(objects: Iterable<object>): Map<object, Properties> {
   return new Map(Array.from(objects, (shared) => [shared, propertiesOf(shared)]));
 }
 
-/** Also watches the classes of a built-in module that the program has loaded, and the module if it has no view. */
+/**
+ * Starts watching for patches to the classes of a built-in module that the program has loaded, and to the module itself
+ * if the program has no view of it.
+ */
 export function watchBuiltIn(program: Program, exports: Record<string, unknown>, hasView: boolean): void {
   const { objects, modules } = stateOf(program);
   if (modules.has(exports)) return;
@@ -69,14 +78,17 @@ export function watchBuiltIn(program: Program, exports: Record<string, unknown>,
   }
 }
 
-/** Call it before each callback of any program. */
+/** Starts or ends the watch for monkey patches. Call it before each callback of any program. */
 export function beforeCallback(program: Program): void {
   if (watch?.program === program) return;
   finishWatch();
   if (program.file !== null && stateOf(program).callbackCount++ < WATCHED_CALLBACKS) isolatePatches(program);
 }
 
-/** Attributes all changes to the program, until its promise continuations have run or another program runs. */
+/**
+ * Attributes all changes of shared objects to this program, until its promise continuations have run or another program
+ * runs.
+ */
 export function isolatePatches(program: Program): void {
   if (watch?.program === program) return;
   finishWatch();
@@ -85,7 +97,10 @@ export function isolatePatches(program: Program): void {
   outsidePrograms(() => void Promise.resolve().then(() => realNextTick(finishWatch)));
 }
 
-/** Call it before a program ends, because its patches are then undone. */
+/**
+ * Ends the watch, and moves the patches found into the program's own views. Call it before a program ends, because its
+ * patches are then undone.
+ */
 export function finishWatch(): void {
   if (watch === null) return;
   const { program, before } = watch;
@@ -94,7 +109,9 @@ export function finishWatch(): void {
     Object.defineProperty(viewOf(program, shared), key, property);
 }
 
-/** Keeps the patches of callbacks that were not watched from outliving the program. */
+/**
+ * Undoes the patches that a program made in unwatched callbacks, so that they do not outlive it, and warns about them.
+ */
 export function undoLatePatches(program: Program, isFromProgram: (value: unknown) => boolean): void {
   for (const { key } of undoPatches(stateOf(program).objects, isFromProgram)) {
     warnProcessOnce(
@@ -117,7 +134,10 @@ function undoPatches(snapshots: ReadonlyMap<object, Properties>, isSelected: (va
   return undone;
 }
 
-/** Node reads these settings where no accessor can answer by program, so they are only restored after the run. */
+/**
+ * Restores Node's global settings after the run. They cannot be made per program, because Node reads them without going
+ * through an accessor.
+ */
 export function restoreSettingsLater(replacements: Replacements): void {
   const { stackTraceLimit } = Error;
   const { captureRejections, defaultMaxListeners } = EventEmitter;
@@ -136,6 +156,7 @@ function isPatch(before: PropertyDescriptor | undefined, after: PropertyDescript
   if (!after.configurable || isDiversion(after)) return false;
   if (before === undefined) return true;
   if (Object.is(before.value, after.value) && before.get === after.get) return false;
-  // Node itself changes counters and flags, and replaces its lazy getters with their values.
+  // Only a replaced function or accessor counts as a patch. Node itself changes counters and flags, and replaces its
+  // lazy getters with their values.
   return isDiversion(before) || ('value' in before && typeof (after.get ?? after.value) === 'function');
 }

@@ -7,7 +7,7 @@ type Resolution = Getter | typeof AMBIGUOUS | null;
 
 export abstract class ModuleRecord {
   readonly url: string;
-  /** One for each request, in the order of the source. Complete once the module is linked. */
+  /** The imported modules, one per import request, in source order. Complete once the module is linked. */
   dependencies: readonly ModuleRecord[] = [];
   isLinked = false;
   hasTopLevelAwait = false;
@@ -21,7 +21,11 @@ export abstract class ModuleRecord {
   /** Runs the module's own code. Returns a promise if that has a top-level `await`. */
   abstract execute(): unknown;
   abstract exportedNames(visited: Set<ModuleRecord>): Iterable<string>;
-  /** @param visited  the URLs and names that are being resolved, which ends circular re-exports */
+  /**
+   * Resolves an exported name to its getter.
+   *
+   * @param visited  the URLs and names being resolved, to stop circular re-exports
+   */
   abstract resolveExport(name: string, visited?: Set<string>): Resolution;
 
   createNamespace(extra: ReadonlyMap<string, Getter> = new Map()): Record<string, unknown> {

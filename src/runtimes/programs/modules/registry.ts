@@ -15,7 +15,10 @@ import { link, type ModuleRecord, SourceRecord, SyntheticRecord } from './record
 import { isShared } from './resolve.ts';
 import { type ModuleRequest, withHelpers } from './rewrite.ts';
 
-/** Built-in modules that programs also reach as globals or as properties, and that must be the same object there. */
+/**
+ * Built-in modules that programs can also reach as globals or as properties, and that must be the same object either
+ * way.
+ */
 const ALIASED_BUILT_IN = /^(?:console|cluster|path)$|\//;
 const IMPORTABLE_EXTENSION = /^(?:\.[cm]?[jt]s|\.json|)$/;
 const DATA_URL = /^data:(?:(?:text|application)\/javascript|(application\/json))[^,]*?(;base64)?,(.*)$/s;
@@ -28,7 +31,7 @@ export class Registry {
   /** The program's `globalThis`. */
   readonly global: object;
   readonly commonJs: CommonJsLoader = createCommonJsLoader(this);
-  /** By URL. */
+  /** The program's module records, by URL. */
   readonly #records = new Map<string, ModuleRecord>();
   readonly #evaluator = new Evaluator();
   /** For each imported built-in module, a function that copies its exports again. */
@@ -41,7 +44,7 @@ export class Registry {
     this.global = viewOf(program, globalThis);
   }
 
-  /** As in Node, a CommonJS entry runs at once, and an ES module runs in a microtask. */
+  /** Runs the entry file. As in Node, a CommonJS entry runs at once, and an ES module runs in a microtask. */
   async runMain(entry: string): Promise<void> {
     const path = resolveRequire(entry, null, true);
     this.#mainUrl = pathToFileURL(path).href;
@@ -157,7 +160,7 @@ export class Registry {
       try {
         return this.files.resolveImport(`${specifier}`, url);
       } catch (error) {
-        const missing = missingUrlOf(error); // the file need not exist
+        const missing = missingUrlOf(error); // `import.meta.resolve` also succeeds for a file that does not exist
         if (missing !== null) return missing;
         throw error;
       }
@@ -180,7 +183,10 @@ export class Registry {
     return new SyntheticRecord(url, ['default'], () => value);
   }
 
-  /** Named imports are copies, as in Node, so a wrapper that a program installs can call the function that it imported. */
+  /**
+   * Creates the record of a built-in module. Named imports are copies, as in Node, so a wrapper that a program installs
+   * can call the original that it imported.
+   */
   #builtInRecord(url: string): ModuleRecord {
     const exports = this.builtIn(url);
     const names = Object.keys(exports);
@@ -210,7 +216,7 @@ export class Registry {
         const target = this.files.resolveRequire(request, parent);
         return /\.c?[jt]s$/.test(target) ? this.#scanExports(target, visited) : [];
       } catch {
-        return []; // the module reports this itself, if it does require the other
+        return []; // if the module really requires the unresolved one, it reports the error itself
       }
     });
     return [...exports, ...reexported];

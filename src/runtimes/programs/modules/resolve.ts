@@ -13,8 +13,8 @@ export function isShared(path: string): boolean {
 }
 
 /**
- * Returns a URL. `import.meta.resolve` accepts a parent only with a flag, so a hook that exists for one call supplies
- * the parent.
+ * Resolves an import specifier to a URL. `import.meta.resolve` accepts a parent only with a flag, so a temporary
+ * resolve hook supplies the parent.
  */
 export function resolveImport(specifier: string, parentURL: string): string {
   return outsidePrograms(() => {

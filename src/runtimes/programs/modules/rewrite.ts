@@ -8,7 +8,7 @@
 import type { AnyNode, ExportDefaultDeclaration, Identifier, ImportAttribute, Literal } from 'acorn';
 import { boundBy, childrenOf, declaredIn, isFunction, parse } from './syntax.ts';
 
-/** Replaces the keyword in `import()`, and is as long, so that columns stay. */
+/** Replacement for the keyword in `import()`. It has the same length, so column numbers are preserved. */
 export const DYNAMIC_IMPORT = '$$load';
 export const IMPORT_META = '$$meta';
 export const IMPORTS = '$$imports';
@@ -18,7 +18,9 @@ const DEFAULT_EXPORT = '$$default';
 const COMMENT = String.raw`/\*[^]*?\*/|//.*`;
 const EXPORT_DEFAULT = new RegExp(String.raw`export(?:${COMMENT}|\s)*default`, 'y');
 const UP_TO_PARAMETERS = new RegExp(`(?:${COMMENT}|[^(])*`, 'y');
-/** Skips the lines of comments, in which JSDoc types often have `import()`. */
+/**
+ * Matches source that may contain a dynamic import. Skips comment lines, in which JSDoc types often have `import()`.
+ */
 const MAY_IMPORT = /^(?![ \t]*(?:\* |\/\/)).*\bimport\s*[(/]/m;
 const EXIT_CALL = 'process.exit(';
 
@@ -30,19 +32,19 @@ export interface ModuleRequest {
 export interface ImportedName {
   /** Index into `requests`. */
   readonly request: number;
-  /** Null for the namespace object. */
+  /** The imported name, or null for the namespace object. */
   readonly name: string | null;
 }
 
 /** What a module imports and exports. */
 export interface ModuleInterface {
   readonly requests: ModuleRequest[];
-  /** By local name, in the order in which the generator takes their getters. */
+  /** The imports by local name, in the order in which the generator receives their getters. */
   readonly imports: Map<string, ImportedName>;
   /** For each export of the module's own variables, the index of the getter that the generator publishes. */
   readonly localExports: Map<string, number>;
   readonly reexports: Map<string, ImportedName>;
-  /** The requests of `export * from`. */
+  /** Indexes in `requests` of the `export * from` statements. */
   readonly starExports: number[];
   hasTopLevelAwait: boolean;
 }
@@ -57,7 +59,7 @@ export class EditedText {
     this.mayExit = original.includes(EXIT_CALL);
   }
 
-  /** Keeps the line breaks of the replaced text, and its length if the new text is not longer. */
+  /** Replaces a range of the text, preserving its line breaks, and also its length if the new text is not longer. */
   replace(start: number, end: number, text: string): void {
     const blank = this.original.slice(start, end).replace(/./g, ' ');
     this.#edits.push({ start, end, text: text + blank.replace(/^ +/, (spaces) => spaces.slice(text.length)) });
@@ -109,8 +111,8 @@ export function rewriteCommonJs(source: string): EditedText {
 }
 
 /**
- * Redirects `import()`, also in a string literal that is passed to `eval` or `Function`. Code that is compiled to
- * CommonJS hides the call there from its compiler.
+ * Redirects `import()`, also inside a string literal passed to `eval` or `Function`. Code that is compiled to CommonJS
+ * uses that trick to hide the call from its compiler.
  */
 function redirectImport(text: EditedText, node: AnyNode): void {
   const redirect = (start: number): void => text.replace(start, start + 'import'.length, DYNAMIC_IMPORT);
@@ -127,14 +129,17 @@ function redirectImport(text: EditedText, node: AnyNode): void {
   if (callee.name === 'Function') text.replace(callee.start, callee.end, `${DYNAMIC_IMPORT}.Function`);
 }
 
-/** A simulated `process.exit` throws. A loop that caught the error would call it again, and block the test forever. */
+/**
+ * Makes a `catch` block rethrow after a simulated `process.exit`, which throws. A loop that caught the error would call
+ * it again, and block the test forever.
+ */
 function guardCatch(text: EditedText, node: AnyNode): void {
   if (node.type !== 'CatchClause' || !text.mayExit) return;
   const inside = node.body.start + 1;
   text.replace(inside, inside, `${DYNAMIC_IMPORT}.onCatch();`);
 }
 
-/** Gives a module's `import()` the other functions that rewritten code calls. */
+/** Attaches the helper functions that rewritten code calls to a module's `import()` function. */
 export function withHelpers<Load extends object>(load: Load, onCatch: () => void): Load {
   function construct(...source: string[]): unknown {
     return new Function(DYNAMIC_IMPORT, `return ${new Function(...source)}`)(load);
@@ -142,7 +147,10 @@ export function withHelpers<Load extends object>(load: Load, onCatch: () => void
   return Object.assign(load, { Function: construct, onCatch });
 }
 
-/** With a closing brace, `header` and `text` are the body of a function that returns the generator function. */
+/**
+ * Rewrites an ES module. `header`, `text` and a closing brace form the body of a function that returns the generator
+ * function.
+ */
 export function rewriteModule(source: string): { header: string; text: EditedText; shape: ModuleInterface } {
   const rewriter = new ModuleRewriter(source);
   return { ...rewriter.rewrite(), shape: rewriter.shape };
@@ -162,9 +170,12 @@ class ModuleRewriter {
     hasTopLevelAwait: false,
   };
   readonly #text: EditedText;
-  /** The variable behind each export that has no `from`. */
+  /** The local variable behind each export that is not a re-export. */
   readonly #exported = new Map<string, string>();
-  /** Identifiers that are assigned to. They stay, so that assigning to an import throws as for any constant. */
+  /**
+   * Identifiers that are assignment targets. They are not rewritten, so that assigning to an import throws as for any
+   * constant.
+   */
   readonly #assigned = new Set<AnyNode>();
   /** Identifiers that begin the operand of `new`, where a call needs parentheses. */
   readonly #constructed = new Set<AnyNode>();
@@ -261,7 +272,11 @@ class ModuleRewriter {
     text.replace(text.original[end - 1] === ';' ? end - 1 : end, end, '}.default;');
   }
 
-  /** @param outer  the imported names that no enclosing scope shadows */
+  /**
+   * Rewrites the uses of imported names in a syntax node.
+   *
+   * @param outer  the imported names that no enclosing scope shadows
+   */
   #visit(node: AnyNode, parent: AnyNode, outer: ReadonlySet<string>, isTopLevel: boolean): void {
     if (node.type === 'Identifier') {
       if (outer.has(node.name) && !this.#assigned.has(node)) this.#callGetter(node, parent);

@@ -20,7 +20,10 @@ function machineName(aliases: Program['aliases'], hostname: string): string {
   return Object.entries(aliases).find(([key]) => key.toLowerCase() === name)?.[1] ?? name;
 }
 
-/** Draws whether the lookup that has found an address fails instead. A machine needs no name server for its own names. */
+/**
+ * Decides at random whether a successful DNS lookup fails temporarily instead. A machine's own names never fail,
+ * because they need no name server.
+ */
 export function failsTemporarily({ host, faults }: Program, address: string): boolean {
   return !host.network.isLocal(address) && faults.failsLookup();
 }
@@ -28,7 +31,7 @@ export function failsTemporarily({ host, faults }: Program, address: string): bo
 export const NO_REAL_SERVERS =
   'a simulation reaches no real database or service, so start a model of it on a machine, or replace its client with a fake';
 
-/** Says what to do about the names that programs have looked up, and that still belong to no machine. */
+/** Returns advice about the host names that programs have looked up, and that still belong to no machine. */
 export function describeMissingServers(program: Program): string[] {
   const names = [...program.loop.unknownHosts].filter((name) => addressOf(program, name, 4) === undefined);
   if (names.length === 0) return [];

@@ -6,11 +6,14 @@ interface Ports {
 export interface TcpHeader extends Ports {
   /** A random number from the client, which distinguishes this connection from earlier ones between the same ports. */
   readonly connection: number;
-  /** A random number from the server, which distinguishes its answers to two copies of a `syn`. Absent until it is known. */
+  /**
+   * A random number from the server, which distinguishes its replies to two copies of a `syn`. Absent until it is
+   * known.
+   */
   readonly acceptance?: number | undefined;
   /** Offset of the next byte that the sender expects. */
   readonly acknowledged: number;
-  /** Offset of the first byte that the sender has no room for. */
+  /** End of the sender's receive window: the offset of the first byte that it has no buffer space for. */
   readonly windowEnd: number;
 }
 
@@ -40,5 +43,5 @@ export interface Datagram extends Ports {
   readonly bytes: Uint8Array;
 }
 
-/** What the network stacks of two machines exchange. */
+/** A packet between the network stacks of two simulated machines. */
 export type NetworkPacket = Segment | ControlSegment | Datagram;

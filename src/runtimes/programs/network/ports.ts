@@ -1,7 +1,7 @@
 import type { Endpoint } from './addresses.ts';
 
 export interface Binding extends Endpoint {
-  /** Whether a binding to `::` leaves IPv4 alone. */
+  /** Whether a binding to `::` excludes IPv4, as with IPV6_V6ONLY. */
   readonly isIpv6Only: boolean;
   /** Whether other bindings with this flag may have the same address and port. */
   readonly isShared: boolean;

@@ -39,7 +39,7 @@ function connected() {
   return { client, accepted, inFlight, syn, boot, deliver };
 }
 
-test('a late copy of a syn does not revive a connection on a server that has restarted', () => {
+test('a delayed duplicate SYN does not revive a connection on a restarted server', () => {
   const { client, accepted, inFlight, syn, boot, deliver } = connected();
   boot('server');
   inFlight.push(...syn);

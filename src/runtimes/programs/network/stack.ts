@@ -7,7 +7,7 @@ import { TcpConnection, type TcpRoute } from './tcp.ts';
 /** Linux's `ip_local_port_range`. */
 const EPHEMERAL_PORT_MIN = 32_768;
 const EPHEMERAL_PORT_COUNT = 28_232;
-/** Unix sockets are TCP listeners on ports that no program can dial. */
+/** First port number for Unix sockets, which are modeled as TCP listeners on ports that no program can dial. */
 export const UNIX_PORT_MIN = 65_536;
 
 /** What a network stack needs from its machine. After a crash no timer fires and no packet is sent. */
@@ -122,7 +122,7 @@ export class NetworkStack {
     else connection.receive(packet);
   }
 
-  /** A datagram to a closed port is dropped, and its sender gets no error. */
+  /** Delivers a datagram. One sent to a closed port is dropped, and its sender gets no error. */
   #onDatagram(from: string, datagram: Datagram): void {
     const { toAddress } = datagram;
     const source = { address: this.sourceAddress(from, toAddress), port: datagram.fromPort };
@@ -148,7 +148,7 @@ export class NetworkStack {
     });
   }
 
-  /** Returns false if nothing listens. */
+  /** Handles a `syn` by opening a connection. Returns false if nothing listens on the port. */
   #answerSyn(peer: string, syn: ControlSegment, address: string): boolean {
     const findListener = (): Listener | undefined => this.listeners.matching(address, syn.toPort)[0];
     if (findListener() === undefined) return false;

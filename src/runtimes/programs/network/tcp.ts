@@ -58,7 +58,10 @@ export class TcpConnection {
   error: TcpError | null = null;
   /** Whether all of the peer's data and its `fin` have arrived. */
   hasPeerFinished = false;
-  /** Called inside the simulator when the state, the readable data or the room for writes may have changed. */
+  /**
+   * Called inside the simulator when the state, the readable data or the free space in the send buffer may have
+   * changed.
+   */
   onChange: () => void = () => undefined;
   readonly #host: NetworkHost;
   readonly #forget: () => void;
@@ -108,7 +111,10 @@ export class TcpConnection {
     return this.#received - this.#read;
   }
 
-  /** Sends as much as the send buffer has room for, and returns the number of bytes taken. Keeps `bytes`. */
+  /**
+   * Sends as much as fits in the send buffer, and returns the number of bytes accepted. Retains `bytes` without
+   * copying.
+   */
   write(bytes: Uint8Array): number {
     let taken = 0;
     while (taken < bytes.length && this.#written - this.#acknowledged < SEND_BUFFER_BYTES) {
@@ -194,7 +200,8 @@ export class TcpConnection {
   }
 
   #onReset(sequence: number): void {
-    // The reset has overtaken data. A challenge (RFC 5961) gives the data a round trip to arrive, and draws a new reset.
+    // The reset has overtaken data. A challenge ACK (RFC 5961) gives the data a round trip to arrive, and triggers a
+    // new reset.
     if (sequence > this.#expected) return this.#control('ack', { isProbe: true });
     if (this.state === 'synSent') this.#fail('ECONNREFUSED');
     else this.#fail(this.hasPeerFinished ? 'EPIPE' : 'ECONNRESET');
@@ -261,7 +268,7 @@ export class TcpConnection {
     this.#flush();
   }
 
-  /** Sends what the peer's window has room for. */
+  /** Sends the queued data that fits in the peer's receive window. */
   #flush(): void {
     for (let piece = this.#unsent[0]; piece !== undefined; piece = this.#unsent[0]) {
       if (piece.bytes !== null && endOf(piece) > this.#peerWindowEnd) break;

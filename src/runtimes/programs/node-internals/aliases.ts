@@ -1,4 +1,4 @@
-/** The undocumented ways to do what a public function does. They must be replaced along with it. */
+/** Node's undocumented aliases of public functions. They must be replaced along with those functions. */
 import { ChildProcess } from 'node:child_process';
 import { nodeBinding } from './binding.ts';
 

@@ -133,7 +133,7 @@ export function createCommonJsLoader(registry: Registry): CommonJsLoader {
         isolatePatches(registry.program);
         module.load(filename);
       } finally {
-        // Without a `catch`, an uncaught error still shows where it was thrown.
+        // Clean up in `finally` and not in `catch`, so that an uncaught error still shows where it was thrown.
         if (!module.loaded) {
           delete Module._cache[filename];
           if (parent?.children?.includes(module)) parent.children.splice(parent.children.indexOf(module), 1);
@@ -185,7 +185,7 @@ export function createCommonJsLoader(registry: Registry): CommonJsLoader {
     if (compiled.format === 'commonjs') execute(module, filename, compiled);
     else if (compiled.format === 'json') module.exports = parseJson(compiled.text, filename);
     else {
-      // In a cycle, an ES module has no partial exports to return from the cache.
+      // Remove the cache entry meanwhile, because in a cycle an ES module has no partial exports to return.
       delete Module._cache[filename];
       module.exports = registry.requireModule(filename);
       Module._cache[filename] = module;

@@ -6,7 +6,7 @@ import { isFileRequest, jobPrototype } from './thread-pool.ts';
 
 type Call = ReplacedCall<object>;
 
-/** What to do in place of each kind of native function. A call's first argument is a path or descriptor. */
+/** Replacements for each kind of native file function. A call's first argument is a path or descriptor. */
 interface FileCalls {
   change(call: Call, label: string): unknown;
   open(call: Call, flags: unknown): unknown;
@@ -17,7 +17,11 @@ interface FileCalls {
 
 const binding = nodeBinding('fs');
 
-/** @param changes  the public functions that change the file system, most of which have a native one of the same name */
+/**
+ * Replaces the native functions of node:fs.
+ *
+ * @param changes  the public functions that change the file system, most of which have a native one of the same name
+ */
 export function replaceNativeFileCalls(replacements: Replacements, changes: readonly string[], calls: FileCalls): void {
   const replaceNative = (names: readonly string[], simulate: (call: Call, label: string) => unknown): void => {
     for (const name of names) replacements.method(binding, name, (call) => simulate(call, `fs.${name}`));
@@ -43,7 +47,7 @@ export function replaceNativeFileCalls(replacements: Replacements, changes: read
   replaceNative(['close', 'fdatasync', 'fsync'], calls.syncOrClose);
 }
 
-/** Finishes a native call without making it, in the form in which it was made. */
+/** Completes a native file call without executing it, in the caller's style: synchronous, callback or promise. */
 export function skipNativeCall({ program, args }: Call, result?: number): unknown {
   if (args.includes(binding['kUsePromises'])) return completed(program, Promise.resolve(result), 0);
   const request = args.find(isFileRequest);

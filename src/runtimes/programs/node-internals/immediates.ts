@@ -1,4 +1,7 @@
-/** A program's immediates are Node's own: see `EventLoop`. This file ties them to the program's life and to virtual time. */
+/**
+ * Ties a program's immediates, which are real Node immediates (see `EventLoop`), to the program's lifetime and to
+ * virtual time.
+ */
 import { ChainStep } from '../chain-step.ts';
 import type { Program } from '../program.ts';
 
@@ -10,7 +13,7 @@ export interface NodeImmediate {
 /** Immediates whose callbacks wait for virtual time. Node cannot clear them once it believes that it has run them. */
 const delayed = new WeakMap<object, ChainStep>();
 
-/** Call it while Node creates the immediate. */
+/** Assigns an immediate to a program. Call it while Node creates the immediate. */
 export function adoptImmediate(program: Program, immediate: NodeImmediate): void {
   const callback = immediate._onImmediate;
   const step = new ChainStep(program);

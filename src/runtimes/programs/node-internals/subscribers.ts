@@ -17,19 +17,24 @@ const probe = channel(Symbol('coterie.probe'));
 probe.subscribe(() => {});
 const ACTIVE_CHANNEL: ActiveChannel = Object.getPrototypeOf(probe);
 
-/** What a program has given to a channel, by the guard that the channel holds in its place. */
+/**
+ * The subscriber or store that a program has added to a channel, keyed by the wrapper that the channel holds instead.
+ */
 const guarded = new WeakMap<
   object,
   { readonly program: Program; readonly given: unknown; readonly forget: () => void }
 >();
 
-/** The test also sees the machines that run its functions, because they share its modules. */
+/**
+ * Returns whether a program may observe the running code. The test's program also observes the machines that run its
+ * functions, because they share its modules.
+ */
 function isVisibleTo(program: Program): boolean {
   const running = currentProgram();
   return program.isAlive && (running === program || running?.parent === program);
 }
 
-/** Leaves anything but a function for Node to reject. */
+/** Wraps a callback so that it runs only for its own program. Any other value is passed through, for Node to reject. */
 function guardCallback(program: Program, callback: unknown): unknown {
   return typeof callback === 'function' ? (...args: unknown[]) => isVisibleTo(program) && callback(...args) : callback;
 }
@@ -67,7 +72,11 @@ function guardOf(self: ActiveChannel, program: Program, given: unknown): object 
   );
 }
 
-/** @param guard  returns the arguments for the real `add`, of which the first is the guard */
+/**
+ * Replaces a channel's add and remove methods, so that each entry is wrapped for its program.
+ *
+ * @param guard  returns the arguments for the real `add`, of which the first is the wrapper
+ */
 function guardEntries(
   replacements: Replacements,
   add: 'subscribe' | 'bindStore',
@@ -105,7 +114,7 @@ function replaceHooks(replacements: Replacements): void {
     program.onEnd(() => hook.disable());
     return hook;
   });
-  // Node's own async hooks use the original object, and must see every program.
+  // Replace methods on a copy, because Node's own async hooks use the original object, and must see every program.
   const promiseHooks = { ...v8.promiseHooks };
   replacements.value(v8, 'promiseHooks', promiseHooks);
   for (const name of Object.keys(promiseHooks)) {

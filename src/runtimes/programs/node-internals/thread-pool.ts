@@ -29,7 +29,7 @@ const FILE_OPERATIONS = [
 /** Callbacks of the requests that Node passes to native functions which cannot be replaced. */
 const UNSEEN_REQUESTS: ReadonlySet<string> = new Set(['readFileAfterRead', 'readFileAfterClose', 'opendirCallback']);
 
-/** Password hashes and the generation of keys take this many times as long as other work. */
+/** Cost of a password hash or key generation, as a multiple of other thread-pool work. */
 const SLOW_JOB_COST = 100;
 const SLOW_JOB = /^(?:ARGON2|KEYPAIRGEN|PBKDF2|RANDOMPRIME|SCRYPT)REQUEST$/;
 
@@ -43,7 +43,7 @@ export function orderNativeCompletions(replacements: Replacements): void {
   );
   replacements.method(jobPrototype('ReadFileJob'), 'run', ({ program, self, real }) => {
     const refusal = real();
-    // The job hands a large file back open: see `fileCost`.
+    // For a large file, the job returns an open descriptor, so it must take no virtual time: see `fileCost`.
     if (refusal === undefined && !isInRealCall())
       holdCallback(program, self, 'ondone', ([, , fd]) => (Number(fd) >= 0 ? 0 : 1));
     return refusal;
@@ -51,18 +51,24 @@ export function orderNativeCompletions(replacements: Replacements): void {
   replaceNativeClasses(replacements);
 }
 
-/** A later Node 26 reads, writes and copies whole files in one job. For an earlier one, this returns an empty object. */
+/**
+ * Returns the prototype of a native job class. Later releases of Node 26 read, write and copy whole files in one job.
+ * On earlier ones, returns an empty object.
+ */
 export function jobPrototype(name: string): Request {
   return Object(binding[name]).prototype ?? {};
 }
 
-/** No time passes while only Node knows of an open file, because a crash would then leak the real descriptor. */
+/**
+ * Returns the virtual cost of a file operation. It is 0 while only Node knows of an open file, because a simulated
+ * crash at that point would leak the real descriptor.
+ */
 function fileCost(name: string, { program, args: [target] }: ReplacedCall<object>): number {
   if (name.startsWith('open')) return 0;
   return name === 'close' || typeof target !== 'number' || isClosedAtEnd(program, target) ? 1 : 0;
 }
 
-/** Node does not export these classes, so each is replaced when its first instance is created. */
+/** Replaces the methods of native classes that Node does not export, each when its first instance is created. */
 function replaceNativeClasses(replacements: Replacements): void {
   const replaced = new Set<object>();
   const hook = createHook({
@@ -86,7 +92,10 @@ function replaceNativeClasses(replacements: Replacements): void {
   replacements.onRestore(() => hook.disable());
 }
 
-/** A native file function is asynchronous if it is given a request or returns a promise. */
+/**
+ * Runs a native file function, and defers its completion if it is asynchronous: if it is given a request or returns a
+ * promise.
+ */
 function fileOperation({ program, args, real }: ReplacedCall<object>, cost: number): unknown {
   const result = real();
   if (isInRealCall()) return result;
@@ -122,7 +131,7 @@ function cryptoJob({ program, self, real }: ReplacedCall<Request>, cost: number)
 
 const heldRequests = new WeakSet<Request>();
 
-/** Holds back the callback of a request that has been started, if it has one. */
+/** Defers the callback of a started request, if it has one, until its virtual duration has passed. */
 function holdCallback(
   program: Program,
   request: Request,
@@ -139,7 +148,7 @@ function holdCallback(
   complete(program, work, (results) => callback.apply(request, results), costOf);
 }
 
-/** Node passes the result of every `stat` in the same array. */
+/** Copies a `stat` result, because Node passes every result in the same array. */
 function copyIfShared(result: unknown): unknown {
   return result instanceof Float64Array || result instanceof BigInt64Array ? result.slice() : result;
 }

@@ -33,7 +33,7 @@ interface NodeTimeout extends NodeJS.Timeout, Link {
 
 const adopted = new WeakSet<NodeTimeout>();
 
-/** Gives each timeout and immediate to the program that creates it. */
+/** Assigns each timeout and immediate to the program that creates it. */
 export function adoptTimers(replacements: Replacements): void {
   const hook = createHook({
     trackPromises: false,
@@ -48,13 +48,18 @@ export function adoptTimers(replacements: Replacements): void {
   replacements.onRestore(() => hook.disable());
 }
 
-/** Node caches the `Date` header for the whole process. The timer that expires it must outlive any program. */
+/**
+ * Returns whether a timer expires Node's process-wide cache of the `Date` header. That timer must outlive any program.
+ */
 function resetsHttpDate(timeout: object): boolean {
   const { _onTimeout, _idleTimeout } = timeout as NodeTimeout;
   return _onTimeout?.name === 'resetCache' && _idleTimeout <= 1_000 && String(_onTimeout).includes('utcCache');
 }
 
-/** Call it while Node initializes the timer: at its creation, or when it is refreshed after it has fired. */
+/**
+ * Moves a timer to virtual time. Call it while Node initializes the timer: at its creation, or when it is refreshed
+ * after it has fired.
+ */
 function adoptTimeout(program: Program, timeout: NodeTimeout): void {
   if (adopted.has(timeout)) return;
   const timer = new AdoptedTimer(program, timeout);
@@ -62,7 +67,7 @@ function adoptTimeout(program: Program, timeout: NodeTimeout): void {
 }
 
 class AdoptedTimer {
-  /** Null unless the timer is waiting to fire. */
+  /** The scheduled firing, or null unless the timer is pending. */
   deadline: Deadline | null = null;
   readonly #program: Program;
   readonly #timeout: NodeTimeout;
@@ -85,7 +90,8 @@ class AdoptedTimer {
 
   onScheduled(): void {
     this.#schedule();
-    // Node links the timer into its list after this call. It fires no timer before the microtasks have run.
+    // Unlink in a microtask: Node links the timer into its list after this call, and fires no timer before the
+    // microtasks have run.
     void Promise.resolve().then(() => {
       if (this.#undo.length === 0) return;
       if (this.#program.isAlive) unlink(this.#timeout);

@@ -4,7 +4,7 @@ import { isAbsolute, sep } from 'node:path';
 import type { Replacements } from '../replacements.ts';
 import { nodeBinding } from './binding.ts';
 
-/** The functions that read from a path. The public ones call native functions that cannot be replaced. */
+/** The functions that read from a path. The public functions listed here call native code that cannot be replaced. */
 const READERS: readonly (readonly [owner: object, names: readonly string[]])[] = [
   [
     nodeBinding('fs'),

@@ -1,6 +1,6 @@
 import { type Program, perProgram } from '../program.ts';
 
-/** A program that reads its clock more often than this at one instant is taken to be in a busy wait. */
+/** Number of clock reads at one virtual instant above which a program is assumed to be busy-waiting. */
 const FREE_READINGS = 100_000;
 
 /**

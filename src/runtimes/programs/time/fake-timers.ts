@@ -5,7 +5,7 @@ import promises, * as promiseExports from 'node:timers/promises';
 import { currentProgram } from '../program.ts';
 import type { Replacements } from '../replacements.ts';
 
-/** Fake timers change the modules' objects, but not their named exports. */
+/** Returns a timer module's real functions. Fake timers patch the module object, but not its named exports. */
 function namedExports(exports: object): Record<string, unknown> {
   return Object.fromEntries(Object.entries(exports).filter(([key]) => /^(set|clear)/.test(key)));
 }

@@ -10,7 +10,7 @@ export interface Deadline {
 /** The deadlines of a program's timers. They share one timer of the machine, so that those due together fire in order. */
 class Schedule {
   readonly #program: Program;
-  /** By microseconds on the machine's clock. */
+  /** Pending deadlines, ordered by microseconds on the machine's clock. */
   readonly #deadlines = new EventQueue<Deadline>();
   #wakesAtUs = Number.POSITIVE_INFINITY;
   #cancelWake: (() => void) | null = null;

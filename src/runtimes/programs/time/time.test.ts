@@ -46,7 +46,7 @@ describe('time in a simulated program', () => {
     assert.deepEqual(await simulated(callbackOrder), expected);
   });
 
-  it('fires equal delays in the order of creation, before the immediates that they start', async () => {
+  it('fires timers with equal delays in creation order, before the immediates that they start', async () => {
     await simulated(async () => {
       const log: string[] = [];
       for (const name of 'abc') setTimeout(() => log.push(name) && setImmediate(() => log.push('!')), 5);
@@ -95,7 +95,7 @@ describe('time in a simulated program', () => {
     });
   });
 
-  it('keeps dates ordinary, and formats the virtual time by default', async () => {
+  it('Date behaves normally, and date formatting defaults to the virtual time', async () => {
     const outside = new Date();
     const inside = await simulated(async () => {
       class Stamp extends Date {}
@@ -150,7 +150,7 @@ describe('time in a simulated program', () => {
     assert.equal(countTimers(), before);
   });
 
-  it('does not move the clock of real stores', async () => {
+  it('does not affect the clock of real stores in the same process', async () => {
     const before = monotonicNow();
     await simulated(async () => {
       await sleep(500_000);

@@ -14,7 +14,7 @@ import { replaceTimeZone } from './zone.ts';
 
 const realSetTimeout = setTimeout;
 const realClearImmediate = clearImmediate;
-/** The global may already be a test's fake. */
+/** The real `Date`, obtained from a clone because the global may already be a test's fake. */
 const RealDate = structuredClone(new Date(0)).constructor as DateConstructor;
 const RealDateTimeFormat = Intl.DateTimeFormat;
 /** How long a machine has been up when its program starts. */
@@ -41,9 +41,10 @@ function replaceTimers(replacements: Replacements): void {
       realClearImmediate(immediate);
     });
   }
-  // Node's own version clears its timer when the signal is garbage collected, which must not affect a run.
+  // Reimplement `AbortSignal.timeout`: Node's version clears its timer when the signal is garbage collected, which must
+  // not affect a run.
   replacements.method(AbortSignal, 'timeout', ({ args: [delayMs], real }) => {
-    if (typeof delayMs !== 'number' || delayMs >>> 0 !== delayMs) return real(); // throws
+    if (typeof delayMs !== 'number' || delayMs >>> 0 !== delayMs) return real(); // let Node throw its validation error
     const controller = new AbortController();
     const abort = (): void =>
       controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
@@ -79,7 +80,7 @@ export function replaceDate(
   return SimulatedDate;
 }
 
-/** Node has `Temporal` since version 26. */
+/** Makes `Temporal.Now` follow virtual time. Node has `Temporal` since version 26. */
 function replaceTemporal(replacements: Replacements): void {
   const { Now, Instant } = Reflect.get(globalThis, 'Temporal') ?? {};
   if (Now === undefined) return;
@@ -90,7 +91,10 @@ function replaceTemporal(replacements: Replacements): void {
     replacements.method(Now, `plain${part}ISO`, ({ args }) => zoned(args)[`toPlain${part}`]());
 }
 
-/** Node stamps events and files from clocks of its own. An event's stamp becomes the time at which it is first read. */
+/**
+ * Gives events and `File` objects virtual timestamps, which Node takes from its own clocks. An event's timestamp
+ * becomes the time at which it is first read.
+ */
 function replaceTimestamps(replacements: Replacements): void {
   const stampsMs = new WeakMap<Event, number>();
   const getTimeStamp = Object.getOwnPropertyDescriptor(Event.prototype, 'timeStamp')?.get;

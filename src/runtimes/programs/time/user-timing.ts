@@ -53,10 +53,11 @@ export function replaceUserTiming(replacements: Replacements): void {
     args.length === 0 ? real() : find(program, undefined, String(args[0])),
   );
 
-  // Other entries, such as those of garbage collections, come from the real process.
+  // Observe only marks and measures. Other entries, such as those of garbage collections, come from the real process.
   replacements.method(PerformanceObserver.prototype, 'observe', ({ program, self, args, real }) => {
     const { type, entryTypes = [type] } = (args[0] ?? {}) as { type?: unknown; entryTypes?: unknown };
-    if (!Array.isArray(entryTypes) || entryTypes.includes(undefined)) return real(); // throws
+    // Let Node throw its validation error.
+    if (!Array.isArray(entryTypes) || entryTypes.includes(undefined)) return real();
     const simulated = entryTypes.filter((entryType) => entryType === 'mark' || entryType === 'measure');
     if (simulated.length === 0) return undefined;
     program.onEnd(() => self.disconnect());

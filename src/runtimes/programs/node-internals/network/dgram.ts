@@ -34,7 +34,7 @@ interface NativeHandle {
 
 /** A UDP socket, in place of Node's `UDP`. */
 class DatagramHandle extends Handle {
-  /** Set by Node. */
+  /** Callback for received datagrams, assigned by Node. */
   onmessage: (length: number, handle: this, bytes: Buffer, from: object) => void = () => undefined;
   readonly #isIpv6: boolean;
   #receiver: DatagramReceiver | null = null;
@@ -78,7 +78,10 @@ class DatagramHandle extends Handle {
     return 0;
   }
 
-  /** A connected socket is given no port and address. Returns the length plus one, which Node takes as a completed send. */
+  /**
+   * Sends a datagram. For a connected socket, Node passes no port and address. Returns the length plus one, which Node
+   * treats as a completed send.
+   */
   send(_request: object, parts: readonly Uint8Array[], _count: number, port: unknown, address?: string): number {
     const bytes = concatBytes(parts.map(bytesOf));
     if (this.isClosed) return bytes.length + 1;
@@ -115,7 +118,7 @@ class DatagramHandle extends Handle {
     return 0;
   }
 
-  /** Reads the size if `bytes` is 0. Linux doubles the size that it is given. */
+  /** Sets a buffer's size, or only reads it if `bytes` is 0. As on Linux, the given size is doubled. */
   bufferSize(bytes: number, isReceiveBuffer: boolean): number {
     const buffer = isReceiveBuffer ? 'receive' : 'send';
     if (bytes > 0) this.#bufferBytes[buffer] = 2 * bytes;

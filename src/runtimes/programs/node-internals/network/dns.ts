@@ -96,7 +96,7 @@ export function replaceNames(replacements: Replacements): void {
     });
   }
 
-  // These settings would outlast the program, and cannot change an answer.
+  // Ignore these settings: they would outlive the program, and cannot affect a simulated lookup.
   for (const module of [dns, dns.promises]) {
     replacements.method(module, 'setServers', () => undefined);
     replacements.method(module, 'setDefaultResultOrder', () => undefined);

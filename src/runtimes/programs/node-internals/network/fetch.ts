@@ -35,7 +35,7 @@ interface Wasm {
   readonly Instance: new (module: object, imports: object) => object;
 }
 
-// Load Node's instance now. Inside a program it would capture replaced functions, and start real work.
+// Load Node's own undici now. Loaded inside a program, it would capture replaced functions, and start real work.
 for (const name of CLASSES) Reflect.get(globalThis, name);
 
 const require = createRequire(import.meta.url);
@@ -57,7 +57,10 @@ function synchronousWasm(): object {
   };
 }
 
-/** Evaluates undici. It gets a `globalThis` on which it installs its default dispatcher, and then finds the current one. */
+/**
+ * Evaluates undici for one program, with a `globalThis` proxy on which it installs its default dispatcher and later
+ * finds the current one.
+ */
 const undiciOf = perProgram((program) => {
   const parameters = ['module', 'exports', 'require', 'globalThis', 'WebAssembly'];
   evaluate ??= compileFunction(nodeBinding<Record<string, string>>('natives')[MODULE_ID] ?? '', parameters, {
@@ -75,7 +78,7 @@ const undiciOf = perProgram((program) => {
   return { undici: module.exports, dispatchers };
 });
 
-/** The proxies of `routeDispatcher`. */
+/** The dispatcher proxies that `routeDispatcher` has created. */
 const routers = new WeakSet<object>();
 
 /** Returns the dispatcher that a program has installed with the npm package undici, if it has. */
@@ -84,7 +87,7 @@ function chosenDispatcher(program: Program, key: PropertyKey): object | undefine
   return dispatcher === undefined || routers.has(dispatcher) ? undefined : dispatcher;
 }
 
-/** Whether a value is an instance of the class `name` of another instance of undici, as one made by the test is. */
+/** Returns whether a value is a `FormData` or `Request` from another copy of undici, such as the test's. */
 function isForeign(value: unknown, undici: Undici, name: 'FormData' | 'Request'): boolean {
   return Object.prototype.toString.call(value) === `[object ${name}]` && !(value instanceof undici[name]);
 }
@@ -102,7 +105,10 @@ function fetchAs(program: Program, input: unknown, init: RequestInit | undefined
   return undici.fetch(request, { ...init, body });
 }
 
-/** Gives each program the class of its own instance of undici, until it assigns another. */
+/**
+ * Replaces a global undici class, so that each program sees the class from its own copy of undici, unless it assigns
+ * another.
+ */
 function replaceClass(replacements: Replacements, owner: object, name: string): void {
   const real: { value?: unknown } = { value: Reflect.get(owner, name) };
   const assignedBy = perProgram((): typeof real => ({}));
@@ -147,10 +153,11 @@ function routeDispatcher(replacements: Replacements, key: PropertyKey): void {
 }
 
 export function replaceFetch(replacements: Replacements): void {
-  // Every copy of undici would cancel an unread response when the garbage collector finds it. Finalizers need never run.
+  // Disable finalizers, which are never guaranteed to run. undici would use them to cancel an unread response at a
+  // nondeterministic time.
   replacements.method(FinalizationRegistry.prototype, 'register', () => undefined);
   for (const key of DISPATCHER_KEYS) routeDispatcher(replacements, key);
-  // A test's own stub stays in place, and so do the classes that it works with.
+  // If the test has stubbed `fetch`, keep the stub and the classes that it works with.
   if (!String(globalThis.fetch).includes('fetchImpl')) return;
   replacements.method(globalThis, 'fetch', ({ program, args }) => fetchAs(program, args[0], args[1] as RequestInit));
   for (const owner of [globalThis, http]) {

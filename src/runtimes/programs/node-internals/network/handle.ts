@@ -58,7 +58,7 @@ export abstract class Handle {
   }
 
   close(callback?: () => void): void {
-    // A TLS socket and the socket under it both close their handle.
+    // This may be called twice, because a TLS socket and the socket under it both close their handle.
     if (!this.isClosed) {
       this.isClosed = true;
       this.#removeEndListener();
@@ -68,7 +68,7 @@ export abstract class Handle {
     this.updateKeepAlive();
   }
 
-  /** Gives the handle's resources back to the kernel. */
+  /** Releases the handle's resources in the simulated kernel. */
   protected abstract onClose(): void;
 
   protected abstract keepsProgramAlive(): boolean;

@@ -17,7 +17,7 @@ export class ConnectionList {
   /** The parsers that are in the middle of a request, or wait for their first one. */
   readonly #active = new Map<object, Progress>();
 
-  /** Returns the list that answers in place of a native one, which stays empty. */
+  /** Returns the list that replaces a native `ConnectionsList`, which stays empty. */
   static replacing(native: object, program: Program): ConnectionList {
     const existing = lists.get(native);
     if (existing !== undefined && existing.#program === program) return existing;

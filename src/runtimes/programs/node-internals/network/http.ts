@@ -65,7 +65,10 @@ function createParser(program: Program): Parser {
   return parser;
 }
 
-/** A native parser is never garbage collected, and holds its last async context. So the program's are closed with it. */
+/**
+ * A program's pool of HTTP parsers, closed when it ends. A native parser is never garbage collected, and retains its
+ * last async context.
+ */
 const parsersOf = perProgram((program) => {
   const pool = { all: new Set<Parser>(), free: [] as Parser[] };
   const closeAll = (): void => {
@@ -74,7 +77,7 @@ const parsersOf = perProgram((program) => {
       parser.close();
     }
   };
-  // The program may end inside a parser's callback.
+  // Close the parsers later, because the program may end inside a parser's callback.
   program.onEnd(() => outsidePrograms(() => realSetImmediate(closeAll)));
   return pool;
 });
@@ -109,7 +112,7 @@ function replaceGlobalAgent(replacements: Replacements, agents: typeof httpAgent
     },
   });
   replacements.method(http.Agent.prototype, 'addRequest', ({ program, self, args, real: addRequest }) => {
-    // `import { globalAgent }` gives the real agent.
+    // Redirect to the program's agent, because `import { globalAgent }` yields the real one.
     const { agent } = agentOf(program);
     if (self !== real.agent || self === agent) return addRequest();
     Reflect.set(args[0] as object, 'agent', agent);
@@ -125,7 +128,7 @@ export function withDate(headers: object, date: string, key = 'Date'): object {
   return headers.some((name, index) => index % 2 === 0 && isDate(name)) ? headers : [...headers, key, date];
 }
 
-/** Node would take the `Date` header from the real clock, and cache it with a real timer. */
+/** Sets the `Date` header from virtual time. Node would take it from the real clock, and cache it with a real timer. */
 function replaceDateHeader(replacements: Replacements): void {
   replacements.method(http.OutgoingMessage.prototype, '_storeHeader', ({ program, self, args, real }) => {
     if (!self.sendDate) return real();

@@ -37,7 +37,7 @@ export function replaceHttp2(replacements: Replacements): void {
     if (!isDateReplaced) replaceDateHeader(replacements, Object.getPrototypeOf(stream));
     isDateReplaced = true;
   };
-  // This is a new session's first call of its wrapper.
+  // Hook `setNoDelay`, because it is the first call that a new HTTP/2 session makes on its socket wrapper.
   replacements.method(net.Socket.prototype, 'setNoDelay', ({ program, self, real }) => {
     const socket = Reflect.get(self, 'stream');
     if (socket === undefined) return real();
@@ -49,14 +49,14 @@ export function replaceHttp2(replacements: Replacements): void {
     simulatedSessions.add(session);
     program.loop.hasNativeImmediates = true;
     const handle: unknown = Reflect.get(self, '_handle');
-    // The program may end inside a callback of the session.
+    // Release the session later, because the program may end inside one of its callbacks.
     const forget = program.onEnd(() => outsidePrograms(() => realSetImmediate(release, session, self, handle)));
     self.once('close', forget);
     if (session.type === http2.constants.NGHTTP2_SESSION_SERVER) session.once('stream', onStream);
     if (socket._handle instanceof StreamHandle) showSocket(self, socket);
     return real();
   });
-  // A real session writes to its socket from native code.
+  // Refuse requests on a real session here, because it writes to its socket from native code.
   replacements.method(CLIENT, 'request', ({ program, self, real }) =>
     simulatedSessions.has(self) ? real() : program.refuse('request on a real HTTP/2 session', USE_OWN_SOCKET),
   );
@@ -70,12 +70,16 @@ export function replaceHttp2(replacements: Replacements): void {
   });
 }
 
-/** Native streams and writes are never garbage collected, and would keep all of an ended program's memory. */
+/**
+ * Destroys a session's native streams and writes. They are never garbage collected, and would retain all of an ended
+ * program's memory.
+ */
 function release(session: object, wrapper: object, handle: unknown): void {
   const hidden = (owner: object, name: string) =>
     Reflect.get(owner, Object.getOwnPropertySymbols(owner).find(({ description }) => description === name) ?? name);
   for (const stream of hidden(session, 'state').streams.values()) {
-    // Its cancelled writes must not call the ended program, or reset the destroyed handle, which aborts the process.
+    // Disable the stream first. Its cancelled writes must not call the ended program, or reset the destroyed handle,
+    // which would abort the process.
     Object.assign(stream, { _writableState: Reflect.get(new Writable(), '_writableState'), destroy() {}, emit() {} });
     hidden(stream, 'kHandle')?.destroy();
   }

@@ -136,7 +136,7 @@ test('the seed splits and joins writes', async () => {
   });
 });
 
-test('a peer that does not read holds the writer back for as long as it likes', async () => {
+test('a peer that does not read applies backpressure to the writer indefinitely', async () => {
   await simulateSeed(async () => {
     const [client, server] = await pair({ pauseOnConnect: true });
     assert.equal(client.write(Buffer.alloc(2_000_000)), false);
@@ -191,7 +191,7 @@ test('a crashed peer is silent until a timeout, and resets its old connections a
   });
 });
 
-test('a short partition only delays', async () => {
+test('a short partition delays data without breaking the connection', async () => {
   await simulateSeed(async ({ run, simulation }) => {
     await run('echo', echo);
     await run('client', async () => {
@@ -206,7 +206,7 @@ test('a short partition only delays', async () => {
   });
 });
 
-test('a Unix socket belongs to its machine', async () => {
+test('a Unix socket is reachable only on its own machine', async () => {
   await simulateSeed(async ({ run }) => {
     const path = '/simulated/app.sock';
     const server = createServer((socket) => socket.end('hello'));
@@ -253,7 +253,7 @@ test('a broadcast reaches every machine, and a multicast only the members of its
   });
 });
 
-test('real sockets are refused by name, also under TLS', async (t) => {
+test('real sockets are refused with an error that names the call, also under TLS', async (t) => {
   const [real, peer] = await pair();
   t.after(() => [real.destroy(), peer.destroy()]);
   for (const [name, call] of [
@@ -269,7 +269,7 @@ test('real sockets are refused by name, also under TLS', async (t) => {
   assert.equal(await text(peer), '');
 });
 
-test('a connection that the test opened before the simulation carries nothing for a program', async (t) => {
+test('a simulated program cannot use a real connection opened before the simulation', async (t) => {
   const directory = temporaryDirectory(t);
   const unixServer = createServer().listen(join(directory, 'socket'));
   const unix = connect(join(directory, 'socket'));

@@ -34,14 +34,14 @@ export function replaceSockets(replacements: Replacements): void {
     return real();
   });
 
-  // A program may change these defaults of the process.
+  // Restore these process-wide defaults after the run, because a program may change them.
   const [isAutomatic, attemptMs] = [net.getDefaultAutoSelectFamily(), net.getDefaultAutoSelectFamilyAttemptTimeout()];
   replacements.onRestore(() => {
     net.setDefaultAutoSelectFamily(isAutomatic);
     net.setDefaultAutoSelectFamilyAttemptTimeout(attemptMs);
   });
 
-  // Node's version accepts only a native handle.
+  // Node's `resetAndDestroy` accepts only a native handle.
   replacements.method(prototype, 'resetAndDestroy', ({ self, real }) => {
     if (!(self._handle instanceof StreamHandle)) return real();
     if (self.connecting) self.once('connect', () => self._reset());

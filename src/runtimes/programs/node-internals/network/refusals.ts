@@ -1,4 +1,4 @@
-/** The last barrier before a real socket. */
+/** Refuses any use of a real socket by a simulated program that the other replacements have not intercepted. */
 
 import net from 'node:net';
 
@@ -14,7 +14,10 @@ const SENDING = [
   ...['writeAsciiString', 'writeLatin1String', 'writeUcs2String', 'writeUtf8String'],
 ];
 
-/** A native pipe may be written to, because standard output and the test runner's channel are pipes. */
+/**
+ * The native socket classes and their refused methods. Writes to a pipe are allowed, because standard output and the
+ * test runner's channel are pipes.
+ */
 const NATIVE_SOCKETS = [
   { name: 'TCP', module: 'tcp_wrap', methods: [...OPENING, ...SENDING, 'open'] },
   { name: 'UDP', module: 'udp_wrap', methods: [...OPENING, ...SENDING, 'open'] },
@@ -24,7 +27,9 @@ const NATIVE_SOCKETS = [
 const { Pipe } = nodeBinding<{ Pipe: ObjectConstructor }>('pipe_wrap');
 const { TCP } = nodeBinding<{ TCP: ObjectConstructor }>('tcp_wrap');
 
-/** Returns the kind of real connection under a socket, or null if there is none. Standard output and error are none. */
+/**
+ * Returns the kind of real connection under a socket, or null if there is none. Standard output and error do not count.
+ */
 function realConnectionOf(socket: net.Socket): 'TCP' | 'Unix' | null {
   const handle: { _parent?: unknown } | null | undefined = Reflect.get(socket, '_handle');
   const underTls = handle?._parent ?? handle;
@@ -34,7 +39,8 @@ function realConnectionOf(socket: net.Socket): 'TCP' | 'Unix' | null {
 }
 
 export function refuseRealNetwork(replacements: Replacements): void {
-  // Real TLS writes to its socket from native code. A refusal here also leaves the socket usable for the test.
+  // Refuse in `write` and `end`, because real TLS writes to its socket from native code. This also leaves the socket
+  // usable for the test.
   for (const key of ['write', 'end']) {
     replacements.method(net.Socket.prototype, key, ({ program, self, real }) => {
       const kind = realConnectionOf(self);

@@ -9,7 +9,7 @@ import { StreamHandle } from './stream-handle.ts';
 
 /** A listening TCP or Unix socket. */
 export class ServerHandle extends Handle {
-  /** Set by Node. */
+  /** Callback for accepted connections, assigned by Node. */
   onconnection: (status: number, client: StreamHandle) => void = () => undefined;
   /** Node recognizes a Unix socket by the absence of this function. */
   readonly getsockname: ((result: object) => number) | undefined;
@@ -18,7 +18,7 @@ export class ServerHandle extends Handle {
   /** Connections that the kernel has established and the program has not yet accepted. */
   readonly #backlog = new Set<TcpConnection>();
 
-  /** @param wanted  port 0 asks for any port, and port -1 for a Unix socket */
+  /** @param wanted  the address to bind. Port 0 means any free port, and port -1 a Unix socket */
   constructor(program: Program, wanted: Binding) {
     super(program);
     const isUnix = wanted.port === -1;

@@ -29,7 +29,7 @@ const streams = nodeBinding<{
 
 interface Request {
   readonly writeStatus?: null;
-  /** Node removes it from a connection attempt that it has given up. */
+  /** Completion callback. Node removes it from a connection attempt that it has abandoned. */
   oncomplete?(status: number, ...details: unknown[]): void;
 }
 
@@ -40,7 +40,7 @@ interface PendingRequest {
 
 /** A TCP or Unix socket, in place of Node's `TCP` and `Pipe`. */
 export class StreamHandle extends Handle {
-  /** Set by Node. Returns the next buffer if the program supplies its own. */
+  /** Callback for received data, assigned by Node. Returns the next buffer if the program supplies its own. */
   onread: (buffer?: ArrayBuffer) => Uint8Array | undefined = () => undefined;
   reading = false;
   bytesRead = 0;
@@ -66,7 +66,7 @@ export class StreamHandle extends Handle {
     return handle;
   }
 
-  /** Undefined until the socket connects. */
+  /** The connection's endpoints, or undefined until the socket connects. */
   get route(): TcpRoute | undefined {
     return this.#connection?.route;
   }
@@ -86,7 +86,7 @@ export class StreamHandle extends Handle {
     return this.bind(address, port);
   }
 
-  /** Without a port, `address` is the path of a Unix socket. */
+  /** Starts connecting. Without a port, `address` is the path of a Unix socket. */
   connect(request: Request, address: string, port?: number): number {
     if (this.isClosed) return 0;
     if (this.#connection !== null) return errno(this.#connecting === null ? 'EISCONN' : 'EALREADY');
@@ -167,7 +167,7 @@ export class StreamHandle extends Handle {
     return this.#write(request, [Buffer.from(text, 'ucs2')]);
   }
 
-  /** Unless `areAllBuffers`, each chunk is followed by its encoding. */
+  /** Writes several chunks. Unless `areAllBuffers`, each chunk in the array is followed by its encoding. */
   writev(request: Request | null, chunks: readonly (string | Uint8Array)[], areAllBuffers: boolean): number | Request {
     const parts: Uint8Array[] = [];
     for (let index = 0; index < chunks.length; index += areAllBuffers ? 1 : 2) {
@@ -190,12 +190,12 @@ export class StreamHandle extends Handle {
     return 0;
   }
 
-  /** Writes are never held back, so Nagle's algorithm is always off. */
+  /** Does nothing: simulated writes are never delayed, so Nagle's algorithm is always off. */
   setNoDelay(): number {
     return 0;
   }
 
-  /** The defaults are libuv's. */
+  /** Configures TCP keep-alive, with libuv's defaults. */
   setKeepAlive(isEnabled: boolean, idleSeconds: number, intervalSeconds?: number, probes?: number): number {
     const given = { idleMs: idleSeconds * 1000, intervalMs: (intervalSeconds || 1) * 1000, probes: probes || 10 };
     if (!isEnabled || this.#family === 'unix') this.#keepAlive = null;
@@ -222,7 +222,10 @@ export class StreamHandle extends Handle {
     this.onClosed();
   }
 
-  /** As in libuv, a pending request counts even if the handle is unreferenced. */
+  /**
+   * Returns whether the socket keeps the program alive. As in libuv, a pending request does so even if the handle is
+   * unreferenced.
+   */
   protected keepsProgramAlive(): boolean {
     const awaitsData = this.#isReading && !this.#hasReadAll;
     return this.#connecting !== null || this.#writing !== null || (awaitsData && this.hasRef());
@@ -256,7 +259,10 @@ export class StreamHandle extends Handle {
     this.updateKeepAlive();
   }
 
-  /** A later Node 26 passes no request, and gets one back if the write has to wait. */
+  /**
+   * Writes to the connection. Later releases of Node 26 pass no request, and expect one to be returned if the write has
+   * to wait.
+   */
   #write(request: Request | null, parts: readonly Uint8Array[]): number | Request {
     const bytes = concatBytes(parts);
     const connection = this.#connection;

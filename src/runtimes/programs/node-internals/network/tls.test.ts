@@ -61,7 +61,7 @@ test('a server that asks for a certificate authorizes its client', () =>
     assert.equal(await text(tls.connect(await listen(server))), 'true');
   }));
 
-test('HTTP/2 takes no time of its own', () =>
+test('HTTP/2 adds no virtual time', () =>
   simulateSeed(async () => {
     const session = http2.connect(
       `http://localhost:${await listen(http2.createServer((_, response) => setTimeout(() => response.end(), 1_000)))}`,

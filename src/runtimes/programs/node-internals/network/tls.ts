@@ -26,10 +26,10 @@ interface Offer {
   readonly servername?: string | false | null;
 }
 
-/** For each simulation, the offers of servers by `machine:port`, and those of clients by the id of their connection. */
+/** Each simulation's ALPN offers: those of servers by `machine:port`, and those of clients by connection id. */
 const offersByLoop = new WeakMap<EventLoop, Map<string | number | undefined, Offer>>();
 const CIPHER = 'TLS_AES_256_GCM_SHA384';
-/** What `TLSSocket` asks of its handle. */
+/** Stubs for the methods that `TLSSocket` calls on its handle. */
 const TLS_METHODS = {
   getCipher: () => ({ name: CIPHER, standardName: CIPHER, version: 'TLSv1.3' }),
   getProtocol: () => 'TLSv1.3',
@@ -53,14 +53,14 @@ function offersOf({ loop }: Program): Map<string | number | undefined, Offer> {
   return offers;
 }
 
-/** Call it when a server has begun to listen. */
+/** Records a TLS server's ALPN protocols for its clients. Call it when the server has begun to listen. */
 export function publishProtocols(program: Program, server: net.Server): void {
   if (!(server instanceof tls.Server)) return;
   const protocols = decodeProtocols(Reflect.get(server, 'ALPNProtocols'));
   offersOf(program).set(`${program.host.name}:${Object(server.address()).port}`, { protocols });
 }
 
-/** Each name follows its length. */
+/** Decodes an ALPN protocol list, in which each name is prefixed with its length. */
 function decodeProtocols(list: Buffer | undefined): string[] {
   if (!list?.length) return [];
   const end = 1 + list.readUInt8(0);
@@ -70,7 +70,8 @@ function decodeProtocols(list: Buffer | undefined): string[] {
 export function replaceTls(replacements: Replacements): void {
   const prototype = tls.TLSSocket.prototype as InternalSocket;
   replacements.method(prototype, '_wrapHandle', ({ program, self, args: [raw, handle], real }) => {
-    // While it loads, http2-wrapper (which got imports) wraps a stream that leads nowhere, to find one of Node's classes.
+    // Allow a dummy stream: http2-wrapper (a dependency of the package `got`) wraps one while it loads, to find one of
+    // Node's classes.
     if (Object(raw).stream instanceof PassThrough) return real();
     if (raw && !(handle instanceof StreamHandle))
       program.refuse('TLS over a stream that is no simulated socket', 'give it a socket from net.connect');
@@ -91,7 +92,10 @@ export function replaceTls(replacements: Replacements): void {
   );
 }
 
-/** The two sockets share a handle, which reports to the raw one until it has connected. */
+/**
+ * Links a TLS socket to the raw socket under it. They share a handle, which reports to the raw socket until it has
+ * connected.
+ */
 function takeOver(secure: InternalSocket, raw: net.Socket, handle: StreamHandle): void {
   raw.on('error', (error) => secure.destroy(error)).on('close', () => secure.destroy());
   secure.on('close', () => raw.destroy());
@@ -110,7 +114,7 @@ function shakeHands(program: Program, socket: InternalSocket): void {
   const route = socket._handle?.route;
   const offers = offersOf(program);
   const own = decodeProtocols(ALPNProtocols);
-  // A plain server makes no offer, and neither does a proxy. Both ends then prefer HTTP/1.1.
+  // A plaintext server or a proxy makes no ALPN offer. Both ends then prefer HTTP/1.1.
   const peer = offers.get(isServer ? route?.id : `${route?.peer}:${route?.remote.port}`);
   const protocol = (peer?.protocols ?? ['http/1.1', ...own]).find((name) => own.includes(name));
   const servername = (isServer ? peer : socket)?.servername ?? false;
