@@ -22,7 +22,7 @@ export function skipWithoutColdReads(): string | false {
   return skipUnless(isAvailable, 'needs Linux, and a TMPDIR that is on a disk');
 }
 
-/** The kernel keeps the pages that a process has mapped, so close the store first. */
+/** Evicts a directory's files from the page cache. Close the store first, because the kernel keeps mapped pages. */
 export function dropFromPageCache(directory: string): void {
   for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;

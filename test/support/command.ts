@@ -29,7 +29,7 @@ export async function execute(
     timeout: PATIENCE_MS,
     killSignal: 'SIGKILL',
   });
-  command.child.stdin?.on('error', () => {}); // a program need not read what it is given
+  command.child.stdin?.on('error', () => {}); // the program may exit without reading its stdin
   command.child.stdin?.end(input);
   const [code] = await once(command.child, 'close'); // rejects if the program cannot start
   return { code, stdout: command.stdout, stderr: command.complaints };
@@ -40,7 +40,7 @@ export function coterie(typed: readonly string[], options: Parameters<typeof exe
   return execute(process.execPath, [MAIN, ...typed], options);
 }
 
-/** Makes a command that the CLI has printed run these sources, when it is pasted into `sh`. */
+/** Rewrites a command that the CLI has printed, so that `sh` runs it with this checkout's sources. */
 export function pasted(line: string): string {
   return line.trim().replace(/^coterie /, () => `'${process.execPath}' '${MAIN}' `);
 }

@@ -3,7 +3,7 @@ import { deadlineOf } from '../../src/store/api/deadline.ts';
 
 const BATCH = 500;
 
-/** Grants leases that nothing renews, as short programs that write with a TTL leave them. Returns them. */
+/** Grants and returns leases that are never renewed, like those left by short-lived programs that write with a TTL. */
 export async function leaveLeases(store: Store, count: number) {
   const leases = [];
   while (leases.length < count) {
@@ -13,7 +13,10 @@ export async function leaveLeases(store: Store, count: number) {
   return leases;
 }
 
-/** Returns a key's lease id, or 'deadline' for a deadline and for the lease that replaces one in a restore or a copy. */
+/**
+ * Returns a key's lease id, or 'deadline' if the id is a per-key deadline or the lease that replaces it in a restore or
+ * copy.
+ */
 export function leaseOrDeadline(id: bigint): bigint | 'deadline' {
   return deadlineOf(id) !== null || id >> 48n === 0x7ff0n ? 'deadline' : id;
 }

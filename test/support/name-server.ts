@@ -5,11 +5,11 @@ import { setTimeout } from 'node:timers/promises';
 
 /** Answers all lookups of this process during a test, so that no name reaches a real resolver. */
 export class NameServer {
-  /** The address of every name. */
+  /** The address to which every name resolves. */
   address = '127.0.0.1';
   delayMs = 0;
   lookups = 0;
-  /** The most lookups of one name that were in flight together. */
+  /** Peak number of concurrent lookups of one name. */
   concurrentMax = 0;
   readonly #running = new Map<string, number>();
 

@@ -1,4 +1,4 @@
-/** Tests look into such blocks of the documentation. */
+/** A fenced code block of a documentation page. */
 export interface Block {
   readonly language: string;
   readonly text: string;
@@ -9,7 +9,10 @@ export function blocksOf(page: string): Block[] {
   return [...page.matchAll(/^```(\w+)\n(.*?)^```$/gms)].map(([, language = '', text = '']) => ({ language, text }));
 }
 
-/** Turns what a block of output says into a pattern: a line of `…` stands for any lines, `…` within one for anything in it. */
+/**
+ * Converts a block of expected output into a pattern. A line of `…` matches any lines, and `…` within a line matches
+ * any text.
+ */
 export function patternOf(output: string): RegExp {
   const literal = output.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
   return new RegExp(`^${literal.replaceAll('\n…\n', '\n(?:[^]*\n)?').replaceAll('…', '.*')}$`);

@@ -1,7 +1,8 @@
 import { createServer, type Server } from 'node:net';
 import { until } from './until.ts';
 
-// The system gives ports from 32,768 up to any socket, also the port of a member that is stopped for a moment.
+// Stay below 32,768, where ephemeral ports start: the OS could give such a port to another socket while a member is
+// stopped.
 const PORTS = { first: 24_000, end: 32_000, perBlock: 100 };
 const own = ownPorts();
 
@@ -10,12 +11,17 @@ export function freePorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, async () => (await own.next()).value));
 }
 
-/** `coterie up` adds these to its first port, one for each of three members. */
+/** Port offsets of the three members of `coterie up`, relative to its base port. */
 export const UP_OFFSETS: readonly number[] = [0, 10_000, 20_000];
-/** With those offsets, these ports stay clear of `PORTS`, of the default ports and of the system's. */
+/**
+ * Base ports for `coterie up`. Even with `UP_OFFSETS`, they avoid `PORTS`, the default ports and the ephemeral range.
+ */
 const UP_PORTS = { first: 12_400, end: 12_760, perBlock: 4 };
 
-/** Finds a first port for `coterie up`, which takes up to three for each member. This process owns it by a fourth. */
+/**
+ * Finds a base port for `coterie up`, which uses up to three ports per member. This process reserves the block by
+ * listening on a fourth.
+ */
 export async function portForUp(): Promise<number> {
   for (let port = UP_PORTS.first; port < UP_PORTS.end; port += UP_PORTS.perBlock) {
     if ((await listen(createServer().unref(), port + 3).catch(() => null)) === null) continue;
@@ -36,7 +42,7 @@ export async function holdFixedPorts(): Promise<void> {
   );
 }
 
-/** A process owns a block of ports by listening on the first of them. */
+/** Yields ports that this process has reserved. It reserves a block of ports by listening on the block's first port. */
 async function* ownPorts(): AsyncGenerator<number, never> {
   for (let block = PORTS.first; block < PORTS.end; block += PORTS.perBlock) {
     if ((await listen(createServer().unref(), block).catch(() => null)) === null) continue;
@@ -56,7 +62,7 @@ export async function isFree(port: number): Promise<boolean> {
   }
 }
 
-/** Takes a port, 0 for any that is free, and tells which. */
+/** Listens on `port`, or on any free port if it is 0, and returns the bound port. */
 export function listen(server: Server, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);

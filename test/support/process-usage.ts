@@ -1,7 +1,7 @@
 /** Measures processes. The CPU time and memory of another process come from /proc, so they need Linux. */
 import { readFileSync } from 'node:fs';
 
-/** The same on every Linux that Node runs on. */
+/** Unit of the CPU times in /proc. It is the same on every Linux that Node runs on. */
 const CLOCK_TICKS_PER_SECOND = 100;
 
 /** Returns the CPU time that this process has used so far. */
@@ -21,7 +21,7 @@ export function mebibytesOf(pid: number, field: 'RssAnon' | 'VmRSS' = 'RssAnon')
   return Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1]) / 1024;
 }
 
-/** A zombie counts as dead: an orphan stays one where nothing reaps it, as in some containers. */
+/** Returns whether a process is running. A zombie counts as dead, because some containers never reap orphans. */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);

@@ -1,6 +1,6 @@
 /**
- * The suites run a sample of seeds and cases. `npm run hunt` runs all, in each test file that imports this module.
- * The hunt adds only seeds and larger matrices: every test runs in CI in some form.
+ * The test suites run a sample of seeds and cases. `npm run hunt` runs all of them, in each test file that imports this
+ * module. It only adds seeds and larger matrices: every test runs in CI in some form.
  */
 import assert from 'node:assert/strict';
 
@@ -16,14 +16,14 @@ export function seedCount(usual: number, wide: number): number {
   return Number(wanted);
 }
 
-/** Returns all cases in the hunt, and otherwise those that `isUsual` accepts. */
+/** Returns all cases under `npm run hunt`, and otherwise those that `isUsual` accepts. */
 export function sample<T>(cases: Iterable<T>, isUsual: (each: T, index: number) => boolean): T[] {
   const chosen = [...cases].filter((each, index) => IS_WIDE || isUsual(each, index));
   assert(chosen.length > 0, 'a sample must have at least one case');
   return chosen;
 }
 
-/** Samples cases that are all of one kind, beginning with the first. */
+/** Samples similar cases by taking every `step`th one, starting with the first. */
 export function everyNth<T>(step: number, cases: Iterable<T>): T[] {
   return sample(cases, (_, index) => index % step === 0);
 }

@@ -22,23 +22,23 @@ import { HostingMachine, IO } from '../../src/store/simulated/machine.ts';
 
 /** Microseconds for each kind of work. */
 export interface CpuCosts {
-  /** An event that a process handles. */
+  /** Cost of one event that a process handles. */
   readonly step: number;
-  /** A client's request, or its retry. */
+  /** Cost of a client's request, or of its retry. */
   readonly request: number;
-  /** A router's command or query to a group. */
+  /** Cost of a router's command or query to a group. */
   readonly groupCall: number;
-  /** A version of a key that a replica stores. */
+  /** Cost of storing one key version on a replica. */
   readonly row: number;
-  /** A lookup of a range in the key index. */
+  /** Cost of a range lookup in the key index. */
   readonly range: number;
-  /** A cursor that is opened on the storage. */
+  /** Cost of opening a storage cursor. */
   readonly scan: number;
-  /** A message between members, which both of them pay for. */
+  /** Cost of a message between members, charged to both sender and receiver. */
   readonly message: number;
   readonly socketRead: number;
   readonly socketWrite: number;
-  /** A turn's write to the log, without the wait for the disk. */
+  /** Cost of one event-loop turn's log write, excluding the wait for the disk. */
   readonly logWrite: number;
 }
 
@@ -61,7 +61,7 @@ export function scaledCosts(factor: number, costs: CpuCosts = ESTIMATED_COSTS): 
   return { ...costs, ...Object.fromEntries(Object.entries(costs).map(([work, us]) => [work, factor * us])) };
 }
 
-/** A member's totals over the time in which it had costs. */
+/** A member's total CPU usage over the time in which costs were enabled. */
 export interface CpuUsage {
   busyUs: number;
   /** Messages sent to other members. */
@@ -70,9 +70,9 @@ export interface CpuUsage {
 
 /** The CPUs of one simulation. */
 export class Cpus {
-  /** May change during a run. While it is null, work takes no time. */
+  /** CPU costs, which may change during a run. While null, work takes no time. */
   costs: CpuCosts | null;
-  /** The simulation's option `machine`. */
+  /** The machine class to pass as the simulation's `machine` option. */
   readonly machine: typeof HostingMachine;
   readonly #usage = new Map<NodeId, CpuUsage>();
 
@@ -91,7 +91,9 @@ export class Cpus {
   }
 }
 
-/** A turn takes in the events of this much virtual time, because each local message takes a microsecond. */
+/**
+ * Virtual time whose events form one event-loop turn. It is above zero because each local message takes a microsecond.
+ */
 const TURN_US = 16;
 
 class Turn {

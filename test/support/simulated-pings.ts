@@ -4,8 +4,8 @@ import type { SimulatedStore } from './simulated-store.ts';
 const PING_INTERVAL_MS = 1_000;
 
 /**
- * Stands for the monitor, which a simulated member lacks: once a second, the member learns which peers run, and what they
- * report of their disks.
+ * Replaces the monitor, which a simulated member lacks: once a second, tells the member which peers are up and the
+ * state of their disks.
  */
 export function simulatePings(store: SimulatedStore, member: RunningMember): void {
   let reports = new Map();

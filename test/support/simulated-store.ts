@@ -34,7 +34,7 @@ export interface SimulatedStoreOptions {
 export class SimulatedStore {
   readonly simulation: Simulation;
   readonly initialMembers: readonly NodeId[];
-  /** Work takes no time until their `costs` are set. */
+  /** The members' simulated CPUs. Work takes no time until `cpus.costs` is set. */
   readonly cpus: Cpus = new Cpus();
   protected readonly running: Map<NodeId, { member: RunningMember; incarnation: Incarnation }> = new Map();
   protected readonly machines: Map<NodeId, HostingMachine> = new Map();
@@ -95,7 +95,10 @@ export class SimulatedStore {
     }
   }
 
-  /** Calls back until the member crashes, but not during a pause. Unlike a member's timer, it leaves a seed's run as it is. */
+  /**
+   * Calls `callback` periodically until the member crashes, except during a pause. Unlike a member's timer, it does not
+   * change a seed's run.
+   */
   repeat({ name }: RunningMember, intervalMs: number, callback: () => void): void {
     const machine = this.machines.get(name) ?? assert.fail(`${name} must have booted`);
     const { incarnation } = machine;

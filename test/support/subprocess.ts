@@ -14,10 +14,10 @@ interface Run {
 
 type Stream = 'stdout' | 'stderr';
 
-/** For a server whose later errors nothing else would report. */
+/** Passes stderr through, for a server whose later errors would otherwise go unreported. */
 export const SHOW_STDERR: SpawnOptions = { stdio: ['ignore', 'pipe', 'inherit'] };
 
-/** The runs that may still print. */
+/** Runs whose output streams are still open. */
 const openRuns = new Set<Run>();
 
 process.on('exit', () => {

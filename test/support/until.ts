@@ -1,15 +1,18 @@
 import { setTimeout } from 'node:timers/promises';
 
-/** The suite gives a test longer, so that it is told what did not come. No slow machine takes as long. */
+/**
+ * Timeout of a wait. It is longer than any slow machine needs, but shorter than the test timeout, so that the error
+ * names the unmet condition.
+ */
 export const PATIENCE_MS = 240_000;
-/** A look may cost a connection to each member, so the pauses between looks grow. */
+/** Backoff between polls, because each poll may open a connection to every member. */
 const PAUSE_MS = { first: 20, most: 200, growth: 1.3 };
 
 /**
- * Waits for what a test needs.
+ * Polls until a value is available, and returns it.
  *
- * @param look  finds it, or undefined while it is not there
- * @param missing  says what was waited for in vain
+ * @param look  returns the value, or undefined while it is not available
+ * @param missing  describes what was awaited, for the timeout error
  */
 export async function until<T>(look: () => T | undefined | Promise<T | undefined>, missing: () => string): Promise<T> {
   const deadline = Date.now() + PATIENCE_MS;

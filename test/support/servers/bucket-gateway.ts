@@ -23,7 +23,10 @@ const errorResponse = (status: number, code: string): BucketResponse => ({
   body: `<Error><Code>${code}</Code></Error>`,
 });
 
-/** Returns this process's variables, with none that leads AWS's SDK to a real account or to a metadata service. */
+/**
+ * Returns this process's environment without the variables that could point the AWS SDK at a real account or a metadata
+ * service.
+ */
 export function withoutAws(home: string): NodeJS.ProcessEnv {
   const others = Object.entries(process.env).filter(([name]) => !/^AWS_|_PROXY$/i.test(name));
   return { ...Object.fromEntries(others), HOME: home, USERPROFILE: home, AWS_EC2_METADATA_DISABLED: 'true' };
@@ -56,16 +59,16 @@ export function memoryBucket(): Bucket {
  * expired. It accepts any other key, checks no signature, and closes each connection. It also serves as an HTTP proxy.
  */
 export class BucketGateway implements AsyncDisposable {
-  /** Of the credentials that are issued from now on. */
+  /** Lifetime of the credentials issued from now on. */
   lifetimeMs = 3_000;
-  /** Number of credentials so far. */
+  /** Number of credentials issued so far. */
   issued = 0;
   /** Responds in place of the bucket, unless it returns undefined. */
   intercept: (request: BucketRequest) => BucketResponse | Promise<BucketResponse> | undefined = () => undefined;
   readonly endpoint: string;
   readonly #server: Server;
   readonly #bucket: Bucket;
-  /** By session token. */
+  /** Expiry times of the credentials, by session token. */
   readonly #expiresAtMs = new Map<unknown, number>();
 
   private constructor(server: Server, port: number, bucket: Bucket) {
@@ -97,7 +100,7 @@ export class BucketGateway implements AsyncDisposable {
     return { accessKeyId: 'temporary', secretAccessKey: 'temporary-secret', sessionToken, expiration };
   }
 
-  /** Makes all credentials so far expire early. */
+  /** Expires all credentials issued so far. */
   revoke(): void {
     this.#expiresAtMs.clear();
   }

@@ -24,7 +24,10 @@ export async function etcdctl(endpoints: string, ...words: string[]): Promise<st
   return stdout;
 }
 
-/** etcd warns of each call whose client has gone. No test reads that, and `test/baseline` would take it for a leak. */
+/**
+ * Discards etcd's output. etcd warns about each call whose client has disconnected, and `test/baseline` would count the
+ * buffered output as a leak.
+ */
 const WITHOUT_OUTPUT: SpawnOptions = { stdio: 'ignore' };
 
 /** Runs one member of etcd, alone. */

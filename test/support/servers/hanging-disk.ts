@@ -7,7 +7,7 @@ import { skipWithout, tool } from '../tools.ts';
 
 export const NEEDS_HANGING_DISK = { skip: process.platform === 'linux' ? skipWithout('gcc') : 'needs Linux' };
 
-/** Hangs the syncs of the processes that the test starts from now on. */
+/** Makes disk syncs hang in the processes that the test starts from now on. */
 export class HangingDisk {
   readonly #control: string;
 
@@ -23,7 +23,7 @@ export class HangingDisk {
     Object.assign(process.env, { LD_PRELOAD: library, HANGING_PATH: this.#control });
   }
 
-  /** Hangs the files in a directory. */
+  /** Makes syncs of the files in `directory` hang. */
   hang(directory: string): void {
     writeFileSync(this.#control, directory);
   }

@@ -1,5 +1,6 @@
 /**
- * An instance of somebody's service, as a test runs it: opens its store, says so, and does what it is told.
+ * A test stand-in for one instance of a user's service: opens an embedded store, reports that it is ready, and executes
+ * the test's commands.
  */
 const [directory = '', options = '{}', library = '../../../src/exports/coterie.ts'] = process.argv.slice(2);
 const { open } = await import(library);

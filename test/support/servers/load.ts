@@ -6,11 +6,11 @@ import { PATIENCE_MS, until } from '../until.ts';
 import { pace } from './pace.ts';
 
 /**
- * Writers that each put keys of their own, once each, and increment one counter together, until they are told to stop.
- * They note what became of each write, so that afterwards the store can be held against it.
+ * A write load. Until stopped, each writer puts unique keys once each and increments a shared counter. The outcome of
+ * every write is recorded, so that the store can be verified afterwards.
  */
 export class Load {
-  /** All of its keys begin with this, so that several loads may follow each other on one store. */
+  /** Prefix of all keys of this load, so that several loads can run in turn on one store. */
   readonly prefix: string = `load-${randomUUID()}/`;
   readonly counter: string = `${this.prefix}counter`;
   readonly #store: Store;
@@ -29,24 +29,24 @@ export class Load {
         index % 4 === 0 ? this.#count() : this.#put(`${this.prefix}w${index}`),
       ),
     );
-    this.#writers.catch(() => {}); // told by `stop`
+    this.#writers.catch(() => {}); // `stop` reports the failure
   }
 
   get acknowledged(): number {
     return this.#acknowledged.size + this.#increments;
   }
 
-  /** Counts the writes whose outcome the client could not tell. */
+  /** Number of writes with an unknown outcome. */
   get unknown(): number {
     return this.#unknown.size + this.#unknownIncrements;
   }
 
-  /** Resolves when so many more writes were acknowledged than were when it was called. */
+  /** Resolves once `writes` more writes have been acknowledged. */
   async progress(writes: number): Promise<void> {
     const target = this.acknowledged + writes;
     await until(
       async () => {
-        await Promise.race([this.#writers, null]); // which fails as soon as one of them has
+        await Promise.race([this.#writers, null]); // rejects as soon as any writer has failed
         return this.acknowledged >= target || undefined;
       },
       () => `${this.acknowledged} of ${target} writes were acknowledged`,
@@ -58,12 +58,12 @@ export class Load {
     await this.#writers.finally(() => this.#store.close());
   }
 
-  /** Writers that outlive a failed test would keep its file from ending. */
+  /** Stops the writers, which would otherwise keep the test process alive after a failed test. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop().catch(() => {}); // their failure must not hide the test's
   }
 
-  /** Every acknowledged write is there, none was executed twice, and nothing is there that nobody wrote. */
+  /** Asserts that every acknowledged write is present, no write was applied twice, and there are no unexpected keys. */
   async verify(endpoints: readonly string[], options: ConnectOptions = {}): Promise<void> {
     await using store = connect(endpoints, { timeoutMs: PATIENCE_MS, ...options, discover: false });
     const versions = new Map<string, number>();
@@ -107,7 +107,7 @@ export class Load {
     }
   }
 
-  /** Tries until the store took the write; what is known not to be executed may be tried again. */
+  /** Retries a write as long as it is known not to have been executed. */
   async #untilExecuted<T>(write: () => Promise<T>): Promise<T | 'unknown' | 'stopped'> {
     while (!this.#stopped) {
       await pace();

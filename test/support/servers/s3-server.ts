@@ -73,7 +73,7 @@ export class S3Server implements AsyncDisposable {
     return { to: `s3://${BUCKET}/${prefix}`, endpoint: this.endpoint, ...CREDENTIALS };
   }
 
-  /** Signs a request with this server's keys, and sends it. It is the bucket of a `BucketGateway`. */
+  /** Signs a request with this server's keys, and sends it. Use it as the backing bucket of a `BucketGateway`. */
   readonly forward = async ({ method, target, isConditional, body }: BucketRequest): Promise<BucketResponse> => {
     const response = await this.#client.fetch(this.endpoint + target, {
       method,
@@ -110,7 +110,7 @@ export class S3Server implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.kill();
     await rm(this.#directory, { recursive: true, force: true });
-    // No flag moves the sockets that it opens beside its gRPC ports.
+    // SeaweedFS also opens a socket for each gRPC port, and has no flag to change their location.
     for (const [index, part] of PARTS.entries())
       await rm(`/tmp/seaweedfs-${part}-grpc-${this.#ports[2 * index + 1]}.sock`, { force: true });
   }
