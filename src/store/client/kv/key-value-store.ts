@@ -41,8 +41,7 @@ export interface KeyValueStore {
 
   /**
    * Iterates over the selected keys, by default in ascending byte order. Keys are fetched in pages, all at the same
-   * revision, so the iteration sees a consistent snapshot however long it takes. If `sortBy` is not `key`, all keys are
-   * fetched in one request.
+   * revision, so the iteration sees a consistent snapshot. If `sortBy` is not `key`, all keys are fetched in one request.
    * @throws RefusedError `compacted`, if the snapshot's revision is compacted during the iteration. Without `revision`
    *   and revision filters, only if the keys that are still to be read have changed too
    *
@@ -70,9 +69,10 @@ export interface KeyValueStore {
   ): AsyncIterable<(Change & { readonly cursor: string }) | WatchProgress>;
 
   /**
-   * Streams the changes to the selected keys, each exactly once and in revision order. The watch starts at this
-   * call, and resumes where it left off after a disconnect or failover. To end it, break out of the loop, abort the
-   * signal or call the iterator's `return()`. To resume after a restart, pass the last change's `cursor` as `after`.
+   * Streams the changes to the selected keys, each exactly once and in revision order. The watch sees all writes that this
+   * client sends after this call, and those of other clients from about one round trip later. It resumes where it left
+   * off after a disconnect or failover. To end it, break out of the loop, abort the signal or call the iterator's
+   * `return()`. To resume after a restart, pass the last change's `cursor` as `after`.
    * @throws RefusedError `compacted`, if the next change has been compacted, or with `previous` the value that it
    *   replaced. Read the current state and watch from its revision plus one, or pass `initial: true`, which does so
    *   automatically unless the watch has `after`.
@@ -157,7 +157,7 @@ export interface KeyValueStore {
    * written and `body` is retried, so it must have no other side effects. The same holds if a key was added to, changed
    * in or deleted from a range that was read. A transaction can write up to 20,000 keys, jobs and messages. The keys
    * that it has read are sent with the writes, and must fit into the same request, of 1.5 MiB by default. Queues, collections and
-   * topics take part through their `in(tx)`. Calls that conflict take turns.
+   * topics take part through their `in(tx)`. Conflicting calls of one client run one after the other.
    *
    * A read without `tx` in `body` is checked at the commit too, unless it names a `revision` or a `consistency`. A write
    * without `tx` is refused, and so is a read without `tx` of a key that `body` has written. See `outsideTransaction`.

@@ -95,8 +95,8 @@ export interface OpenOptions
   readonly reads?: 'lease' | 'quorum' | undefined;
   /**
    * How long a cluster keeps a leader that is silent or disconnected, at most 50,000. Default: from 250 ms, growing under
-   * load. If the leader's connections close, the election starts at once, but the new leader still waits for the old
-   * one's lease to end. With `heartbeatIntervalMs`, the default is at least 1,000.
+   * load. If the leader's connections close, the election starts at once. With lease reads, the new leader then
+   * waits for the old one's lease to end. With `heartbeatIntervalMs`, the default is at least 1,000.
    */
   readonly electionTimeoutMs?: number | undefined;
   /** Interval between the leader's heartbeats, at most a fifth of `electionTimeoutMs`. Default: 50. */
