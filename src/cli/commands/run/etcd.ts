@@ -25,7 +25,7 @@ export const etcd: Command = {
   notes: `
 Replaces the etcd command in a systemd unit or a static pod. Every flag of etcd 3.4 to 3.7 is recognized, also
 as a variable such as $ETCD_DATA_DIR. Tuning flags without a counterpart are ignored and logged, and a security
-flag that cannot be enforced is an error: see docs/reference/etcd-flags.md.
+flag that cannot be enforced is an error: see docs/operations/etcd-command.md.
 
 Coterie cannot open etcd's data directory, or join a cluster of etcd members. On such a directory this command
 changes nothing, and prints the steps to migrate.
