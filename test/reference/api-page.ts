@@ -21,7 +21,7 @@ Other entry points: [\`coterie/testing\`](api/testing.md), the [adapters](api/ad
 const EXPLAINED = ['open', 'connect', 'Store', 'compare', 'op'];
 
 /** A member of an interface, with its comment, that is marked as internal. */
-const INTERNAL_MEMBER = /^ {4}\/\*\* .*@internal \*\/\n(?:.*\n)*? {4}\S.*;\n/gm;
+const INTERNAL_MEMBER = /^ {4}\/\*\*(?:(?!\*\/)[\s\S])*@internal\s+\*\/\n(?:.*\n)*? {4}\S.*;\n/gm;
 
 /** `StoreStatus` stands for these. */
 const BEHIND = ['MemberStatus', 'MemberDescription', 'CertificateExpiry', 'RetentionPolicy'];

@@ -38,8 +38,8 @@ export interface ContinuousBackupOptions {
   readonly sessionToken?: string | undefined;
   /**
    * A provider of renewable credentials, in place of fixed keys. It is called again shortly before `expiration`, and
-   * when the server refuses the credentials, so it must not cache them. With AWS's SDK, write `() => defaultProvider({
-   * ignoreCache: true })()`.
+   * when the server refuses the credentials, so it must not cache them. With AWS's SDK, write
+   * `() => defaultProvider({ ignoreCache: true })()`.
    * If it fails or takes over ten seconds, the destination counts as down once the old credentials have expired.
    */
   readonly credentials?:
