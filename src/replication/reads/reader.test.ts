@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Group } from '../../../test/simulation/group.ts';
 import { address, nodeOf } from '../../exports/kernel.ts';
 import type { Ballot } from '../ballot.ts';
+import { Replica } from '../replica.ts';
 import { HandGroup, run, type SentMessage } from '../verification/by-hand.fixture.ts';
 
 const CLIENT = address('outside', 'client');
@@ -49,6 +50,29 @@ test('a follower requests the index of a read before it forwards a later write',
   }
   const requests = sentTypes().filter((type) => type === 'readIndex').length;
   assert(requests < 10, `reads between writes must still be batched, but sent ${requests} requests`);
+});
+
+test('a follower that has started millions of times does not take an earlier read index for a later read', () => {
+  class OftenStarted extends Replica {
+    constructor(options) {
+      super({ ...options, life: options.life + 2 ** 21 });
+    }
+  }
+  const group = new HandGroup('abc', {}, OftenStarted);
+  group.begin('a');
+  group.heartbeat('a', 'abc');
+  const isIndexReply = ({ message }: SentMessage): boolean => message.type === 'readIndexReply';
+  read(group, 'b', 1);
+  group.settle('abc', isIndexReply);
+  const [late] = group.take(isIndexReply);
+  assert(late !== undefined);
+  group.give('a', run(1, 'acknowledged'));
+  group.settle('ac');
+  read(group, 'b', 2);
+  group.settle('b', ({ message }) => message.type !== 'read');
+  group.deliver(late);
+  const answered = group.take(isToClient).flatMap(({ message }) => (message.type === 'readReply' ? message.id : []));
+  assert.deepEqual(answered, [1]);
 });
 
 test('a follower serves no reads from a partly received snapshot', () => {

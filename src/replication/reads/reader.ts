@@ -51,6 +51,8 @@ export type PendingRead =
 type ClientRead = Extract<PendingRead, { readonly type: 'query' }>;
 
 export const READ_INDEX_IDS_PER_BOOT: number = 2 ** 32;
+/** The ids of a boot are reused after this many boots, which keeps them safe integers. No reply is that late. */
+const BOOTS_PER_CYCLE = 2 ** 53 / READ_INDEX_IDS_PER_BOOT;
 /** Limits how often writes split a batch of reads. A request for each write could exceed `pendingReadIndexesMax`. */
 const BATCH_SPLITS_MAX = 4;
 
@@ -99,7 +101,7 @@ export class Reader extends Role {
   constructor({ life, reads = 'lease' }: ReplicaOptions) {
     super();
     this.mode = reads;
-    this.nextReadIndexId = life * READ_INDEX_IDS_PER_BOOT;
+    this.nextReadIndexId = (life % BOOTS_PER_CYCLE) * READ_INDEX_IDS_PER_BOOT;
   }
 
   onRead(client: Address, { id, query, consistency }: Read, replica: Replica): void {
